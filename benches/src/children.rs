@@ -1,16 +1,18 @@
 //! The measured servers. Each is a child process that stops when its handle is dropped.
 
-use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use rustix::process::Signal;
+
+use crate::launcher::{LaunchError, ServerProcess};
 
 /// A running server.
 pub(super) struct Server {
-    child: Child,
+    process: ServerProcess,
     /// The listening address.
     pub(super) address: SocketAddr,
     /// The time from spawn to the first response on `/readyz`, if the server has that route.
@@ -38,7 +40,7 @@ impl Server {
         for setting in settings {
             command.args(["--set", setting]);
         }
-        Self::start(command, true)
+        Self::start(command, ServerProcess::start)?.ready()
     }
 
     /// Starts `gavel gateway` at the broker `url` on a free port.
@@ -61,7 +63,7 @@ impl Server {
         for setting in settings {
             command.args(["--set", setting]);
         }
-        Self::start(command, true)
+        Self::start(command, ServerProcess::start)?.ready()
     }
 
     /// Starts `gavel judgehost` with the broker `url`, pinned to one CPU.
@@ -83,120 +85,61 @@ impl Server {
             .arg(data)
             .arg("--problems")
             .arg(problems);
-        // A judgehost does not print its address, so choose one for it.
-        let free = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-        let health = format!("cluster.health={free}");
-        for setting in settings.iter().copied().chain([health.as_str()]) {
+        for setting in settings {
             command.args(["--set", setting]);
         }
-        let begin = Instant::now();
-        let (child, mut lines) = spawn(command)?;
-        let server = Self {
-            child,
-            address: free,
-            started_in: Duration::ZERO,
-        };
-        lines.next().context("the judgehost exited immediately")??;
-        std::thread::spawn(move || lines.for_each(drop));
-        server.wait_ready(begin + Duration::from_secs(30))?;
-        Ok(server)
+        Self::start(command, ServerProcess::start_judgehost)?.ready()
     }
 
     /// Starts the bare actix server of [`super::bare`].
     pub(super) fn bare() -> anyhow::Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["bench", super::bare::SERVER]);
-        Self::start(command, false)
+        Self::start(command, ServerProcess::start)
     }
 
-    fn start(command: Command, wait_ready: bool) -> anyhow::Result<Self> {
+    fn start(
+        mut command: Command,
+        launch: fn(Command) -> Result<ServerProcess, LaunchError>,
+    ) -> anyhow::Result<Self> {
+        // GAVEL_BENCH_AMQP is for the benchmark and is not a server setting.
+        command
+            .env("GAVEL_LOG", "error")
+            .env_remove("GAVEL_BENCH_AMQP");
         let begin = Instant::now();
-        let (mut child, lines) = spawn(command)?;
-        let address = announced(lines);
-        let mut server = match address {
-            Ok(address) => Self {
-                child,
-                address,
-                started_in: Duration::ZERO,
-            },
-            Err(error) => {
-                child.kill().ok();
-                child.wait().ok();
-                return Err(error);
-            }
-        };
-        if wait_ready {
-            // A large store may have taken minutes to open.
-            server.wait_ready(Instant::now() + Duration::from_secs(30))?;
-        }
-        server.started_in = begin.elapsed();
-        Ok(server)
+        let process = launch(command)?;
+        let address = process.url().trim_start_matches("http://").parse();
+        Ok(Self {
+            address: address.context("failed to read the server's address")?,
+            process,
+            started_in: begin.elapsed(),
+        })
     }
 
-    fn wait_ready(&self, deadline: Instant) -> anyhow::Result<()> {
-        let url = format!("http://{}/readyz", self.address);
+    /// Waits until `/readyz` succeeds.
+    fn ready(mut self) -> anyhow::Result<Self> {
+        let (begin, url) = (Instant::now(), format!("{}/readyz", self.process.url()));
         while ureq::get(&url).call().is_err() {
-            if Instant::now() > deadline {
+            if begin.elapsed() > Duration::from_secs(30) {
                 bail!("the server did not become ready");
             }
             std::thread::sleep(Duration::from_millis(2));
         }
-        Ok(())
+        self.started_in += begin.elapsed();
+        Ok(self)
     }
 
     /// The process id.
     pub(super) fn pid(&self) -> u32 {
-        self.child.id()
+        self.process.pid()
     }
 }
 
 impl Drop for Server {
     fn drop(&mut self) {
-        let pid = rustix::process::Pid::from_child(&self.child);
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM).ok();
-        let deadline = Instant::now() + Duration::from_secs(10);
-        while Instant::now() < deadline {
-            if matches!(self.child.try_wait(), Ok(Some(_))) {
-                return;
-            }
-            std::thread::sleep(Duration::from_millis(10));
-        }
-        self.child.kill().ok();
-        self.child.wait().ok();
+        self.process.signal(Signal::TERM).ok();
+        self.process.wait(Duration::from_secs(10)).ok();
     }
-}
-
-type Lines = std::io::Lines<BufReader<std::process::ChildStdout>>;
-
-/// Starts a server and returns the process and its output lines.
-fn spawn(mut command: Command) -> anyhow::Result<(Child, Lines)> {
-    let mut child = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::inherit())
-        .env("GAVEL_LOG", "error")
-        // This variable is for the benchmark and is not a server setting.
-        .env_remove("GAVEL_BENCH_AMQP")
-        .spawn()
-        .context("failed to start a server")?;
-    let stdout = child.stdout.take().context("no standard output")?;
-    Ok((child, BufReader::new(stdout).lines()))
-}
-
-/// Reads the address from the line `... http://ADDRESS`, then keeps the pipe drained.
-fn announced(mut lines: Lines) -> anyhow::Result<SocketAddr> {
-    for line in lines.by_ref() {
-        let line = line?;
-        if let Some((_, address)) = line.split_once("http://") {
-            let address = address.split_whitespace().next().unwrap_or(address);
-            let address = address
-                .parse()
-                .context("failed to read the server's address")?;
-            std::thread::spawn(move || lines.for_each(drop));
-            return Ok(address);
-        }
-    }
-    bail!("the server ended before it listened")
 }
 
 /// Runs `gavel admin` for the server whose data is below `dir`, and returns its output.

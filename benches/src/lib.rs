@@ -26,6 +26,7 @@ mod idle;
 mod import;
 mod interactive;
 mod judge;
+pub mod launcher;
 mod overload;
 mod problems;
 mod rejudge;

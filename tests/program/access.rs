@@ -125,14 +125,6 @@ fn make_tenants(data: &std::path::Path) {
     }
 }
 
-pub(crate) fn until(what: &str, holds: impl Fn() -> bool) {
-    let began = std::time::Instant::now();
-    while !holds() {
-        assert!(began.elapsed().as_secs() < 20, "not in time: {what}");
-        std::thread::sleep(std::time::Duration::from_millis(50));
-    }
-}
-
 /// Runs `openssl` in a directory and returns its output.
 fn openssl(dir: &std::path::Path, line: &str) -> Vec<u8> {
     let output = std::process::Command::new("openssl")

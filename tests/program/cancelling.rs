@@ -2,7 +2,7 @@
 //! the timing.
 
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -11,6 +11,7 @@ use crate::common::http::{Response, get, post};
 use crate::common::left::{LeakCheck, descendants};
 use crate::common::packages::{self, Package};
 use crate::common::server::{GAVEL, Options, Server};
+use crate::common::waiting::within;
 
 /// Compiles until it is stopped.
 const PONDERS: &str = "constexpr long f(int n) { long s = n; for (int i = 0; i < 200000; i++) s += i; return s; }
@@ -57,14 +58,6 @@ fn follow(server: &Server, id: &str) -> Feed {
     feed
 }
 
-fn until(what: &str, seconds: u64, holds: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(seconds);
-    while !holds() {
-        assert!(Instant::now() < deadline, "not in time: {what}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
-}
-
 /// Asserts that the cancel response, a later read and the feed all show the same single verdict.
 fn has_one_verdict(server: &Server, id: &str, response: &Response) {
     let view = get(server.url(), &format!("/api/v1/submissions/{id}")).json();
@@ -106,7 +99,7 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
         // Several submissions compete for slots and wait for one compilation.
         let mut ids: Vec<_> = (0..=drawn[0] % 4).map(|_| submit(&server, &body)).collect();
         match (mark, round % 6) {
-            (Some(mark), _) => until(mark, 60, || runs(mark)),
+            (Some(mark), _) => within(mark, Duration::from_secs(60), || runs(mark)),
             (None, 2) => drop(follow(&server, &ids[0]).until("verdict")),
             (None, _) => std::thread::sleep(Duration::from_micros(u64::from(drawn[1]) * 150)),
         }
@@ -115,7 +108,7 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
             ids.reverse();
         }
         answers.extend(ids.into_iter().map(|id| (cancel(&server, &id), id)));
-        until("nothing runs", 5, || {
+        within("nothing runs", Duration::from_secs(5), || {
             let system = get(server.url(), "/api/v1/system").json();
             system["running"] == json!([])
                 && system["queue"]["total"] == 0
@@ -153,14 +146,18 @@ fn scoreboards_leave_it_out_also_after_a_restart() {
         let board = get(server.url(), "/api/v1/contests/demo/scoreboard").json();
         board["rows"][0]["problems"][0]["numPending"].clone()
     };
-    until("both are pending", 20, || pending(&server) == 2);
+    within("both are pending", Duration::from_secs(20), || {
+        pending(&server) == 2
+    });
     let nobodys = uuid::Uuid::now_v7().to_string();
     for (id, code) in [(id.as_str(), 0), (&id, 0), (&nobodys, 2), ("../x", 2)] {
         let arguments = ["cancel", id, "--url", server.url(), "--user", "ada"];
         let output = Command::new(GAVEL).args(arguments).output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{output:?}");
     }
-    until("one is pending", 20, || pending(&server) == 1);
+    within("one is pending", Duration::from_secs(20), || {
+        pending(&server) == 1
+    });
     server.kill();
     server.start_again();
     assert_eq!(pending(&server), 1);

@@ -19,6 +19,7 @@ use crate::common::http::Response;
 use crate::common::packages::{self, Package};
 use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 const RIGHT: &str = "read a b; echo $((a + b))";
 const WRONG: &str = "echo 0";
@@ -137,7 +138,7 @@ impl Arena {
 
     fn await_verdict(&self, id: &str) {
         let verdict = self.operator.follow(self.url(), id).pop().unwrap();
-        crate::access::until("the scoreboard has the verdict", || {
+        until("the scoreboard has the verdict", || {
             let board = self.get(&self.operator, "contests/final/scoreboard");
             board["seq"].as_u64() >= verdict["seq"].as_u64()
         });

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::access::until;
 use crate::common::http::{get, post};
 use crate::common::packages;
 use crate::common::people::gavel;
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 #[test]
 fn the_demo_creates_one_contest_with_a_judged_history() {

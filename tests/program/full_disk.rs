@@ -2,7 +2,7 @@
 //! work. The server recovers when space is freed.
 
 use std::fs;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -10,6 +10,8 @@ use crate::common::disk::Disk;
 use crate::common::http::{Response, get, post};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
+use crate::common::waiting::within;
 
 const SUBMISSIONS: &str = "/api/v1/submissions";
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -19,19 +21,11 @@ fn submit(server: &Server, source: &str) -> Response {
     post(server.url(), SUBMISSIONS, &body, &[])
 }
 
-fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    while !holds() {
-        assert!(Instant::now() < deadline, "not in time: {what}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-}
-
 fn judged(server: &Server, accepted: &Response) {
     assert_eq!(accepted.status, 202, "{accepted:?}");
     let path = format!("{SUBMISSIONS}/{}", accepted.json()["id"].as_str().unwrap());
     let mut last = Value::Null;
-    until("its verdict", || {
+    within("its verdict", WAIT_TIMEOUT, || {
         let response = get(server.url(), &path);
         last = if response.status == 200 {
             response.json()["verdict"].clone()
@@ -65,7 +59,7 @@ fn a_disk_that_fills_up_loses_nothing() {
     fs::remove_file(disk.filler()).unwrap();
     let other = format!("# not compiled before\n{sum}");
     let mut late = submit(&server, &other);
-    until("there is room", || {
+    within("there is room", WAIT_TIMEOUT, || {
         late = submit(&server, &other);
         late.status == 202
     });
@@ -74,7 +68,9 @@ fn a_disk_that_fills_up_loses_nothing() {
     assert_eq!(get(server.url(), "/healthz").status, 200);
     fs::remove_file(disk.filler()).unwrap();
     judged(&server, &late);
-    until("it takes more", || submit(&server, sum).status == 202);
+    within("it takes more", WAIT_TIMEOUT, || {
+        submit(&server, sum).status == 202
+    });
     assert!(server.terminate().success());
     // A server that starts on a full disk waits and corrupts nothing.
     disk.fill(0);

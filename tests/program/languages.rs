@@ -56,7 +56,10 @@ fn adder() -> (tempfile::TempDir, Server) {
         ..Options::default()
     };
     let set = format!("languages.dir={}", languages.display());
-    (dir, Server::start(options.with(&set)))
+    (
+        dir,
+        Server::start(options.with(&set).with("languages.only=")),
+    )
 }
 
 fn verdict(server: &Server, language: &str, source: &str) -> Value {

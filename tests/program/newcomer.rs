@@ -239,5 +239,8 @@ fn a_file_is_submitted_by_its_extension() {
             .output()
             .unwrap();
         assert_eq!(output.status.code(), Some(0), "{output:?}");
+        let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+        assert_eq!(printed.matches("sample/1").count(), 1, "{printed}");
+        assert!(!printed.contains("microvm"), "{printed}");
     }
 }

@@ -1,6 +1,6 @@
 //! Several pools in one server: placement, backend failures and resource budgets.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -8,6 +8,7 @@ use crate::common::feed::Feed;
 use crate::common::http::{get, post};
 use crate::common::packages::{self, Package};
 use crate::common::server::{GAVEL, Options, Server};
+use crate::common::waiting::within;
 
 const PYTHON_RIGHT: &str = "import sys\nprint(sum(map(int, sys.stdin.read().split())))\n";
 const C_RIGHT: &str = "#include <stdio.h>\nint main(void) { int a, b; scanf(\"%d %d\", &a, &b); printf(\"%d\\n\", a + b); return 0; }\n";
@@ -89,14 +90,6 @@ fn pool(server: &Server, kind: &str) -> Value {
     found.unwrap().clone()
 }
 
-fn until(what: &str, max_wait: Duration, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + max_wait;
-    while !holds() {
-        assert!(Instant::now() < deadline, "{what} did not come");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
 #[test]
 fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
     let (_dir, server) = server(&[]);
@@ -175,7 +168,7 @@ fn work_of_a_broken_backend_goes_down_the_chain_until_a_probe_brings_it_back() {
     assert_ne!(pool(&server, "trusted")["breaker"], "closed");
     assert_eq!(pool(&server, "container")["breaker"], "closed");
     plant(0);
-    until("the wall", Duration::from_secs(30), || {
+    within("the wall", Duration::from_secs(30), || {
         pool(&server, "trusted")["breaker"] == "closed"
     });
     let [verdict, pool, wall, why] = place(&server, "ada", "large", "python3");
@@ -208,7 +201,7 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
         get(server.url(), &format!("/api/v1/submissions/{id}")).json()["status"] == "done"
     };
     let mut most = 0;
-    until("the verdicts", Duration::from_secs(120), || {
+    within("the verdicts", Duration::from_secs(120), || {
         let pool = pool(&server, "container");
         let used = pool["memoryUsedBytes"].as_u64().unwrap();
         assert!(

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::access::until;
 use crate::common::http::{Response, get, post, post_bytes};
 use crate::common::packages::{self, zipped};
 use crate::common::people::{Caller, admin, gavel};
 use crate::common::receiver::{OK, Receiver};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 const SUM: &str = "/api/v1/problems/sum";
 

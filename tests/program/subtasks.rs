@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use crate::common::http::post_bytes;
 use crate::common::packages::zipped;
+use crate::common::waiting::until;
 use crate::contests::Arena;
 use crate::formats::gavel;
 
@@ -108,7 +109,7 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
         &json!({"contest": "final"}),
     );
     let path = format!("rejudgings/{}", made["id"].as_str().unwrap());
-    crate::access::until("it is ready", || {
+    until("it is ready", || {
         arena.get(&arena.judge, &path)["status"] == "ready"
     });
     arena.ok(&arena.judge, &format!("POST {path}/apply"), &Value::Null);

@@ -6,12 +6,15 @@ mod preambles;
 mod spares;
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::common::http::{get, post};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::within;
+
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// How the server with both techniques compiled a source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,19 +68,11 @@ fn start(options: Options) -> Server {
         .with("canary.interval=0s")
         .with("admission.user_bucket.burst=10000");
     let server = Server::start(options);
-    wait_until("the toolchains are prepared", || {
+    within("the toolchains are prepared", WAIT_TIMEOUT, || {
         let text = get(server.url(), "/api/v1/languages").text;
         !text.contains("\"testing\"") && !text.contains("\"preparing\":true")
     });
     server
-}
-
-fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(600);
-    while !holds() {
-        assert!(Instant::now() < deadline, "timed out until {what}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }
 
 /// The sum of the series whose name or labels contain `part`.
@@ -113,7 +108,9 @@ fn finish(server: &Server, route: &str, body: &Value) -> Value {
     assert_eq!(created.status, 202, "{created:?}");
     let path = format!("{route}/{}", created.json()["id"].as_str().unwrap());
     let read = || get(server.url(), &path).json();
-    wait_until("the job is done", || read()["status"] == "done");
+    within("the job is done", WAIT_TIMEOUT, || {
+        read()["status"] == "done"
+    });
     read()
 }
 
@@ -125,7 +122,7 @@ fn precompile(server: &Server, language: &str, preamble: &str) {
     }
     let lines = preamble.replace(' ', "");
     let header = format!("#pragmaGCCpush_options\n{lines}#pragmaGCCpop_options\n");
-    wait_until("the preamble is precompiled", || {
+    within("the preamble is precompiled", WAIT_TIMEOUT, || {
         assert!(!server.log().contains("was not precompiled"));
         let all = stored(server);
         let mut texts = all
@@ -148,7 +145,7 @@ fn stored(server: &Server) -> Vec<PathBuf> {
 
 fn wait_for_spare(server: &Server, language: &str) {
     let gauge = format!("gavel_spare_compilers{{language=\"{language}\"");
-    wait_until("a spare compiler is ready", || {
+    within("a spare compiler is ready", WAIT_TIMEOUT, || {
         assert!(!server.log().contains("failed to start a spare"));
         metric(server, &gauge) > 0
     });

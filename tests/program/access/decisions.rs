@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::rejudging::{command, contest, seen};
-use super::until;
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect, text};
+use crate::common::waiting::until;
 
 /// Adds 7 minutes, and repeats the request with the same idempotency key.
 fn penalise_once(url: &str, jury: &Jury) -> Value {

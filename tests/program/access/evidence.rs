@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{Site, until};
+use super::Site;
 use crate::common::packages::Package;
 use crate::common::people::{Caller, gavel};
+use crate::common::waiting::until;
 
 /// Passes the sample of `sum` and fails its first secret testcase.
 const WRONG: &str =

@@ -4,10 +4,11 @@ use std::os::unix::fs::PermissionsExt;
 
 use serde_json::{Value, json};
 
-use super::{Site, until};
+use super::Site;
 use crate::common::http::{Response, post_bytes};
 use crate::common::packages::{self, zipped};
 use crate::common::people::{Caller, gavel};
+use crate::common::waiting::until;
 
 const CONTEST: &str = "id: cup\nname: Cup\nstart_time: 2999-01-09 09:00 Europe/Berlin\n\
     duration: 5h\nactivate_time: '-1:00:00'\n";

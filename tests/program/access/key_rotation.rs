@@ -4,11 +4,12 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 
+use super::Site;
 use super::issuer::{entry, key_set, public_key, response, signed, site_with};
 use super::tokens::text;
-use super::{Site, until};
 use crate::common::people::Caller;
 use crate::common::receiver::{FAILS, HANGS, Receiver};
+use crate::common::waiting::until;
 
 fn role(site: &Site, key: u8) -> String {
     Caller::bearer(&signed(key, &json!({}))).role(site.url())

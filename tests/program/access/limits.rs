@@ -6,8 +6,9 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 
-use super::{Site, until};
+use super::Site;
 use crate::common::people::{Caller, gavel};
+use crate::common::waiting::until;
 
 #[test]
 fn an_address_is_limited_for_strangers_only() {

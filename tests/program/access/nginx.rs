@@ -5,8 +5,9 @@ use std::process::{Child, Command};
 
 use serde_json::{Value, json};
 
-use super::{NO_CONTESTS, Site, openssl, until};
+use super::{NO_CONTESTS, Site, openssl};
 use crate::common::people::{Caller, gavel};
+use crate::common::waiting::until;
 
 const EXAMPLE: &str = include_str!("../../../deploy/examples/nginx.conf");
 /// `deploy/test` installs nginx here. Without it, the system's nginx is used.

@@ -3,9 +3,10 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use super::{openssl, until};
+use super::openssl;
 use crate::common::people::{admin, gavel};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 #[test]
 fn the_network_is_served_after_the_first_account_by_tls_that_is_renewed() {

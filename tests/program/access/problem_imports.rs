@@ -5,13 +5,14 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::{Site, until};
+use super::Site;
 use crate::common::http::post_bytes;
 use crate::common::imports::{archive, polygon, write};
 use crate::common::owners::uploader;
 use crate::common::packages::zipped;
 use crate::common::people::{Caller, gavel};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 /// A build that outlasts its test.
 const SLOW: [&str; 4] = ["20"; 4];

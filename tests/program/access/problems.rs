@@ -6,6 +6,7 @@ use super::Site;
 use crate::common::http::Response;
 use crate::common::owners::{check_isolation, judged, uploader};
 use crate::common::people::{Caller, gavel};
+use crate::common::waiting::until;
 
 const RIGHT: &str = "read -r a b; echo $((a + b))";
 
@@ -98,7 +99,7 @@ fn a_contest_scores_the_tenants_own_problem_under_its_name() {
         ["sum", "a", "AC"]
     );
     let anybody = Caller::default();
-    super::until("the scoreboard has it", || {
+    until("the scoreboard has it", || {
         anybody.get(url, "contests/open/scoreboard").json()["rows"][0]["numSolved"] == 1
     });
     assert_eq!(

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Site, until};
+use super::Site;
 use crate::common::feed::types;
 use crate::common::http::Client;
 use crate::common::people::{Caller, gavel};
 use crate::common::random::Random;
 use crate::common::receiver::{OK, Receiver};
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect, text};
+use crate::common::waiting::until;
 
 /// Starts a server with a contest. Also returns the key of its organiser.
 pub(super) fn contest(set: &[&str]) -> (Site, Jury, String) {

@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{NO_CONTESTS, Site, until};
+use super::{NO_CONTESTS, Site};
 use crate::common::people::{Caller, try_admin};
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect};
+use crate::common::waiting::until;
 
 const OFTEN: &str = "retention.every_seconds=1";
 

@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
+use super::Site;
 use super::evidence::judged;
-use super::{Site, until};
 use crate::common::people::gavel;
+use crate::common::waiting::until;
 
 #[test]
 fn a_team_tries_the_samples_during_a_contest_and_it_never_counts() {

@@ -10,8 +10,9 @@ use ring::signature::{
 };
 use serde_json::{Value, json};
 
-use super::{Site, openssl, until};
+use super::{Site, openssl};
 use crate::common::people::{Caller, assert_disconnected};
+use crate::common::waiting::until;
 
 const SECRET: &[u8] = b"a secret of thirty-two bytes, or more";
 

@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{NO_CONTESTS, Site, until};
+use super::{NO_CONTESTS, Site};
 use crate::common::people::{Caller, gavel};
 use crate::common::rejudging::{RIGHT, expect, text};
+use crate::common::waiting::until;
 
 fn post(site: &Site, who: &Caller, path: &str, body: &Value) -> Value {
     let response = who.send(site.url(), &format!("POST /api/v1/{path}"), body);

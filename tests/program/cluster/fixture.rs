@@ -127,7 +127,7 @@ impl Fixture {
     /// Starts a member.
     pub(crate) fn start(&self, start: Start) -> Member {
         if start.role != "gateway" {
-            crate::common::languages::recall(&start.data);
+            crate::common::languages::recall(&start.data, &start.arguments);
         }
         Member::start(start, Arc::clone(&self.directory))
     }
@@ -264,15 +264,6 @@ pub(crate) fn verdict(gateway: &Member, id: &str, max_wait: Duration) -> String 
             "{id} has no verdict at {name}: {reply:?}"
         );
         std::thread::sleep(Duration::from_millis(25));
-    }
-}
-
-/// Polls until a condition holds, and panics on timeout.
-pub(crate) fn until(what: &str, max_wait: Duration, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + max_wait;
-    while !holds() {
-        assert!(Instant::now() < deadline, "not within {max_wait:?}: {what}");
-        std::thread::sleep(Duration::from_millis(50));
     }
 }
 

@@ -15,6 +15,16 @@ const IMAGE: &str = "gavel/languages:latest";
 /// Returns options for a server that uses one backend: `native`, `trusted`, `microvm`,
 /// `docker/runc` or `docker/runsc`.
 pub(crate) fn only(backend: &str, problems: &[PathBuf]) -> Options {
+    with(problems, settings(backend))
+}
+
+/// Returns the settings for `GAVEL_TEST_BACKEND`, which `deploy/test` sets where the native backend
+/// does not work.
+pub(crate) fn default_settings() -> Vec<String> {
+    std::env::var("GAVEL_TEST_BACKEND").map_or(Vec::new(), |backend| settings(&backend))
+}
+
+fn settings(backend: &str) -> Vec<String> {
     let (pool, mut sets) = match backend {
         "native" => ("container", Vec::new()),
         "trusted" => ("trusted", vec!["wall=trusted".to_owned()]),
@@ -34,7 +44,7 @@ pub(crate) fn only(backend: &str, problems: &[PathBuf]) -> Options {
     let chain: Vec<String> = others.map(|other| format!("{other}->{pool}")).collect();
     sets.push(format!("pools.fallback={}", chain.join(",")));
     sets.push("pools.compile_in=own".to_owned());
-    with(problems, sets)
+    sets
 }
 
 /// Returns options for a server that compiles in the native backend and runs everything in virtual

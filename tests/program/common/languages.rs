@@ -4,6 +4,7 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use super::http::get;
@@ -27,47 +28,71 @@ const INPUTS: [&str; 10] = [
     "tests/program/common/languages.rs",
 ];
 
-/// Copies the cached results into the data directory `data`. The first caller fills the cache.
-pub(crate) fn recall(data: &Path) {
+/// The languages of a server whose test asks for no others.
+pub(crate) const DEFAULT: &str = "c,cpp,python3,bash";
+
+/// Copies the cached results for the languages that `settings` enable into the data directory
+/// `data`. The first caller that needs a language fills its cache.
+pub(crate) fn recall(data: &Path, settings: &[String]) {
     if data.join("languages").exists() {
         return;
     }
-    let kept = kept();
-    mirror(&kept.join("languages"), &data.join("languages"), copy).unwrap();
-    // These files are too large to copy and never change. On another file system, the server
-    // creates its own.
-    let prepared = data.join("prepared");
-    let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
-    if let Err(error) = mirror(&kept.join("prepared"), &prepared, link) {
-        assert_eq!(error.kind(), io::ErrorKind::CrossesDevices);
-        std::fs::remove_dir_all(prepared).unwrap();
+    let mut chosen = settings
+        .iter()
+        .filter_map(|it| it.strip_prefix("languages.only="));
+    let definitions = Path::new(env!("CARGO_MANIFEST_DIR")).join("sandboxes/languages");
+    let is_bundled = |id: &&str| definitions.join(format!("{id}.toml")).exists();
+    for language in chosen
+        .next_back()
+        .unwrap_or(DEFAULT)
+        .split(',')
+        .filter(is_bundled)
+    {
+        let cache = cache_of(language);
+        mirror(&cache.join("languages"), &data.join("languages"), copy).unwrap();
+        // These files are too large to copy and never change. On another file system, the server
+        // creates its own.
+        let prepared = data.join("prepared");
+        let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
+        if let Err(error) = mirror(&cache.join("prepared"), &prepared, link) {
+            assert_eq!(error.kind(), io::ErrorKind::CrossesDevices);
+            std::fs::remove_dir_all(prepared).unwrap();
+        }
     }
 }
 
-fn kept() -> PathBuf {
-    let all = Path::new(env!("CARGO_TARGET_TMPDIR")).join("languages");
-    let lock = File::create(all.with_extension("lock")).unwrap();
+/// Returns the directory with the results of one language, and fills it if it is out of date.
+fn cache_of(language: &str) -> PathBuf {
+    static FINGERPRINT: LazyLock<String> = LazyLock::new(fingerprint);
+    // The tests of one checkout can run with and without sudo.
+    let user = rustix::process::geteuid().as_raw();
+    let versions =
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("languages-{user}/{language}"));
+    std::fs::create_dir_all(&versions).unwrap();
+    let lock = File::create(versions.with_extension("lock")).unwrap();
     lock.lock().unwrap();
-    let kept = all.join(fingerprint());
-    if !kept.exists() {
-        let server = Server::start(Options {
+    let cache = versions.join(&*FINGERPRINT);
+    if !cache.exists() {
+        let options = Options {
             tests_languages: true,
             ..Options::default()
-        });
+        };
+        let mut server = Server::start(options.with(&format!("languages.only={language}")));
         wait_for_all(&server);
-        if all.exists() {
-            std::fs::remove_dir_all(&all).unwrap();
-        }
-        let partial = all.join("partial");
+        // The internal languages are not listed, and their self-tests may still write files.
+        server.kill();
+        std::fs::remove_dir_all(&versions).unwrap();
+        let partial = versions.join("partial");
+        std::fs::create_dir_all(&partial).unwrap();
         for part in ["languages", "prepared"] {
             mirror(&server.data().join(part), &partial.join(part), copy).unwrap();
         }
-        std::fs::rename(partial, &kept).unwrap();
+        std::fs::rename(partial, &cache).unwrap();
     }
-    kept
+    cache
 }
 
-/// Hashes what the cached results depend on: [`INPUTS`] and the installed packages.
+/// Hashes what the cached results depend on: [`INPUTS`], the backend and the installed packages.
 fn fingerprint() -> String {
     let mut hasher = blake3::Hasher::new();
     for input in INPUTS {
@@ -81,6 +106,7 @@ fn fingerprint() -> String {
     if let Ok(installed) = std::fs::metadata("/var/lib/dpkg/status") {
         hasher.update(format!("{:?}", installed.modified().unwrap()).as_bytes());
     }
+    hasher.update(super::backends::default_settings().concat().as_bytes());
     hasher.finalize().to_hex()[..16].to_owned()
 }
 
@@ -118,8 +144,11 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     std::fs::copy(from, to).map(drop)
 }
 
-/// Recreates a directory tree, using `bring` to transfer each file.
+/// Adds a directory tree to `to`, if there is one, using `bring` to transfer each missing file.
 fn mirror(from: &Path, to: &Path, bring: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    if !from.exists() {
+        return Ok(());
+    }
     std::fs::create_dir_all(to)?;
     std::fs::set_permissions(to, from.metadata()?.permissions())?;
     for entry in std::fs::read_dir(from)? {
@@ -127,7 +156,7 @@ fn mirror(from: &Path, to: &Path, bring: fn(&Path, &Path) -> io::Result<()>) -> 
         let to = to.join(entry.file_name());
         if entry.path().is_dir() {
             mirror(&entry.path(), &to, bring)?;
-        } else {
+        } else if !to.exists() {
             bring(&entry.path(), &to)?;
         }
     }

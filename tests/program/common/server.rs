@@ -1,19 +1,20 @@
 //! A `gavel serve` process for one test, with its own port and data. It is removed when the test
 //! ends.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use super::process::{Process, StartFailure, command, did_not_start};
+use super::{backends, languages};
 
 /// The built program.
 pub(crate) const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
 
 /// A running server.
 pub(crate) struct Server {
-    child: Child,
-    url: String,
+    process: Process,
     options: Options,
     // Declared last, so that the data outlives the process.
     dir: tempfile::TempDir,
@@ -31,11 +32,11 @@ pub(crate) struct Options {
     pub(crate) started_in: Option<PathBuf>,
     /// The data directory. By default, it is next to the log.
     pub(crate) data: Option<PathBuf>,
-    /// `key=value` for `--set`.
+    /// `key=value` for `--set`. Without `languages.only`, the server has [`languages::DEFAULT`].
     pub(crate) set: Vec<String>,
     /// Environment variables.
     pub(crate) env: Vec<(String, String)>,
-    /// Whether the server runs all language self-tests itself instead of using cached results.
+    /// Whether the server runs its language self-tests itself instead of using cached results.
     pub(crate) tests_languages: bool,
 }
 
@@ -59,23 +60,17 @@ impl Server {
 
     /// Starts a server and waits until it listens. Returns its exit status and log if it exits
     /// first.
-    pub(crate) fn try_start(options: Options) -> Result<Self, (ExitStatus, String)> {
+    pub(crate) fn try_start(options: Options) -> Result<Self, StartFailure> {
         let dir = tempfile::tempdir().unwrap();
         if !options.tests_languages {
-            super::languages::recall(&options.data(dir.path()));
+            languages::recall(&options.data(dir.path()), &options.set);
         }
-        let (child, url) = spawn(dir.path(), &options)?;
+        let process = spawn(dir.path(), &options)?;
         Ok(Self {
-            child,
-            url,
+            process,
             options,
             dir,
         })
-    }
-
-    /// `http://127.0.0.1:PORT`.
-    pub(crate) fn url(&self) -> &str {
-        &self.url
     }
 
     /// Returns the data directory.
@@ -83,17 +78,9 @@ impl Server {
         self.options.data(self.dir.path())
     }
 
-    /// Kills the process and waits for it to exit.
-    pub(crate) fn kill(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
-    }
-
     /// Restarts the server with the same data, on another port.
     pub(crate) fn start_again(&mut self) {
-        let (child, url) = spawn(self.dir.path(), &self.options).unwrap_or_else(did_not_start);
-        self.child = child;
-        self.url = url;
+        self.process = spawn(self.dir.path(), &self.options).unwrap_or_else(did_not_start);
     }
 
     /// Sends SIGTERM and waits for the process to exit.
@@ -101,52 +88,19 @@ impl Server {
         self.signal(rustix::process::Signal::TERM);
         self.wait(Duration::from_secs(30))
     }
+}
 
-    /// Returns the process id.
-    pub(crate) fn pid(&self) -> u32 {
-        self.child.id()
-    }
+impl Deref for Server {
+    type Target = Process;
 
-    /// Sends a signal.
-    pub(crate) fn signal(&self, signal: rustix::process::Signal) {
-        let pid = rustix::process::Pid::from_child(&self.child);
-        rustix::process::kill_process(pid, signal).unwrap();
-    }
-
-    /// Waits for the process to exit.
-    pub(crate) fn wait(&mut self, max_wait: Duration) -> ExitStatus {
-        let deadline = Instant::now() + max_wait;
-        loop {
-            if let Some(status) = self.child.try_wait().unwrap() {
-                return status;
-            }
-            assert!(
-                Instant::now() < deadline,
-                "the server did not end:\n{}",
-                self.log()
-            );
-            std::thread::sleep(Duration::from_millis(10));
-        }
-    }
-
-    /// Returns the log so far.
-    pub(crate) fn log(&self) -> String {
-        std::fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
+    fn deref(&self) -> &Process {
+        &self.process
     }
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        self.child.kill().ok();
-        self.child.wait().ok();
-        if std::thread::panicking() {
-            let log = self.log();
-            let from = log.len().saturating_sub(8_000);
-            eprintln!(
-                "--- end of the server's log\n{}",
-                log.get(from..).unwrap_or(&log)
-            );
-        }
+impl DerefMut for Server {
+    fn deref_mut(&mut self) -> &mut Process {
+        &mut self.process
     }
 }
 
@@ -166,23 +120,9 @@ fn directories(dir: &Path, options: &Options) -> Vec<PathBuf> {
     flags
 }
 
-fn did_not_start<T>((status, log): (ExitStatus, String)) -> T {
-    panic!("the server did not start ({status}):\n{log}")
-}
-
-fn spawn(dir: &Path, options: &Options) -> Result<(Child, String), (ExitStatus, String)> {
-    let log = File::options()
-        .create(true)
-        .append(true)
-        .open(dir.join("log"))
-        .unwrap();
-    // Use a service's umask, so that files are private unless the server sets their mode.
-    let mut command = Command::new("/bin/sh");
-    command
-        .args(["-c", "umask 077; exec \"$0\" \"$@\"", GAVEL])
-        .args(["serve", "--listen", "127.0.0.1:0"])
-        .arg("--data")
-        .arg(options.data(dir));
+fn spawn(dir: &Path, options: &Options) -> Result<Process, StartFailure> {
+    let mut command = command(GAVEL.as_ref(), "serve", &options.data(dir));
+    command.args(["--listen", "127.0.0.1:0"]);
     if options.started_in.is_none() {
         command.args(directories(dir, options));
     }
@@ -190,35 +130,12 @@ fn spawn(dir: &Path, options: &Options) -> Result<(Child, String), (ExitStatus, 
     command.envs([
         ("GAVEL_WARM_PREAMBLE_CACHE", "0"),
         ("GAVEL_WARM_SPARE_COMPILERS", "0"),
+        ("GAVEL_LANGUAGES_ONLY", languages::DEFAULT),
     ]);
-    for set in &options.set {
+    for set in backends::default_settings().iter().chain(&options.set) {
         command.args(["--set", set]);
     }
-    // Remove the tests' own variables, because the program rejects unknown ones.
-    let of_tests =
-        |name: &String| name.starts_with("GAVEL_TEST_") || name.starts_with("GAVEL_RABBITMQ_");
-    for name in std::env::vars().map(|(name, _)| name).filter(of_tests) {
-        command.env_remove(name);
-    }
-    let mut child = command
-        .envs(options.env.iter().cloned())
-        .current_dir(options.started_in.as_deref().unwrap_or(dir))
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(log)
-        .spawn()
-        .unwrap();
-    let mut line = String::new();
-    BufReader::new(child.stdout.take().unwrap())
-        .read_line(&mut line)
-        .unwrap();
-    let Some(url) = line.trim().strip_prefix("listening on ") else {
-        if !line.is_empty() {
-            child.kill().ok();
-        }
-        let status = child.wait().unwrap();
-        let log = std::fs::read_to_string(dir.join("log")).unwrap_or_default();
-        return Err((status, line + &log));
-    };
-    Ok((child, url.to_owned()))
+    command.envs(options.env.iter().cloned());
+    command.current_dir(options.started_in.as_deref().unwrap_or(dir));
+    Process::start(command, "serve", dir.join("log"))
 }

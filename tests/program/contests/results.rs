@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::{Arena, RIGHT, WRONG, in_minutes};
 use crate::common::http::post_bytes;
 use crate::common::people::{Caller, admin, gavel};
+use crate::common::waiting::until;
 
 const HOSTILE: &str = "=1+1;@A1 <script>\"Ö\"";
 const LOGO: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01";
@@ -250,7 +251,7 @@ fn exports_feeds_and_the_resolver_agree_with_the_live_scoreboard() {
     );
     let accept = json!({"type": "override", "submission": wrong["submissions"][0]["id"], "verdict": "AC", "reason": "r"});
     arena.ok(&arena.judge, "POST decisions", &accept);
-    crate::access::until("the override counts", || public()[0]["totalTime"] == 65);
+    until("the override counts", || public()[0]["totalTime"] == 65);
     arena.edit(&json!({"pauses": [{"from": in_minutes(-57), "until": in_minutes(-55)}]}));
     for prefix in ["api", "api/2026-01"] {
         let line = format!("GET /{prefix}/contests/final/event-feed?stream=false");

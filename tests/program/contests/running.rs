@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{Arena, RIGHT, WRONG, in_minutes};
 use crate::common::people::{Caller, admin};
 use crate::common::server::Options;
+use crate::common::waiting::until;
 
 #[test]
 fn a_contest_runs_from_its_creation_to_final_results_without_a_restart() {
@@ -233,7 +234,7 @@ fn a_rejudging_includes_submissions_that_have_no_verdict_yet() {
     let made = arena.ok(&arena.organiser, "POST rejudgings", &selection);
     assert_eq!([&made["total"], &made["skipped"]], [1, 0]);
     let path = format!("rejudgings/{}", made["id"].as_str().unwrap());
-    crate::access::until("it is ready", || {
+    until("it is ready", || {
         arena.get(&arena.judge, &path)["status"] == "ready"
     });
     arena.ok(&arena.judge, &format!("POST {path}/apply"), &Value::Null);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::Output;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -14,6 +14,9 @@ use crate::common::people::{Caller, gavel, try_admin};
 use crate::common::rejudging::{Jury, RIGHT, expect, text};
 use crate::common::seaweed::{SECRET_KEY, Seaweed, local_artifacts};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::within;
+
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const OUTAGE: &str = "object_store_unavailable";
 
@@ -32,14 +35,6 @@ fn admin(s3: &Seaweed, data: &Path, line: &str) -> Output {
     command.arg(data).envs(s3.env()).output().unwrap()
 }
 
-fn until(what: &str, holds: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !holds() {
-        assert!(Instant::now() < deadline, "not in time: {what}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
 fn metric(server: &Server, name: &str) -> f64 {
     let (all, name) = (
         get(server.url(), "/metrics").text,
@@ -53,7 +48,7 @@ fn metric(server: &Server, name: &str) -> f64 {
 }
 
 fn wait_for_eviction(server: &Server) {
-    until("all files are moved", || {
+    within("all files are moved", WAIT_TIMEOUT, || {
         local_artifacts(&server.data()) == 0
     });
 }
@@ -118,7 +113,7 @@ fn killing_the_object_store_stops_no_judging_and_loses_nothing() {
     s3.freeze();
     judged.extend([1, 1000].map(|n| judge(&server, n)));
     s3.kill();
-    until("the outage and the backlog show", || {
+    within("the outage and the backlog show", WAIT_TIMEOUT, || {
         metric(&server, "failing") == 1.0 && metric(&server, "backlog_seconds") > 0.0
     });
     let evicted = judged[0].1.clone();
@@ -157,7 +152,7 @@ fn killing_the_object_store_stops_no_judging_and_loses_nothing() {
     }
     assert_eq!(jury.get(url, &format!("runs/{run}"))["stdout"], stdout);
     assert_eq!(replay(url, &run, "verdict")["runs"][0]["stdout"], stdout);
-    until("the gauges recover", || {
+    within("the gauges recover", WAIT_TIMEOUT, || {
         metric(&server, "failing") + metric(&server, "backlog_seconds") == 0.0
     });
     assert!(!server.log().contains(SECRET_KEY));
@@ -189,7 +184,7 @@ fn a_waiting_source_stays_on_disk_and_expired_outputs_leave_the_bucket() {
     );
 
     let server = again("object_store.keep_local=1s");
-    until("the run's files are moved", || {
+    within("the run's files are moved", WAIT_TIMEOUT, || {
         local_artifacts(&server.data()) == 1
     });
     assert_eq!(s3.keys("site").len(), 2);
@@ -201,12 +196,14 @@ fn a_waiting_source_stays_on_disk_and_expired_outputs_leave_the_bucket() {
         "object_store.access_key_id=x",
     ] {
         let server = again(setting);
-        until(setting, || metric(&server, "failing") == 1.0);
+        within(setting, WAIT_TIMEOUT, || metric(&server, "failing") == 1.0);
         get(server.url(), &format!("/api/v1/runs/{run}")).refused(503, OUTAGE);
     }
 
     let server = again("retention.keep_output_seconds=1");
-    until("the output is deleted", || s3.keys("site").len() == 1);
+    within("the output is deleted", WAIT_TIMEOUT, || {
+        s3.keys("site").len() == 1
+    });
     assert_eq!(
         jury.get(server.url(), &format!("runs/{run}"))["outputExpired"],
         true
@@ -236,7 +233,7 @@ fn an_old_directory_moves_to_a_bucket_and_is_restored_from_a_backup_there() {
         env: s3.env(),
         ..site.options_for(&data)
     });
-    until("the source is moved", || {
+    within("the source is moved", WAIT_TIMEOUT, || {
         files(&artifacts) == [Path::new("object-store-id")]
     });
     assert_eq!(site.responses(&server), expected);
@@ -329,7 +326,9 @@ fn an_export_reads_the_bucket_and_an_erasure_during_an_outage_empties_it_later()
     drop(refused);
     assert_eq!(s3.keys("site").len(), 2);
     server.start_again();
-    until("the objects are deleted", || s3.keys("site").is_empty());
+    within("the objects are deleted", WAIT_TIMEOUT, || {
+        s3.keys("site").is_empty()
+    });
 }
 
 #[test]

@@ -4,9 +4,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 use super::{run, server};
-use crate::access::until;
 use crate::common::left::descendants;
 use crate::common::server::Server;
+use crate::common::waiting::until;
 
 /// Prints the state that [`CHANGES`] change.
 const STATE: &str = "import resource, signal

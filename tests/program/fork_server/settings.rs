@@ -8,10 +8,10 @@ use judging::times::format_time;
 use serde_json::{Value, json};
 
 use super::{finished, server};
-use crate::access::until;
 use crate::answers::judged;
 use crate::common::http::{ask, post};
 use crate::common::server::GAVEL;
+use crate::common::waiting::until;
 
 /// Prints whether it was forked: only a parent is started without `-E`.
 const IS_FORKED: &str = "import sys\nprint('-E' not in sys.orig_argv)\n";

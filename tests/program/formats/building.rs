@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use judging::packages::{Leniency, members, pack};
 use rustix::process::{Pid, Signal, kill_process};
@@ -14,6 +14,7 @@ use tempfile::TempDir;
 use super::gavel;
 use crate::common::http::{get, post, post_bytes};
 use crate::common::server::{GAVEL, Options, Server};
+use crate::common::waiting::within;
 
 const GENERATOR: &str = r#"#include <stdio.h>
 #include <string.h>
@@ -126,15 +127,6 @@ impl Problem {
     }
 }
 
-#[track_caller]
-fn wait_until(is_so: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !is_so() {
-        assert!(Instant::now() < deadline, "timed out");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
 fn zip(root: &Path) -> Vec<u8> {
     let mut archive = std::io::Cursor::new(Vec::new());
     let members = members(root, &Leniency::default()).unwrap();
@@ -155,7 +147,9 @@ fn tests_are_built_once_and_survive_an_interruption() {
         .arg(&problem.cache)
         .stderr(Stdio::piped());
     let judge = judge.spawn().unwrap();
-    wait_until(|| problem.built("in").0.len() == 2);
+    within("two inputs are built", Duration::from_secs(120), || {
+        problem.built("in").0.len() == 2
+    });
     kill_process(Pid::from_child(&judge), Signal::INT).unwrap();
     let output = judge.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
@@ -300,7 +294,7 @@ fn a_build_uses_every_slot_and_gives_one_back_to_a_submission() {
     assert_eq!(accepted.status, 202, "{accepted:?}");
     let job = accepted.header("location").unwrap();
     let state = || get(url, job).json();
-    wait_until(|| {
+    within("every slot is busy", Duration::from_secs(120), || {
         let is_generating = state()["step"].as_str().unwrap().starts_with("generating");
         is_generating && get(url, "/api/v1/system").json()["pools"][0]["busy"] == 2
     });
@@ -310,6 +304,8 @@ fn a_build_uses_every_slot_and_gives_one_back_to_a_submission() {
     // Had the run waited for a generator to reach its limit, the job would have failed.
     assert_eq!(state()["status"], "running");
     post(url, &format!("{job}/cancel"), &json!({}), &[]);
-    wait_until(|| get(url, "/api/v1/system").json()["pools"][0]["busy"] != 2);
+    within("a slot is free", Duration::from_secs(120), || {
+        get(url, "/api/v1/system").json()["pools"][0]["busy"] != 2
+    });
     assert_eq!(state()["status"], "cancelled");
 }

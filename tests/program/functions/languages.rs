@@ -7,10 +7,10 @@ use actors::judge::starter_code;
 use sandboxes::languages::Catalogue;
 use serde_json::{Value, json};
 
-use super::{check, judge, serve};
+use super::{check, judge};
 use crate::common::backends;
 use crate::common::functions::{identity, package};
-use crate::common::server::Server;
+use crate::common::server::{Options, Server};
 
 /// Solutions of `tagWords(words, numbers, isTagged)`. It returns the words, each followed by `é` if
 /// `isTagged` is set, and then each number minus one in decimal. Every body is on one line.
@@ -144,6 +144,16 @@ impl Fixture {
         }
     }
 
+    fn native(language: &'static str) -> Self {
+        Self::new(language, |dir| {
+            let options = Options {
+                problems: vec![dir.to_owned()],
+                ..Options::default()
+            };
+            Server::start(options.with(&format!("languages.only={language}")))
+        })
+    }
+
     /// Judges the starter code with `body` in the function and `more` after it.
     fn judge(&self, problem: &str, body: &str, more: &str) -> Value {
         let package = judging::packages::load(&self.dir.path().join(problem)).unwrap();
@@ -172,7 +182,7 @@ impl Fixture {
 }
 
 fn check_language(language: &'static str, solutions: &Solutions) -> Fixture {
-    let fixture = Fixture::new(language, serve);
+    let fixture = Fixture::native(language);
     let right = fixture.judge("tag", solutions.right, "");
     check(&right, "AC", "/runs/0/returnValue", "[\"aé\"]");
     assert_eq!(right["runs"][0]["stdout"], "");
@@ -203,7 +213,7 @@ fn python() {
 
 #[test]
 fn pypy() {
-    Fixture::new("pypy3", serve).check_printing(&PYTHON);
+    Fixture::native("pypy3").check_printing(&PYTHON);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{Open, base64, has, merged, rows};
 use crate::common::http::{Response, ask, post_bytes};
+use crate::common::waiting::until;
 
 const API: &str = "/jobe/index.php/restapi";
 
@@ -132,11 +133,9 @@ fn parameters_and_outcomes_are_those_of_jobe() {
 
 #[test]
 fn each_language_has_the_commands_of_jobe() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=c,cpp,java,javascript,pascal,php,python3"]);
     check(&open, COMPILED);
-    let ids = [
-        "c", "cpp", "java", "nodejs", "octave", "pascal", "php", "python3",
-    ];
+    let ids = ["c", "cpp", "java", "nodejs", "pascal", "php", "python3"];
     has(
         &open.get(&format!("{API}/languages")),
         &json!(ids.map(|id| [id, "~."])),
@@ -145,7 +144,7 @@ fn each_language_has_the_commands_of_jobe() {
 
 #[test]
 fn java_finds_its_class_and_its_support_files() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=java"]);
     let helper = "class Main { static int n = 7; public static void main(String[] a) {} }";
     put(&open, "helper00", base64(helper));
     put(&open, "library0", super::zip([("data.txt", "A")]));
@@ -249,7 +248,7 @@ fn mistakes_overload_and_failures_are_reported_as_in_jobe() {
     std::thread::scope(|scope| {
         let asking = scope.spawn(|| run(&open, &valid));
         let token = || open.get("/judge0/submissions")["submissions"][0]["token"].clone();
-        crate::access::until("it waits", || token().is_string());
+        until("it waits", || token().is_string());
         open.ask(&format!(
             "POST /api/v1/submissions/{}/cancel",
             token().as_str().unwrap()
@@ -268,6 +267,8 @@ mod rare_languages {
 
     #[test]
     fn octave_has_the_command_of_jobe() {
-        check(&Open::with(&[]), OCTAVE);
+        let open = Open::with(&["languages.only=octave"]);
+        check(&open, OCTAVE);
+        assert_eq!(open.get(&format!("{API}/languages"))[0][0], "octave");
     }
 }

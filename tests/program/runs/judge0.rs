@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{Open, base64, has, merged, rows, zip};
 use crate::common::http::post_bytes;
 use crate::common::receiver::{OK, Receiver};
+use crate::common::waiting::until;
 
 /// Each row has a submission (in Bash by default), its status and other expected fields.
 const STATUSES: &str = r#"
@@ -61,7 +62,7 @@ fn each_status_is_reached() {
         .take();
     let status =
         || open.get(&format!("/judge0/submissions/{}", token.as_str().unwrap()))["status"].take();
-    crate::access::until("it runs", || {
+    until("it runs", || {
         status() == json!({"id": 2, "description": "Processing"})
     });
 }
@@ -135,7 +136,7 @@ fn base64_is_rubys_and_callbacks_are_put() {
 /// Both poll.
 #[test]
 fn the_requests_of_its_pages_work() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=c,cpp,python3,bash,java,rust"]);
     let source = "#include <stdio.h>\nint main() { putchar(getchar()); }";
     let page = json!({
         "source_code": source, "language_id": "50", "stdin": "a", "expected_output": "a", "number_of_runs": "1", "cpu_time_limit": "2",
@@ -158,7 +159,7 @@ fn the_requests_of_its_pages_work() {
                 made["token"].as_str().unwrap()
             ))
         };
-        crate::access::until("it ends", || read()["status"]["id"].as_u64() > Some(2));
+        until("it ends", || read()["status"]["id"].as_u64() > Some(2));
         has(
             &read(),
             &json!({"status": {"id": 3}, "stdout": stdout, "compile_output": null}),

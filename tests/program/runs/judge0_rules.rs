@@ -85,6 +85,7 @@ fn refuses(open: &Open, line: &str, status: impl Into<Value>, error: impl Into<V
 #[test]
 fn each_field_has_its_default_and_its_messages() {
     let open = Open::with(&[
+        "languages.only=c,cpp,python3,bash,java,rust",
         IDLE,
         "judge0.settings=ALLOWED_LANGUAGES_FOR_COMPILER_OPTIONS=C C++ Java",
     ]);

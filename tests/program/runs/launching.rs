@@ -68,30 +68,8 @@ fn made_by(script: &str) -> Vec<u8> {
 }
 
 #[test]
-fn judge0_and_piston_name_files_and_report_crashes() {
-    let open = Open::with(&[]);
-    for [id, source, files, wanted] in rows(JUDGE0) {
-        let body = json!({"language_id": id, "source_code": source, "additional_files": zip(texts(&files))});
-        has(&judge0(&open, &body), &wanted);
-    }
-    has(
-        &open.get("/judge0/languages/71"),
-        &json!({"source_file": "script.py"}),
-    );
-    let joined = json!({"language_id": 46, "source_code": "kill -FPE $$", "redirect_stderr_to_stdout": true});
-    has(
-        &judge0(&open, &joined),
-        &json!({"stdout": "~Floating point exception", "stderr": null}),
-    );
-    has(
-        &piston(&open, "bash", "basename $0; kill -SEGV $$"),
-        &json!({"stdout": "file0.code\n", "code": 139, "stderr": "~Segmentation fault"}),
-    );
-}
-
-#[test]
 fn judge0_runs_sql_on_the_supplied_database() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=sqlite"]);
     let database = made_by("sqlite3 made 'create table t(a); insert into t values (2)'");
     let source = "insert into t values (3);\nwrong;\nselect sum(a) from t;";
     let body = json!({"language_id": 82, "source_code": source, "additional_files": zip([("db.sqlite", database)])});
@@ -131,7 +109,7 @@ fn a_plain_build_and_a_contest_build_do_not_share_a_cache_entry() {
 
 #[test]
 fn sandboxfusion_has_its_imports_libraries_and_class_path() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=cpp,csharp,java,typescript"]);
     for [language, code, files, wanted] in rows(SANDBOXFUSION) {
         let files = Value::from_iter(texts(&files).map(|(name, text)| (name, base64(text))));
         has(
@@ -153,4 +131,30 @@ fn sandboxfusion_has_its_imports_libraries_and_class_path() {
     );
     let body = json!({"language_id": 62, "source_code": code, "additional_files": jar});
     has(&judge0(&open, &body), &json!({"stdout": "5"}));
+}
+
+mod rare_languages {
+    use super::*;
+
+    #[test]
+    fn judge0_and_piston_name_files_and_report_crashes() {
+        let open = Open::with(&["languages.only=c,cpp,python3,bash,javascript,perl,r"]);
+        for [id, source, files, wanted] in rows(JUDGE0) {
+            let body = json!({"language_id": id, "source_code": source, "additional_files": zip(texts(&files))});
+            has(&judge0(&open, &body), &wanted);
+        }
+        has(
+            &open.get("/judge0/languages/71"),
+            &json!({"source_file": "script.py"}),
+        );
+        let joined = json!({"language_id": 46, "source_code": "kill -FPE $$", "redirect_stderr_to_stdout": true});
+        has(
+            &judge0(&open, &joined),
+            &json!({"stdout": "~Floating point exception", "stderr": null}),
+        );
+        has(
+            &piston(&open, "bash", "basename $0; kill -SEGV $$"),
+            &json!({"stdout": "file0.code\n", "code": 139, "stderr": "~Segmentation fault"}),
+        );
+    }
 }

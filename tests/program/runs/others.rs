@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Open, has, merged, rows};
+use crate::common::waiting::until;
 
 /// A program in Python; SandboxFusion's `status` and `run_result`; Piston's `run`; Dify's `data`.
 const OUTCOMES: &str = r#"
@@ -88,7 +89,7 @@ fn each_outcome_is_said_in_the_words_of_each() {
 
 #[test]
 fn each_field_is_read() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=c,cpp,python3,bash,java,javascript"]);
     for (route, table) in ROUTES.iter().zip([SANDBOXFUSION, PISTON, DIFY]) {
         for [body, status, wanted] in rows(table) {
             let response = open.post(
@@ -163,7 +164,7 @@ fn what_never_runs_is_no_fault_of_the_program() {
     {
         std::thread::scope(|scope| {
             let asking = scope.spawn(|| open.post(route, &body));
-            crate::access::until("it waits", || newest()["status"]["id"] == 1);
+            until("it waits", || newest()["status"]["id"] == 1);
             open.ask(&format!(
                 "POST /api/v1/submissions/{}/cancel",
                 newest()["token"].as_str().unwrap()

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::{Open, bash, has, merged, rows, zip};
 use crate::common::feed::Feed;
 use crate::common::people::gavel;
+use crate::common::waiting::until;
 
 const FREE: &str = "admission.user_bucket.burst=1000";
 
@@ -49,7 +50,7 @@ const OUTCOMES: &str = r##"
 
 #[test]
 fn each_run_has_its_outcome() {
-    let open = Open::with(&[FREE]);
+    let open = Open::with(&["languages.only=c,cpp,python3,bash,java", FREE]);
     let run = |body| {
         open.post(
             "/api/v1/runs?wait=25",
@@ -88,7 +89,7 @@ fn a_run_is_followed_and_its_large_output_expires() {
     );
     let beside = || crate::common::seaweed::local_artifacts(&open.server.data());
     assert_eq!(beside(), 1);
-    crate::access::until("the output goes", || beside() == 0);
+    until("the output goes", || beside() == 0);
     has(
         &open.ended(id),
         &json!({"outcome": "OK", "stdout": null, "outputExpired": true, "stderr": "small\n"}),

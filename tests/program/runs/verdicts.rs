@@ -15,7 +15,7 @@ fn run(open: &Open, body: &Value) -> Value {
 
 #[test]
 fn a_failed_assertion_fails_on_sandboxfusion() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=csharp,php,rust"]);
     let csharp = |body: &str| format!("using System.Diagnostics; class A {{ {body} }}");
     for (language, code, exit_code) in [
         (
@@ -58,7 +58,7 @@ fn a_failed_assertion_fails_on_sandboxfusion() {
 
 #[test]
 fn judge0_and_piston_make_debug_builds() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=haskell,rust"]);
     let haskell = "import Control.Exception\nmain = assert False (return ())\n";
     for (id, source, options, status) in [
         (73, RUST_OVERFLOW, "", "~Runtime Error"),
@@ -94,7 +94,7 @@ fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
 
 #[test]
 fn a_run_without_expected_output_is_mle_only_if_a_thread_died() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=java,python3"]);
     let source = r#"public class Main { public static void main(String[] a) {
         Runnable allocate = () -> System.out.println(new long[1 << 29].length);
         if (a[0].equals("dies")) new Thread(allocate).start();
@@ -112,7 +112,7 @@ fn a_run_without_expected_output_is_mle_only_if_a_thread_died() {
 
 #[test]
 fn runs_explain_invisible_characters_and_print_no_warnings() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=pypy3"]);
     let body = json!({"language": "pypy3", "source": "print('1\\xa02')", "expectedOutput": "1 2"});
     has(
         &run(&open, &body),

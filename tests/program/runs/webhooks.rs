@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::{Open, bash, has, merged};
-use crate::access::until;
 use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
+use crate::common::waiting::until;
 
 const BREAKS_OFF: &str = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nha";
 const REDIRECTS: &str =

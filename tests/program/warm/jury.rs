@@ -8,7 +8,7 @@ use std::process::Command;
 use judging::text::for_compilers;
 use serde_json::{Value, json};
 
-use super::{Compiled, Pair, finish, observe, precompile, program, run, wait_for_spare};
+use super::{Compiled, Pair, finish, observe, only, precompile, program, run, wait_for_spare};
 use crate::common::server::Options;
 
 /// The entries of a directory, or else the path itself.
@@ -63,7 +63,7 @@ fn compare(package: &Path) -> usize {
     assert!(copy.status().unwrap().success());
     let pair = Pair::start(Options {
         problems: vec![dir.path().to_owned()],
-        ..Options::default()
+        ..only("c,cpp,python3,pypy3,bash,java,kotlin")
     });
     let (mut seen, mut warm) = (HashSet::new(), 0);
     for path in entries(&package.join("submissions"))

@@ -3,7 +3,8 @@
 use serde_json::json;
 
 use super::Compiled::{Plainly, Repeated, Warm};
-use super::{Pair, enabled, metric, only, precompile, program, run, start, stored, wait_until};
+use super::{Pair, WAIT_TIMEOUT, enabled, metric, only, precompile, program, run, start, stored};
+use crate::common::waiting::within;
 
 const PREAMBLE: &str = "#pragma GCC optimize(\"Ofast\")
 #pragma GCC target(\"sse4.2,popcnt\")
@@ -95,7 +96,7 @@ int main() {
     return glob("{/opt/prepared,/box}/{*,*/*,.preamble}/header.h", GLOB_BRACE, 0, &found) == 0;
 }"#;
     assert_eq!(run(&server, &program("cpp", other))["outcome"], "OK");
-    wait_until("the preamble is deleted", || {
+    within("the preamble is deleted", WAIT_TIMEOUT, || {
         stored(&server).is_empty() && metric(&server, "gavel_preamble_bytes") == 0
     });
 }

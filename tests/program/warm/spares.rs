@@ -6,10 +6,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::Compiled::{Plainly, Repeated, Warm};
-use super::{Pair, enabled, metric, observe, only, program, run, start};
-use super::{wait_for_spare, wait_until};
+use super::wait_for_spare;
+use super::{Pair, WAIT_TIMEOUT, enabled, metric, observe, only, program, run, start};
 use crate::common::http::get;
 use crate::common::server::Server;
+use crate::common::waiting::within;
 
 fn java(statements: &str) -> Value {
     let main = format!("public static void main(String[] args) {{ {statements} }}");
@@ -90,16 +91,22 @@ fn warming_up_yields_and_an_unused_compiler_is_released() {
     let server = start(enabled(only("java")).with("warm.idle_timeout=15s"));
     run(&server, &java(""));
     // A stopped warm-up would keep the only slot until its timeout.
-    wait_until("the warm-up has begun", || {
+    within("the warm-up has begun", WAIT_TIMEOUT, || {
         process(&server).is_some_and(|pid| kill_process(pid, Signal::STOP).is_ok())
     });
     assert_eq!(run(&server, &java(";"))["outcome"], "OK");
     assert!(!server.log().contains("failed to start a spare"));
-    wait_until("the next warm-up has begun", || process(&server).is_some());
-    wait_until("the compiler and its memory are released", || {
-        let system = get(server.url(), "/api/v1/system").text;
-        process(&server).is_none() && system.contains("\"memoryUsedBytes\":0")
+    within("the next warm-up has begun", WAIT_TIMEOUT, || {
+        process(&server).is_some()
     });
+    within(
+        "the compiler and its memory are released",
+        WAIT_TIMEOUT,
+        || {
+            let system = get(server.url(), "/api/v1/system").text;
+            process(&server).is_none() && system.contains("\"memoryUsedBytes\":0")
+        },
+    );
     assert_eq!(metric(&server, "gavel_spare_compilers"), 0);
 }
 

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{WorkspaceFixture, shell};
-use crate::access::until;
 use crate::common::http::get;
+use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 
 /// Responds with the number of its starts. Some paths make it exit afterwards.

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{WorkspaceFixture, groups, shell};
-use crate::access::until;
 use crate::common::http::{ask, delete, get, post};
+use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, make, visit, when};
 
 /// An app that echoes the request and sets a cookie for other hosts.

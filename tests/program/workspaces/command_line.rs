@@ -2,6 +2,7 @@
 
 use super::{WorkspaceFixture, shell};
 use crate::common::server::GAVEL;
+use crate::common::waiting::until;
 
 struct Window<'a>(&'a WorkspaceFixture);
 
@@ -20,7 +21,7 @@ impl<'a> Window<'a> {
     }
 
     fn shows(&self, parts: &[&str]) {
-        crate::access::until(&parts.join(" … "), || {
+        until(&parts.join(" … "), || {
             self.tmux("capture-pane -p")
                 .lines()
                 .any(|line| parts.iter().all(|it| line.contains(it)))

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::{SHELL, WorkspaceFixture};
-use crate::access::until;
 use crate::common::http::{delete, get, post};
 use crate::common::people::admin;
+use crate::common::waiting::until;
 use crate::common::workspaces::ALL;
 
 /// Returns whether a workspace has its record and its recording.

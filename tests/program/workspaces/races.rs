@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use workspaces::state::{Reason, Status, Workspace};
 
 use super::{SHELL, WorkspaceFixture, groups, shell};
-use crate::access::until;
 use crate::common::feed::{Feed, types};
 use crate::common::http::{ask, get, post};
+use crate::common::waiting::until;
 use crate::common::workspaces::{TerminalClient, when};
 
 /// Stands in for Elide, and builds with the repository's script.

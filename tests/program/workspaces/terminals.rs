@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{SHELL, WorkspaceFixture, groups};
-use crate::access::until;
 use crate::common::http::{delete, get, post};
+use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, TerminalClient, make, when};
 
 fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::builders::{TOP, own_cpu, race};
 use super::{WorkspaceFixture, shell};
-use crate::access::until;
 use crate::common::http::{delete, get, post};
+use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, when};
 
 #[test]

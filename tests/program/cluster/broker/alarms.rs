@@ -6,7 +6,8 @@ use rustix::process::Signal;
 
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 /// Clears the alarm even if the test fails, because other tests share the broker.
 struct Alarm<'a>(&'a Fixture, [&'static str; 2]);
@@ -34,7 +35,7 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     host.signal(Signal::CONT);
     // Admission refuses immediately and says when to retry.
     let mark = client::random();
-    until("the gateway answers 503", Duration::from_secs(20), || {
+    within("the gateway answers 503", Duration::from_secs(20), || {
         let began = Instant::now();
         let reply = client::submit(gateway.url(), &Program::right("late"), Some(&mark)).unwrap();
         assert!(
@@ -63,7 +64,7 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     // jobs stay in the queue.
     let queue = fixture.topology.job_queue("container", "normal");
     let mut quiet = (wire.ready(&queue), Instant::now());
-    until("nothing is pulled any more", WAIT_TIMEOUT, || {
+    within("nothing is pulled any more", WAIT_TIMEOUT, || {
         let now = wire.ready(&queue);
         if now != quiet.0 {
             quiet = (now, Instant::now());

@@ -5,7 +5,8 @@ use std::time::Duration;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 #[test]
 fn row_07_no_acknowledgement_goes_to_another_channel() {
@@ -21,7 +22,7 @@ fn row_07_no_acknowledgement_goes_to_another_channel() {
         held.push(fixture.submit(&Program::asleep(&format!("round {round}"), 3.0)));
         let ready = fixture.topology.job_queue("container", "normal");
         let wire = fixture.wire();
-        until("it is in hand", Duration::from_secs(30), || {
+        within("it is in hand", Duration::from_secs(30), || {
             wire.ready(&ready) == Some(0)
         });
         fixture.broker.ctl(1, &["close_all_connections", "a test"]);

@@ -6,7 +6,8 @@ use serde_json::json;
 use crate::cluster::fixture::client::{self, Acknowledged, Program};
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::wire::PublishResult;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 /// The capacity of the intake queue in messages.
 const FULL: usize = 5000;
@@ -68,7 +69,7 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     gateway.ready();
     let _host = fixture.judgehost("j1");
     let invalid = fixture.topology.invalid();
-    until("every wrong order is kept", WAIT_TIMEOUT * 3, || {
+    within("every wrong order is kept", WAIT_TIMEOUT * 3, || {
         wire.ready(&invalid) == Some(u32::try_from(wrong).unwrap())
     });
     fixture.all_agree(&[&gateway], &judged);

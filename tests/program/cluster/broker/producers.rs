@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 use super::proxy::Proxy;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::feed::Feed;
+use crate::common::waiting::within;
 
 /// A client that submits through the broker.
 struct Producer<'a> {
@@ -62,7 +63,7 @@ impl<'a> Producer<'a> {
     /// Waits for a reply of this type.
     fn expect_reply(&self, replies: &str, kind: &str) -> Value {
         let mut expect_reply = Value::Null;
-        until(kind, WAIT_TIMEOUT, || {
+        within(kind, WAIT_TIMEOUT, || {
             let Some((properties, body)) = self.wire.take(replies) else {
                 return false;
             };

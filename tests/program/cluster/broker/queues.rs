@@ -5,7 +5,8 @@ use lapin::types::{AMQPValue, FieldTable};
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::waiting::within;
 
 /// The `rabbitmqctl` arguments that list each queue's name, type and arguments.
 const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"];
@@ -51,7 +52,7 @@ fn row_02_no_lasting_queue_is_classic() {
 
 /// Requeues every delivery of a queue until the queue is empty.
 fn reject_until_gone(wire: &AmqpClient, queue: &str) {
-    until("the delivery limit is reached", WAIT_TIMEOUT, || {
+    within("the delivery limit is reached", WAIT_TIMEOUT, || {
         // Check on the same channel, because a requeued message is briefly missing from the counts.
         !wire.fetch_and_requeue(queue)
     });
@@ -79,13 +80,13 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     );
     wire.delete_queue(&dead);
     reject_until_gone(&wire, &fixture.topology.job_queue("container", "normal"));
-    until("it is in quarantine", WAIT_TIMEOUT, || {
+    within("it is in quarantine", WAIT_TIMEOUT, || {
         wire.ready(&quarantine) == Some(1)
     });
     reject_until_gone(&wire, &quarantine);
     // The dead letter cannot be delivered, and only the broker knows about it.
     let held = format!("{quarantine}\t1");
-    until("the broker counts it", WAIT_TIMEOUT, || {
+    within("the broker counts it", WAIT_TIMEOUT, || {
         let what = ["--quiet", "list_queues", "name", "messages"];
         let listed = fixture.broker.ctl(1, &what);
         listed.lines().any(|line| line == held)
@@ -96,7 +97,7 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     assert_eq!(verdict(&gateway, &lost.id, WAIT_TIMEOUT * 4), "JE");
     // The queue is also declared again if it is deleted while the gateway runs.
     wire.delete_queue(&dead);
-    until("the queue is declared again", WAIT_TIMEOUT, || {
+    within("the queue is declared again", WAIT_TIMEOUT, || {
         wire.ready(&dead).is_some()
     });
 }
@@ -159,7 +160,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
         arguments.insert(name.into(), value);
     }
     wire.declare(&full, arguments);
-    until("it is full", WAIT_TIMEOUT, || {
+    within("it is full", WAIT_TIMEOUT, || {
         wire.publish("", &full, Default::default(), b"{}") == PublishResult::Refused
     });
     wire.bind(&full, &exchange, "job.container.normal");
@@ -169,7 +170,7 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
     assert_ne!(reply.status, 202, "a nack is no confirm: {reply:?}");
     // A retry with the same key at another gateway finds the existing submission.
     let mut taken = None;
-    until("it is taken", WAIT_TIMEOUT, || {
+    within("it is taken", WAIT_TIMEOUT, || {
         let reply = client::submit(second.url(), &program, Some(&mark)).unwrap();
         taken = (reply.status == 202).then(|| reply.id());
         taken.is_some()

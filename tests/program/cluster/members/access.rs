@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 use super::looks::system;
 use super::replies::{order, producer, wait_for_reply};
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::owners::check_isolation;
 use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
+use crate::common::waiting::within;
 
 #[test]
 fn keys_and_sessions_hold_at_every_gateway() {
@@ -20,7 +21,7 @@ fn keys_and_sessions_hold_at_every_gateway() {
     let facing = fixture.member("gateway", "g2").set("http.listen=0.0.0.0:0");
     let (log, its_data) = (facing.log.clone(), facing.data.clone());
     let starting = std::thread::spawn(move || Member::start(facing, Default::default()));
-    until("it names the command", WAIT_TIMEOUT, || {
+    within("it names the command", WAIT_TIMEOUT, || {
         std::fs::read_to_string(&log)
             .is_ok_and(|log| log.contains("gavel admin init") && log.contains("attached"))
     });
@@ -29,7 +30,7 @@ fn keys_and_sessions_hold_at_every_gateway() {
     let second = starting.join().unwrap();
     let url = &second.url().replace("0.0.0.0", "127.0.0.1");
     let becomes = |who: &Caller, url: &str, role: &str| {
-        until(role, Duration::from_secs(5), || who.role(url) == role)
+        within(role, Duration::from_secs(5), || who.role(url) == role)
     };
     becomes(&Caller::default(), first.url(), "public");
 
@@ -73,7 +74,7 @@ fn keys_and_sessions_hold_at_every_gateway() {
 
     // A gateway with an empty disk must not be in open mode while it reads the stream.
     let fresh = fixture.start(fixture.member("gateway", "g3"));
-    until("it knows of accounts", WAIT_TIMEOUT, || {
+    within("it knows of accounts", WAIT_TIMEOUT, || {
         let response = Caller::default().offer(fresh.url(), &json!({}));
         assert!([401, 503].contains(&response.status), "{response:?}");
         response.status == 401
@@ -106,7 +107,7 @@ fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
     fixture
         .wire()
         .publish(&exchange, "host.gateway.elder", kind, message.as_bytes());
-    until("it is heard", WAIT_TIMEOUT, || {
+    within("it is heard", WAIT_TIMEOUT, || {
         system(&gateway).to_string().contains("elder")
     });
     waits_for_the_upgrade_of(&gateway, "elder");

@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::backends::break_and_restore_pool;
 use crate::common::people::Caller;
+use crate::common::waiting::within;
 
 #[test]
 fn a_quota_counts_at_all_gateways() {
@@ -18,7 +19,7 @@ fn a_quota_counts_at_all_gateways() {
             "submissions/{}",
             ada.submit(both[round % 2].url(), &json!({}))
         );
-        until("the other knows where it waits", WAIT_TIMEOUT, || {
+        within("the other knows where it waits", WAIT_TIMEOUT, || {
             ada.get(both[1 - round % 2].url(), &path).json()["queue"]["position"] == round + 1
         });
     }

@@ -6,9 +6,10 @@ use serde_json::json;
 
 use super::looks::{duplicates, view};
 use crate::cluster::fixture::client::{Acknowledged, Program};
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::post;
 use crate::common::left::descendants;
+use crate::common::waiting::within;
 
 #[test]
 fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
@@ -17,7 +18,7 @@ fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
     let endless = |mark| fixture.submit(&Program::asleep(mark, 4321.0));
     let cancel = |taken: Acknowledged| {
         let path = format!("/api/v1/submissions/{}/cancel", taken.id);
-        until("it is cancelled", WAIT_TIMEOUT, || {
+        within("it is cancelled", WAIT_TIMEOUT, || {
             post(second.url(), &path, &json!({}), &[("x-gavel-user", "ada")]).status == 200
         });
         Acknowledged {
@@ -37,10 +38,10 @@ fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
     fixture.all_agree(&[&first], &taken);
 
     let many = ["a", "b", "c", "d", "e"].map(endless);
-    until("it runs", WAIT_TIMEOUT, sleeps);
+    within("it runs", WAIT_TIMEOUT, sleeps);
     taken.extend(many.into_iter().rev().map(cancel));
     // Its limits would let it sleep for twenty seconds.
-    until("the sandboxes are dead", Duration::from_secs(10), || {
+    within("the sandboxes are dead", Duration::from_secs(10), || {
         !sleeps()
     });
     taken.push(fixture.submit(&Program::right("afterwards")));

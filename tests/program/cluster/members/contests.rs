@@ -4,8 +4,9 @@ use judging::ids::Timestamp;
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin};
+use crate::common::waiting::within;
 
 const RIGHT: &str = "read a b; echo $((a + b))";
 
@@ -27,7 +28,7 @@ impl Play {
     fn change(&self, gateways: &[&Member], rest: &str, body: &Value) {
         let changed = self.send(gateways[0], "POST", rest, body);
         for other in &gateways[1..] {
-            until("the change arrives", WAIT_TIMEOUT, || {
+            within("the change arrives", WAIT_TIMEOUT, || {
                 self.read(other, "") == changed
             });
         }
@@ -71,7 +72,7 @@ impl Play {
 
     /// Waits until a view shows each team with these numbers of solved and pending problems.
     fn shows(&self, at: &Member, view: &str, expected: &str) {
-        until(expected, WAIT_TIMEOUT, || {
+        within(expected, WAIT_TIMEOUT, || {
             let board = self.read(at, &format!("/scoreboard?view={view}"));
             let rows = board["rows"].as_array().into_iter().flatten().map(|row| {
                 let (team, pending) = (
@@ -133,7 +134,7 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
 
     first.start_again();
     first.ready();
-    until("it catches up", WAIT_TIMEOUT, || {
+    within("it catches up", WAIT_TIMEOUT, || {
         play.read(&first, "") == play.read(&second, "")
     });
     play.shows(&first, "public", "otters 1 0, late 0 1, newts 0 1");

@@ -10,7 +10,8 @@ use super::socket::Socket;
 use crate::cluster::fixture::client::{self, Acknowledged, Program};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::waiting::within;
 
 fn asleep(fixture: &Fixture, many: u32, seconds: f64) -> Vec<Acknowledged> {
     let one = |at| fixture.submit(&Program::asleep(&format!("sleeper {at}"), seconds));
@@ -28,7 +29,7 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
     let mut old = fixture.judgehost("j1");
     let new = fixture.judgehost("j2");
     let taken = asleep(&fixture, 12, 3.0);
-    until("both work", WAIT_TIMEOUT, || {
+    within("both work", WAIT_TIMEOUT, || {
         running(&first, "j1") == 2 && running(&first, "j2") == 2
     });
     let by = |host: &str| {
@@ -40,7 +41,7 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
     let before = by("j1");
     let began = Instant::now();
     old.signal(Signal::TERM);
-    until("it says that it ends", Duration::from_secs(3), || {
+    within("it says that it ends", Duration::from_secs(3), || {
         !old.is_ready()
     });
     assert!(old.lives(), "it finishes first");
@@ -71,7 +72,7 @@ fn row_28_what_does_not_end_in_time_is_given_back() {
     let mut old = fixture.start(start);
     old.ready();
     let taken = asleep(&fixture, 2, 12.0);
-    until("it works", WAIT_TIMEOUT, || running(&first, "j1") == 2);
+    within("it works", WAIT_TIMEOUT, || running(&first, "j1") == 2);
     let _new = fixture.judgehost("j2");
     let began = Instant::now();
     let status = old.terminate(Duration::from_secs(30));
@@ -108,7 +109,7 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
     load.take(2);
     let began = Instant::now();
     first.signal(Signal::TERM);
-    until(
+    within(
         "it says that it is not ready",
         Duration::from_secs(2),
         || {

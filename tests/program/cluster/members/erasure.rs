@@ -4,9 +4,10 @@
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin};
 use crate::common::rejudging::{Jury, LUCKY, expect};
+use crate::common::waiting::within;
 
 #[test]
 fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
@@ -19,7 +20,7 @@ fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
         let entry =
             json!({"problem": "own", "source": LUCKY, "contest": jury.contest, "team": team});
         let id = who.submit(first.url(), &entry);
-        until("the other gateway has the verdict", WAIT_TIMEOUT, || {
+        within("the other gateway has the verdict", WAIT_TIMEOUT, || {
             jury.verdicts(away.url(), std::slice::from_ref(&id)) == ["AC.1"]
         });
     }
@@ -27,7 +28,7 @@ fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
     expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
     // Erased submissions are hidden at once, so only the stopped store shows that they are gone.
     let has_only_bob = |mut gateway: Member| {
-        until("the erasure is finished", WAIT_TIMEOUT, || {
+        within("the erasure is finished", WAIT_TIMEOUT, || {
             jury.get(gateway.url(), "progress")["users"][0]["user"] == "bob"
                 && jury.get(gateway.url(), "admin/retention")["unfinishedErasures"] == json!([])
         });
@@ -74,7 +75,7 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
         .with("x-gavel-user", "ada")
         .submit(first.url(), &entry);
     expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
-    until("both are deleted", WAIT_TIMEOUT, || {
+    within("both are deleted", WAIT_TIMEOUT, || {
         jury.who
             .get(first.url(), &format!("submissions/{id}"))
             .status
@@ -87,7 +88,7 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
     fixture.wire().delete_queue(&fixture.topology.events());
     first.logs("the stream has everything again", WAIT_TIMEOUT);
     let new = fixture.gateway("g2");
-    until("the new gateway has the results", WAIT_TIMEOUT, || {
+    within("the new gateway has the results", WAIT_TIMEOUT, || {
         jury.get(new.url(), "progress") == progress
             && jury.row(new.url(), "otters")["numSolved"] == 1
     });

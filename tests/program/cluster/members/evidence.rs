@@ -6,9 +6,10 @@ use serde_json::{Value, json};
 use super::looks::{get, system, view};
 use super::uploads::upload;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::{Response, post};
 use crate::common::packages;
+use crate::common::waiting::within;
 
 fn offer(gateway: &Member, mut body: Value) -> Response {
     body["language"] = json!("bash");
@@ -70,7 +71,7 @@ fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
     upload(&fixture, &first, "own", "43");
     let rerun = format!("/api/v1/submissions/{id}/run-remaining");
     assert_eq!(post(first.url(), &rerun, &json!({}), &[]).status, 202);
-    until("the rerun ends", WAIT_TIMEOUT, || {
+    within("the rerun ends", WAIT_TIMEOUT, || {
         get(&second, &rerun).json()["status"] == "done"
     });
     let read = || {
@@ -80,7 +81,7 @@ fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
         )
         .json()
     };
-    until("the other gateway has the version", WAIT_TIMEOUT, || {
+    within("the other gateway has the version", WAIT_TIMEOUT, || {
         read()["packageAvailable"] == true
     });
     let evidence = read();
@@ -92,14 +93,14 @@ fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
     assert_eq!(found, ["AC", "42\n", "42"]);
 
     // A judgehost that announces no abilities stands in for an old one. It is also very slow.
-    until("j1 is calibrated", WAIT_TIMEOUT, || {
+    within("j1 is calibrated", WAIT_TIMEOUT, || {
         system(&first)["calibration"][0]["judgehost"] == "j1"
     });
     let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2});
     let old =
         json!({"role": "judgehost", "name": "old", "version": "0", "calibration": calibration});
     let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
-    until("the gateway reports it", WAIT_TIMEOUT, || {
+    within("the gateway reports it", WAIT_TIMEOUT, || {
         let properties = BasicProperties::default().with_type("member.announced.v1".into());
         wire.publish(
             &exchange,

@@ -9,7 +9,8 @@ use super::looks::submit_as;
 use crate::cluster::fixture::client::{Acknowledged, Program, Reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::waiting::within;
 
 /// How long the flood lasts.
 const FLOOD: Duration = Duration::from_secs(20);
@@ -164,7 +165,7 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
     // Deferred submissions survive a crash, and the other gateway knows them too.
     first.kill();
     let host = fixture.judgehost("j1");
-    until(
+    within(
         "the leader hands out what the dead gateway took",
         WAIT_TIMEOUT,
         || second.metric("gavel_released_total") > 10.0,

@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 use super::replies::{order, producer, wait_for_reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::wire::AmqpClient;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client};
 use crate::common::people::{Caller, admin, try_admin};
 use crate::common::random::Random;
+use crate::common::waiting::within;
 
 /// Creates the accounts, and returns a key for each of the tenants `a` and `b`. The tests' broker
 /// user belongs to `a`.
@@ -37,7 +38,7 @@ pub(super) fn add_feed(gateway: &Member, arguments: &str) -> String {
 fn submit(gateway: &Member, key: &Caller) -> String {
     let key = key.with("idempotency-key", &client::random());
     let (key, mut id) = (key.with("x-gavel-user", &client::random()), Value::Null);
-    until("a submission is accepted", WAIT_TIMEOUT, || {
+    within("a submission is accepted", WAIT_TIMEOUT, || {
         id = key.offer(gateway.url(), &json!({})).json()["id"].take();
         id.is_string()
     });
@@ -51,7 +52,7 @@ fn read_feed(
     expected: &BTreeSet<String>,
 ) -> BTreeMap<String, Value> {
     let mut found = BTreeMap::new();
-    until("the feed has every verdict", 2 * WAIT_TIMEOUT, || {
+    within("the feed has every verdict", 2 * WAIT_TIMEOUT, || {
         while let Some((properties, body)) = wire.take(queue) {
             let body: Value = serde_json::from_slice(&body).unwrap();
             let id = body["id"].as_str().unwrap().to_owned();

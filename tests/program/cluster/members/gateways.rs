@@ -10,7 +10,8 @@ use super::looks::{get, system};
 use crate::cluster::fixture::client::{self, Program, random};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 #[test]
 fn row_18_a_killed_gateway_resumes_where_it_was() {
@@ -144,7 +145,7 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
     // The jobs of the losing submissions were judged too. Their verdicts are not needed and must
     // not circulate forever.
     let wire = fixture.wire();
-    until("the journal is empty", WAIT_TIMEOUT, || {
+    within("the journal is empty", WAIT_TIMEOUT, || {
         wire.ready(&fixture.topology.journal()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));

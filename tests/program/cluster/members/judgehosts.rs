@@ -7,7 +7,8 @@ use rustix::process::Signal;
 use super::looks::{duplicates, judged_by, running};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::waiting::within;
 
 #[test]
 fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
@@ -17,7 +18,7 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     let mut victim = fixture.judgehost("j1");
     let asleep = |mark: &str| fixture.submit(&Program::asleep(mark, 8.0));
     let held = [asleep("one"), asleep("two")];
-    until("the victim works on both", WAIT_TIMEOUT, || {
+    within("the victim works on both", WAIT_TIMEOUT, || {
         running(&first, "j1") == 2
     });
     // Freeze the victim, so that its jobs cannot finish while the replacement starts.
@@ -25,7 +26,7 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     let heir = fixture.judgehost("j2");
     victim.kill();
     let killed = Instant::now();
-    until("the heir has both", WAIT_TIMEOUT, || {
+    within("the heir has both", WAIT_TIMEOUT, || {
         running(&first, "j2") == 2
     });
     let after = killed.elapsed();
@@ -52,7 +53,7 @@ fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
     let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let zombie = fixture.judgehost("j1");
     let held = fixture.submit(&Program::asleep("undead", 6.0));
-    until("it works", WAIT_TIMEOUT, || running(&first, "j1") == 1);
+    within("it works", WAIT_TIMEOUT, || running(&first, "j1") == 1);
     zombie.signal(Signal::STOP);
     let _heir = fixture.judgehost("j2");
     // The broker drops the host after two to three heartbeat intervals of ten seconds.
@@ -60,7 +61,7 @@ fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
     assert_eq!(judged_by(&first, &held.id), "j2");
     zombie.signal(Signal::CONT);
     for gateway in [&first, &second] {
-        until("the second verdict is counted", WAIT_TIMEOUT, || {
+        within("the second verdict is counted", WAIT_TIMEOUT, || {
             duplicates(gateway) >= 1.0
         });
     }
@@ -102,20 +103,20 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
         assert_eq!(verdict(&first, &one.id, WAIT_TIMEOUT), "AC");
         let queue = fixture.topology.job_queue("container", "normal");
         let wire = fixture.wire();
-        until("its job is back", WAIT_TIMEOUT, || {
+        within("its job is back", WAIT_TIMEOUT, || {
             wire.ready(&queue) == Some(1)
         });
         host.start = usual;
         host.start_again();
         for (gateway, before) in [&first, &second].into_iter().zip(before) {
-            until("the second verdict is counted", WAIT_TIMEOUT, || {
+            within("the second verdict is counted", WAIT_TIMEOUT, || {
                 duplicates(gateway) > before
             });
         }
-        until("its job was pulled and is done", WAIT_TIMEOUT, || {
+        within("its job was pulled and is done", WAIT_TIMEOUT, || {
             wire.ready(&queue) == Some(0) && running(&first, "j1") == 0
         });
-        until(
+        within(
             "the first verdict was published again",
             WAIT_TIMEOUT,
             || host.metric("gavel_verdicts_republished_total") == republished,

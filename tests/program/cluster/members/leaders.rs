@@ -8,7 +8,8 @@ use super::looks::system;
 use crate::cluster::fixture::client::{Acknowledged, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 fn leads(gateway: &Member) -> bool {
     system(gateway)["cluster"]["leads"] == true
@@ -17,7 +18,7 @@ fn leads(gateway: &Member) -> bool {
 /// Waits until one of the given gateways is the leader, and returns its index.
 fn leader(gateways: &[Member], of: &[usize]) -> usize {
     let mut found = None;
-    until("somebody leads", WAIT_TIMEOUT, || {
+    within("somebody leads", WAIT_TIMEOUT, || {
         found = of.iter().copied().find(|at| leads(&gateways[*at]));
         found.is_some()
     });
@@ -75,7 +76,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     taken.push(lost_job(&fixture, &gateways[last], "lost under the second"));
     gateways[frozen].signal(Signal::STOP);
     let began = Instant::now();
-    until("the last one leads", WAIT_TIMEOUT, || {
+    within("the last one leads", WAIT_TIMEOUT, || {
         leads(&gateways[last])
     });
     let after = began.elapsed();
@@ -87,7 +88,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     fixture.all_agree(&[&gateways[last]], &taken);
     assert!(gateways[last].metric("gavel_jobs_resent_total") >= 2.0);
     gateways[frozen].signal(Signal::CONT);
-    until("the zombie does not lead", Duration::from_secs(5), || {
+    within("the zombie does not lead", Duration::from_secs(5), || {
         !leads(&gateways[frozen])
     });
     assert!(leads(&gateways[last]));

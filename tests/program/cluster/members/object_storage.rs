@@ -3,9 +3,10 @@
 use super::streams::{keep_little, submit_long};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::get;
 use crate::common::seaweed::{Seaweed, local_artifacts};
+use crate::common::waiting::within;
 
 fn gateway(fixture: &Fixture, s3: &Seaweed, name: &str) -> Member {
     let mut start = fixture.member("gateway", name);
@@ -17,7 +18,7 @@ fn gateway(fixture: &Fixture, s3: &Seaweed, name: &str) -> Member {
 
 fn wait_for_eviction(gateway: &Member) {
     let is_empty = || local_artifacts(&gateway.start.data) == 0;
-    until("all files are moved", WAIT_TIMEOUT, is_empty);
+    within("all files are moved", WAIT_TIMEOUT, is_empty);
 }
 
 fn assert_has_source(gateway: &Member, id: &str) {

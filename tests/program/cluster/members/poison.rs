@@ -7,7 +7,8 @@ use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, until, verdict};
+use crate::cluster::fixture::{Fixture, verdict};
+use crate::common::waiting::within;
 
 /// The timeout for seven judgehost crashes and restarts.
 const SEVEN_DEATHS: Duration = Duration::from_secs(240);
@@ -37,7 +38,7 @@ fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
     };
     let poison = fixture.submit(&poison);
     let mut deaths = 0;
-    until("the poison has its verdict", SEVEN_DEATHS, || {
+    within("the poison has its verdict", SEVEN_DEATHS, || {
         // Check this first, because the last crash may happen while another host is starting.
         let is_over = !view(&first, &poison.id)["verdict"].is_null();
         for host in &mut hosts {

@@ -8,8 +8,9 @@ use super::streams::{keep_little, submit_long, without_history};
 use super::uploads::{upload, versions};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::delete;
+use crate::common::waiting::within;
 
 /// The digest of no records.
 pub(super) const NONE: &str = "0000000000000000";
@@ -43,7 +44,7 @@ pub(super) fn write_concurrently(fixture: &Fixture, gateways: &[&Member], proble
 /// Waits until all gateways have the same records and `many` versions of the problem, in the same
 /// order.
 pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
-    until("all have the same records", WAIT_TIMEOUT, || {
+    within("all have the same records", WAIT_TIMEOUT, || {
         let state = |one: &Member| (digest(one), versions(one, problem));
         let first = state(gateways[0]);
         let listed = system(gateways[0]);
@@ -99,7 +100,7 @@ fn row_30_records_survive_a_lost_stream() {
     let all = agree(&[&first, &second], "meanwhile", 7);
     drop((first, second));
     let alone = fixture.gateway("g3");
-    until("the stream alone has them", WAIT_TIMEOUT, || {
+    within("the stream alone has them", WAIT_TIMEOUT, || {
         digest(&alone) == all
     });
 }

@@ -7,11 +7,12 @@ use serde_json::{Value, json};
 use super::replies::{order, wait_for_reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::wire::AmqpClient;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::feed::Feed;
 use crate::common::http::{get, post};
 use crate::common::packages::Package;
 use crate::common::server::GAVEL;
+use crate::common::waiting::within;
 
 const CONTEST: &str = "
 name: Refusals
@@ -109,6 +110,7 @@ fn settings(fixture: &Fixture) -> Vec<(String, String)> {
     vec![
         ("GAVEL_HTTP_MAX_SOURCE".into(), "64KiB".into()),
         ("GAVEL_LANGUAGES_DIR".into(), languages),
+        ("GAVEL_LANGUAGES_ONLY".into(), String::new()),
     ]
 }
 
@@ -132,7 +134,7 @@ fn server(fixture: &Fixture) -> Member {
     start.env = settings(fixture);
     let server = fixture.start(start);
     server.ready();
-    until("all languages are tried out", WAIT_TIMEOUT * 5, || {
+    within("all languages are tried out", WAIT_TIMEOUT * 5, || {
         super::looks::system(&server)["cluster"]["members"][1]["testing"] == false
     });
     server

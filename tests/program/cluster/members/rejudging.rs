@@ -8,11 +8,12 @@ use serde_json::{Value, json};
 
 use super::feeds::{add_feed, tenants};
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{Client, post};
 use crate::common::owners::once;
 use crate::common::random::Random;
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect};
+use crate::common::waiting::within;
 
 fn jury(fixture: &Fixture, gateway: &Member) -> Jury {
     let [admin, _] = tenants(fixture, gateway);
@@ -21,7 +22,7 @@ fn jury(fixture: &Fixture, gateway: &Member) -> Jury {
 
 /// Waits until every gateway shows these verdicts, and the same row for the team.
 fn all_show(jury: &Jury, gateways: &[&Member], ids: &[String], expected: &[&str]) {
-    until(&format!("all show {expected:?}"), WAIT_TIMEOUT, || {
+    within(&format!("all show {expected:?}"), WAIT_TIMEOUT, || {
         let row = |gateway: &Member| jury.row(gateway.url(), "otters");
         let mut each = gateways.iter();
         each.all(|it| jury.verdicts(it.url(), ids) == expected && row(it) == row(gateways[0]))
@@ -92,7 +93,7 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
     all_show(&jury, &[&first, &second], &ids, &["AC.2"; 10]);
 
     let (wire, mut messages) = (fixture.wire(), BTreeMap::new());
-    until("the feed has both generations", WAIT_TIMEOUT, || {
+    within("the feed has both generations", WAIT_TIMEOUT, || {
         while let Some((properties, body)) = wire.take(&queue) {
             let body: Value = serde_json::from_slice(&body).unwrap();
             let [id, kind] = [properties.message_id(), properties.kind()]

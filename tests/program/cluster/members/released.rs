@@ -8,9 +8,10 @@ use super::uploads::{all_have, upload, versions};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::post;
 use crate::common::server::GAVEL;
+use crate::common::waiting::within;
 
 fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
     let mut start = fixture.member(role, name);
@@ -50,7 +51,7 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
 
     let load = Load::start(&fixture.directory, std::time::Duration::from_millis(300));
     write_concurrently(&fixture, &[&first, &fresh, &last], "mixed");
-    until("uploads travel the old way", WAIT_TIMEOUT, || {
+    within("uploads travel the old way", WAIT_TIMEOUT, || {
         [&first, &fresh, &last]
             .iter()
             .all(|one| versions(one, "mixed").len() == 10)

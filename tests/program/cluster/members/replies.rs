@@ -6,8 +6,9 @@ use lapin::types::{AMQPValue, FieldTable};
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client, verdict};
 use crate::common::http::post;
+use crate::common::waiting::within;
 
 /// Returns the tests' user name at the broker.
 pub(super) fn producer(fixture: &Fixture) -> &str {
@@ -52,7 +53,7 @@ fn wrong() -> Value {
 /// Waits for the next reply, and returns its type and body.
 fn next_reply(wire: &AmqpClient, queue: &str) -> (String, Value) {
     let mut reply = None;
-    until("a reply arrives", WAIT_TIMEOUT, || {
+    within("a reply arrives", WAIT_TIMEOUT, || {
         reply = wire.take(queue);
         reply.is_some()
     });
@@ -64,7 +65,7 @@ fn next_reply(wire: &AmqpClient, queue: &str) -> (String, Value) {
 /// Waits for the reply with this status, and deletes its queue.
 pub(super) fn wait_for_reply(wire: &AmqpClient, queue: &str, status: &str) -> Value {
     let mut reply = Value::Null;
-    until("the producer is told", WAIT_TIMEOUT, || {
+    within("the producer is told", WAIT_TIMEOUT, || {
         if let Some((_, body)) = wire.take(queue) {
             reply = serde_json::from_slice(&body).unwrap();
         }
@@ -88,7 +89,7 @@ fn replies_go_on_from_their_stored_cursor() {
     let wire = fixture.wire();
     let body = json!({"problem": "sum", "language": "bash", "source": "echo 0"});
     let queue = order(&wire, &fixture, &body);
-    until("it is taken", WAIT_TIMEOUT, || wire.take(&queue).is_some());
+    within("it is taken", WAIT_TIMEOUT, || wire.take(&queue).is_some());
     let _host = fixture.judgehost("j1");
     gateway.wait(WAIT_TIMEOUT);
     assert!(wire.take(&queue).is_none());
@@ -158,7 +159,7 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
     );
 
     send(&wire, &fixture, properties(&fixture, &late), &json!({}));
-    until("the rejection is retried", WAIT_TIMEOUT, || {
+    within("the rejection is retried", WAIT_TIMEOUT, || {
         gateway.log().contains(&late)
     });
     wire.declare(&late, FieldTable::default());

@@ -4,11 +4,12 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use crate::cluster::fixture::Fixture;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, until};
 use crate::common::environments::{env, module_folder};
 use crate::common::http::{ask, get, post};
 use crate::common::receiver::{FAILS, OK, Receiver};
+use crate::common::waiting::within;
 
 /// Submits a run that echoes its input, and returns its id.
 pub(super) fn submit_run(gateway: &Member, stdin: &str) -> String {
@@ -122,7 +123,7 @@ fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
     gavel(&hosts[1].start.data, "add --file lock.toml");
     assert_eq!(gavel(&hosts[1].start.data, "export"), exported);
     gavel(&gateway.start.data, "add --file lock.toml --no-build");
-    until(
+    within(
         "the environment is announced",
         crate::cluster::fixture::WAIT_TIMEOUT,
         || {

@@ -7,8 +7,9 @@ use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin, gavel};
+use crate::common::waiting::within;
 
 const MARK: &str = "MARKED-secret";
 const SECRET: &str = "MARKED-secret-0123456789-0123456789";
@@ -66,7 +67,7 @@ fn processes(url: &str, operator: &Caller) -> String {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    until("it watches", WAIT_TIMEOUT, || {
+    within("it watches", WAIT_TIMEOUT, || {
         operator.get(url, "system").json()["sessions"] == 1
     });
     let processes = output("cat /proc/[0-9]*/cmdline");

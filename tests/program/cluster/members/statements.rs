@@ -1,9 +1,10 @@
 //! Statements in a cluster, where judgehosts run the converters.
 
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{get, post_bytes};
 use crate::common::packages::{self, zipped};
+use crate::common::waiting::within;
 
 #[test]
 fn a_statement_is_pending_until_a_judgehost_converts_it_for_all_gateways() {
@@ -19,7 +20,7 @@ fn a_statement_is_pending_until_a_judgehost_converts_it_for_all_gateways() {
     assert!(made.text.contains("waiting for a judgehost"), "{made:?}");
     let read = |gateway: &Member| get(gateway.url(), "/api/v1/problems/add/statement").json();
     for gateway in [&first, &second] {
-        until("the statement is pending", WAIT_TIMEOUT, || {
+        within("the statement is pending", WAIT_TIMEOUT, || {
             read(gateway)["pending"] == true
         });
         assert_eq!(read(gateway)["text"], "\\emph{Add}\n");
@@ -27,7 +28,7 @@ fn a_statement_is_pending_until_a_judgehost_converts_it_for_all_gateways() {
 
     let _host = fixture.judgehost("j1");
     for gateway in [&first, &second] {
-        until("the statement is converted", WAIT_TIMEOUT, || {
+        within("the statement is converted", WAIT_TIMEOUT, || {
             read(gateway)["pending"] == false
         });
         assert_eq!(read(gateway)["html"], "<p><em>Add</em></p>\n");

@@ -10,7 +10,8 @@ use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::replica::Replica;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::waiting::within;
 
 /// Returns a program so long that a few dozen of them fill stream segments.
 fn long(mark: &str) -> Program {
@@ -100,7 +101,7 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
     fixture.all_agree(&[&first, &second], &taken);
     // The gateway has resumed its duties.
     first.kill();
-    until("the second gateway leads again", WAIT_TIMEOUT, || {
+    within("the second gateway leads again", WAIT_TIMEOUT, || {
         let log = second.log();
         log.rfind("this gateway now leads") > log.rfind("a peer's snapshot was taken over")
     });

@@ -6,9 +6,10 @@ use std::time::Duration;
 use super::looks::{get, judged_by, running, view};
 use crate::cluster::fixture::client::{Acknowledged, Program};
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::post_bytes;
 use crate::common::packages::{Package, zipped};
+use crate::common::waiting::within;
 
 /// A program for a problem with one testcase, `20 22`.
 fn sum(problem: &'static str, mark: &str) -> Program {
@@ -39,7 +40,7 @@ fn what_one_judgehost_cannot_judge_another_one_does() {
     let small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
     small.ready();
     let early = fixture.submit(&sum("roomy", "nobody can yet"));
-    until("it is passed on", WAIT_TIMEOUT, || passed_on(&small) >= 1.0);
+    within("it is passed on", WAIT_TIMEOUT, || passed_on(&small) >= 1.0);
     assert!(view(&gateway, &early.id)["verdict"].is_null());
     let _large = fixture.judgehost("large");
     let mut taken = vec![early];
@@ -77,14 +78,16 @@ fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
     )
     .unwrap();
     let gateway = fixture.gateway("g1");
-    let without = fixture.member("judgehost", "without");
+    let only = "languages.only=bash,lua,python3";
+    let without = fixture.member("judgehost", "without").set(only);
     let without = fixture.start(without.set(&format!("languages.dir={}", languages.display())));
     without.ready();
     let early = fixture.submit(&sum("checked", "nobody can yet"));
-    until("it is passed on", WAIT_TIMEOUT, || {
+    within("it is passed on", WAIT_TIMEOUT, || {
         passed_on(&without) >= 1.0
     });
-    let _with = fixture.judgehost("with");
+    let with = fixture.start(fixture.member("judgehost", "with").set(only));
+    with.ready();
     fixture.all_agree(&[&gateway], std::slice::from_ref(&early));
     assert_eq!(judged_by(&gateway, &early.id), "with");
 }
@@ -101,7 +104,7 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
         .replace("aliases = [\"sh\", \"shell\"]", "aliases = []")
         .replace("extensions = [\"sh\", \"bash\"]", "extensions = [\"tlh\"]");
     std::fs::write(languages.join("klingon.toml"), klingon).unwrap();
-    let start = fixture.member("gateway", "g1");
+    let start = fixture.member("gateway", "g1").set("languages.only=");
     let gateway = fixture.start(start.set(&format!("languages.dir={}", languages.display())));
     gateway.ready();
     let _host = fixture.judgehost("j1");
@@ -132,7 +135,7 @@ fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     let second = fixture.start(start.set("cluster.advertise=http://127.0.0.1:1"));
     second.ready();
     let waits = fixture.submit(&Program::asleep("its package is nowhere", 0.0));
-    until("it is passed on again and again", WAIT_TIMEOUT, || {
+    within("it is passed on again and again", WAIT_TIMEOUT, || {
         passed_on(&host) >= 4.0
     });
     let beside = fixture.submit(&Program::right("its package is here"));
@@ -189,7 +192,7 @@ fn what_somebody_is_still_at_is_not_dead() {
     let (properties, job) = wire.take(&queue).unwrap();
     wire.publish("", &queue, properties.clone(), &job);
     let _host = fixture.judgehost("j1");
-    until("it works", WAIT_TIMEOUT, || running(&gateway, "j1") == 1);
+    within("it works", WAIT_TIMEOUT, || running(&gateway, "j1") == 1);
     wire.publish("", &fixture.topology.dead(), properties, &job);
     fixture.all_agree(&[&gateway], &[long]);
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
@@ -219,12 +222,12 @@ fn what_a_judgehost_may_not_say_is_passed_over() {
     );
     // Nor does it become a job when a judgehost reports that it could not start it.
     wire.publish(&exchange, "passed", properties, forged.as_bytes());
-    until("it was read", WAIT_TIMEOUT, || {
+    within("it was read", WAIT_TIMEOUT, || {
         gateway.metric("gavel_stream_forged_total") >= 1.0
     });
     let _host = fixture.judgehost("j1");
     fixture.all_agree(&[&gateway], &[honest]);
-    until("the journal is empty", WAIT_TIMEOUT, || {
+    within("the journal is empty", WAIT_TIMEOUT, || {
         wire.ready(&fixture.topology.journal()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));

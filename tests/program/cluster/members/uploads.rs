@@ -11,10 +11,11 @@ use serde_json::json;
 use super::looks::get;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::functions::identity;
 use crate::common::http::{delete, post_bytes};
 use crate::common::packages::{Package, zipped};
+use crate::common::waiting::within;
 
 const PROBLEMS: &str = "/api/v1/problems";
 
@@ -58,7 +59,7 @@ pub(super) fn all_have(gateways: &[&Member], problem: &str, expected: &[&str]) {
         .collect();
     for gateway in gateways {
         let what = format!("{} has {expected:?} of {problem}", gateway.start.name);
-        until(&what, Duration::from_secs(20), || {
+        within(&what, Duration::from_secs(20), || {
             versions(gateway, problem) == expected
         });
     }
@@ -207,7 +208,7 @@ fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
     let wire = fixture.wire();
     wire.publish(&exchange, "host.gateway.slow", kind, message.as_bytes());
     let mut reply = submit();
-    until("the package is on its way", WAIT_TIMEOUT, || {
+    within("the package is on its way", WAIT_TIMEOUT, || {
         reply = submit();
         reply.status != 422
     });

@@ -9,7 +9,8 @@ use super::socket::Socket;
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 /// Enough slow clients that buffering for them would show: 40 times 24 frames of 60 kB is 58 MB.
 const SLOW: usize = 40;
@@ -42,7 +43,7 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
     let mut slow: Vec<TcpStream> = (0..SLOW).map(|_| deaf(&gateway, &ids)).collect();
     let mut good = Socket::connect(gateway.url());
     good.follow(&ids, 0);
-    until("all are there", WAIT_TIMEOUT, || {
+    within("all are there", WAIT_TIMEOUT, || {
         gateway.metric("gavel_sessions") == SLOW as f64 + 1.0
     });
     let before = resident_kb(&gateway);
@@ -54,7 +55,7 @@ fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
         after < before + GROWTH_KB,
         "{before} kB before, {after} kB after"
     );
-    until("those who do not read are dropped", WAIT_TIMEOUT, || {
+    within("those who do not read are dropped", WAIT_TIMEOUT, || {
         gateway.metric("gavel_sessions") <= 1.0
     });
     // Only the slow clients were disconnected.

@@ -3,8 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{ask, delete, get, post};
+use crate::common::waiting::within;
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 
 #[test]
@@ -25,7 +26,7 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
         );
         fixture.start(start)
     });
-    until("all tunnels stand", WAIT_TIMEOUT, || {
+    within("all tunnels stand", WAIT_TIMEOUT, || {
         gateways
             .iter()
             .all(|it| it.log().matches("a workspace host connected").count() == 2)
@@ -130,7 +131,7 @@ fn a_host_that_only_runs_workspaces_offers_no_pool() {
             .extend(["--set", setting].map(str::to_owned));
     }
     let _host = fixture.start(start);
-    until(
+    within(
         "the host is connected and serves no pool",
         WAIT_TIMEOUT,
         || {

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::replica::Replica;
 use super::{Client, contest, feed_path};
-use crate::access::until;
 use crate::common::people::{Caller, admin};
+use crate::common::waiting::until;
 use crate::contests::{ALMOST, Arena, RIGHT, WRONG, in_minutes};
 
 /// One caller, who reads the feed on one connection and also reconnects after each step.

@@ -14,7 +14,8 @@ use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::replica::Replica;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 const CUTS: u32 = 4;
 
@@ -75,7 +76,7 @@ impl Disk {
     /// Switches to a copy of the image.
     fn become_copy(&mut self, copy: PathBuf) {
         // The children of the killed processes exit shortly after them.
-        until("nobody is on the disk", WAIT_TIMEOUT, || {
+        within("nobody is on the disk", WAIT_TIMEOUT, || {
             let status = Command::new("umount").arg(&self.mount).status();
             status.unwrap().success()
         });

@@ -6,7 +6,8 @@ use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, until};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::waiting::within;
 
 /// The pause between a client's submissions.
 const PAUSE: Duration = Duration::from_millis(150);
@@ -108,7 +109,7 @@ fn row_04_a_minority_that_is_cut_off_decides_nothing() {
         load.take(25);
         three.fixture.broker.run("heal", &[]);
         load.take(10);
-        until("the node is back", WAIT_TIMEOUT, || {
+        within("the node is back", WAIT_TIMEOUT, || {
             let status = three.fixture.broker.run("status", &[]);
             status.lines().all(|line| line.contains(" runs "))
         });
@@ -134,7 +135,7 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
         load.take(40);
         three.fixture.broker.run("isolate", &["3"]);
     }
-    until("a gateway answers 503", WAIT_TIMEOUT, || {
+    within("a gateway answers 503", WAIT_TIMEOUT, || {
         let url = three.gateways[0].url();
         // Use a new submission. One that was accepted before the nodes noticed would get a 202
         // again.
