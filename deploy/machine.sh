@@ -1,9 +1,16 @@
 # Helpers that check and install the prerequisites of deploy/run and deploy/test. Source this file.
-# shellcheck shell=bash disable=SC2154 # $program is the name of the script that sources this file
+# shellcheck shell=bash disable=SC2034,SC2154 # the script that sources this file sets $program and uses the rest
 
 RUST_NEEDED=1.95
 # Maximum time to wait for another apt process, such as a parallel script or the daily update.
 APT_LOCK_TIMEOUT_S=600
+# What building Gavel and judging C, C++ and Python need. Sandboxes see only the system's programs.
+BASE_PACKAGES=(cc=gcc /usr/include/stdlib.h=libc6-dev /usr/bin/g++=g++ /usr/bin/python3=python3)
+
+# deploy/run and deploy/test build alike, so that the second one reuses what the first has compiled.
+CARGO_FLAGS=(--locked --no-default-features --features gavel/development)
+# Incremental compilation slows the first build, and takes gigabytes.
+export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
 say() { echo "$program: $*"; }
 
@@ -29,13 +36,35 @@ require_root() {
   sudo -v || die "sudo authentication failed"
 }
 
+# is_at_least MINIMUM VERSION
+is_at_least() { printf '%s\n' "$1" "$2" | sort -C -V; }
+
+require_supported_machine() {
+  [ "$(uname -s)" = Linux ] || die "Gavel runs on Linux: its sandboxes use Linux namespaces and cgroups"
+  [ "$(uname -m)" = x86_64 ] || die "Gavel runs on x86-64, and this machine is $(uname -m)"
+}
+
+# Prints why root cannot use the native sandbox backend on this machine, or nothing. It needs no
+# build, and `gavel doctor` checks more.
+sandbox_obstacle() {
+  local kernel=5.13 cgroups=/sys/fs/cgroup/memory
+  [ ! -e /sys/fs/cgroup/cgroup.controllers ] || kernel=5.19 cgroups=/sys/fs/cgroup
+  if ! is_at_least "$kernel" "$(uname -r)"; then
+    echo "it needs Linux $kernel or newer, and this is $(uname -r)"
+  elif ! as_root unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null; then
+    echo "root may not create namespaces here, as in a container without --privileged"
+  elif ! as_root test -w "$cgroups/cgroup.procs"; then
+    echo "$cgroups is not writable, as in a container without --privileged"
+  fi
+}
+
 require_rust() {
   local version
   # shellcheck disable=SC1091 # rustup wrote it
   command -v cargo >/dev/null || [ ! -r "$HOME/.cargo/env" ] || . "$HOME/.cargo/env"
   command -v cargo >/dev/null || die "cargo is missing: install Rust $RUST_NEEDED or newer from https://rustup.rs"
   version=$(rustc --version | cut -d' ' -f2)
-  [ "$(printf '%s\n' "$RUST_NEEDED" "$version" | sort -V | head -n 1)" = "$RUST_NEEDED" ] ||
+  is_at_least "$RUST_NEEDED" "$version" ||
     die "Rust $version is too old: $RUST_NEEDED or newer is needed (rustup update)"
 }
 

@@ -1,77 +1,99 @@
-# Selects tests by name, runs them, and retries timing tests. Sourced by deploy/test.
-# shellcheck shell=bash disable=SC2154 # deploy/test sets $logs and LONG
+# Builds the tests, assigns them to stages and runs those of one stage. Sourced by deploy/test.
+# shellcheck shell=bash disable=SC2154 # deploy/test sets $logs and $stage
 
-# Prints "BINARY TEST" for every test of the workspace.
-list_tests() {
-  cargo nextest list --workspace --locked --run-ignored all --message-format oneline |
-    sed -E 's|^[^ ]*[:/]||'
+MODULES=deploy/test.d/modules.txt
+# For a single package, cargo would select other features and compile most dependencies again.
+CARGO_TEST_FLAGS=(--workspace "${CARGO_FLAGS[@]}")
+
+# Builds gavel and all tests, once in a run. Writes "BINARY<tab>CRATE DIRECTORY<tab>EXECUTABLE" to
+# $logs/binaries, and "STAGE BINARY TEST PATTERN" to $logs/tests.
+build() {
+  local binary executable
+  [ ! -e "$logs/tests" ] || return 0
+  cargo test "${CARGO_TEST_FLAGS[@]}" --no-run --message-format json-render-diagnostics |
+    sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*/deps/(\w+)-[0-9a-f]+)".*|\3\t\1\t\2|p' |
+    sort >"$logs/binaries"
+  while IFS=$'\t' read -r binary _ executable; do
+    "$executable" --list | sed -n "s/^\(.*\): test$/$binary \1/p"
+  done <"$logs/binaries" | assign_stages >"$logs/tests.new"
+  mv "$logs/tests.new" "$logs/tests"
+}
+
+# Adds the stage and its pattern to each line "BINARY TEST". The stage is `-` if none matches.
+assign_stages() {
+  awk 'FILENAME == ARGV[1] {
+      for (i = 2; i <= NF && $1 !~ /^#/; i++) {
+        stage[++count] = $1; pattern[count] = $i; regex[count] = "^" $i "::"
+        gsub(/\*/, ".*", regex[count])
+      }
+      next
+    }
+    {
+      module = $1 "::" $2
+      sub(/[^:]*$/, "", module)
+      for (i = 1; i <= count && module !~ regex[i]; i++) {}
+      print (i <= count ? stage[i] : "-"), $1, $2, pattern[i]
+    }' "$MODULES" -
+}
+
+has_rust_tests() { grep -q "^$1 " "$MODULES"; }
+
+# selected STAGE...: prints "BINARY TEST" for their tests. Two variables narrow the selection:
+#   only        name fragments; a test must contain one of them
+#   leave_out   name fragments; a test must contain none of them
+selected() {
+  awk -v stages=" $* " -v only="${only:-}" -v leave_out="${leave_out:-}" '
+    function has_any(list,  parts, i) { for (i = split(list, parts); i; i--) if (index($3, parts[i])) return 1 }
+    index(stages, " " $1 " ") && (only == "" || has_any(only)) && !has_any(leave_out) { print $2, $3 }' "$logs/tests"
 }
 
 # require_matches [FRAGMENT]...: fails unless each fragment is part of a test name. Standard input
 # has one test per line, with the name as the last word.
 require_matches() {
-  local names fragment status=0
+  local names fragment others status=0
   names=$(awk '{ print $NF }')
   for fragment in "$@"; do
-    grep -qF -- "$fragment" <<<"$names" || { echo "no test matches '$fragment'" >&2 && status=1; }
+    ! grep -qF -- "$fragment" <<<"$names" || continue
+    others=$(awk -v part="$fragment" 'index($3, part) { print $1 }' "$logs/tests" | sort -u | xargs)
+    echo "no test matches '$fragment'${others:+ in these stages; try: $others}" >&2
+    status=1
   done
   return "$status"
 }
 
-# require_tests TESTS: fails unless each "BINARY TEST" on standard input is a line of TESTS.
-# A `*` stands for any module.
+# Fails unless each "BINARY TEST" on standard input exists. A `*` stands for any module.
 require_tests() {
   local wanted status=0
   while read -r wanted; do
-    grep -qx -- "${wanted//\*/.*}" <<<"$1" || { echo "no test is named '$wanted'" >&2 && status=1; }
+    grep -q -- " ${wanted//\*/.*} " "$logs/tests" || { echo "no test is named '$wanted'" >&2 && status=1; }
   done
   return "$status"
 }
 
-# Fails if the selection of run_tests names a test that does not exist, as after a rename.
-# shellcheck disable=SC2086 # the variables are lists of words
-require_selection() {
-  local tests name
-  tests=$(list_tests) || return
-  require_matches ${leave_out:-} "${LONG[@]}" <<<"$tests" || return
-  for name in "$@"; do
-    # The list does not say which binaries are libraries.
-    if [ "$name" = --lib ]; then echo "$tests"; else sed -n "/^${name#--test=} /p" <<<"$tests"; fi
-  done | require_matches ${only:-} || return
-  [ -z "${chosen_of:-}" ] ||
-    tr '|' '\n' <<<"${chosen_of#* }" | sed "s/^/${chosen_of%% *} /" | require_tests "$tests"
+# run_tests [FLAG]...: runs the tests of the current stage with nextest.
+# shellcheck disable=SC2120 # most stages pass no flag
+run_tests() {
+  local filter
+  build
+  filter=$(selected "$stage" | awk '{ names[$1] = names[$1] "|" $2 }
+    END { for (binary in names) printf " | binary(=%s) & test(/^(%s)$/)", binary, substr(names[binary], 2) }')
+  cargo nextest run "${CARGO_TEST_FLAGS[@]}" --no-fail-fast --run-ignored all \
+    --status-level pass --final-status-level flaky -E "none()$filter" "$@"
 }
 
-# run_tests [--lib] [--bins] [--test NAME]...: runs these test binaries with nextest.
-# Variables narrow the selection:
-#   only        name fragments; a test must contain one of them
-#   leave_out   name fragments; a test must contain none of them
-#   chosen_of   "BINARY NAME|NAME...": without --full, only these tests of that binary run
-#   unchanged   crates whose tests are left out
-#   partition   "M/N": only the M-th of N parts of the selection runs
-run_tests() {
-  local name chosen='all()' files='none()' leave_out=${leave_out:-}
-  require_selection "$@" || return
-  is_full || leave_out+=" ${LONG[*]}"
-  [ -z "${only:-}" ] || chosen="none()"
-  for name in ${only:-}; do chosen+=" | test(~$name)"; done
-  chosen="($chosen)"
-  for name in $leave_out; do chosen+=" - test(~$name)"; done
-  is_full || [ -z "${chosen_of:-}" ] ||
-    chosen+=" - (binary(=${chosen_of%% *}) - test(/^(${chosen_of#* })\$/))"
-  for name in ${unchanged:-}; do chosen+=" - package(=$name)"; done
-  # The filter selects the binaries, because cargo recompiles our crates for each set of flags.
-  for name in "$@"; do
-    case "$name" in
-      --lib) files+=" | kind(=lib)" ;;
-      --bins) files+=" | kind(=bin)" ;;
-      --test) ;;
-      *) files+=" | (kind(=test) & binary(=${name#--test=}))" ;;
-    esac
-  done
-  cargo nextest run --workspace --locked --no-fail-fast --run-ignored all \
-    ${partition:+--partition "count:$partition"} \
-    --status-level slow --final-status-level slow -E "($files) & ($chosen)"
+# run_plain_tests [RUNNER]...: runs the tests of the current stage without nextest, so that the core
+# suite does not need it. RUNNER is a command such as `env`, which gets each test executable.
+# shellcheck disable=SC2120 # most stages pass no runner
+run_plain_tests() {
+  local binary directory executable names status=0
+  build
+  while IFS=$'\t' read -r -u 3 binary directory executable; do
+    mapfile -t names < <(selected "$stage" | sed -n "s/^$binary //p")
+    [ ${#names[@]} != 0 ] || continue
+    echo "-- $binary"
+    retry_timing_failures "$binary" "$@" env -C "$directory" "$executable" --quiet --exact "${names[@]}" || status=1
+  done 3<"$logs/binaries"
+  return "$status"
 }
 
 # Prints "BINARY TEST" for each test that .config/nextest.toml allows to be retried.
@@ -79,28 +101,28 @@ timing_tests() {
   sed -nE 's/^\| binary\(=(.*)\) & test\([=#](.*)\)$/\1 \2/p' .config/nextest.toml
 }
 
-# Succeeds if a log of the conformance suite reports failures, and all of them are timing tests.
+# only_timing_tests_failed BINARY LOG: succeeds if the log reports failures, all of timing tests.
 only_timing_tests_failed() {
   local names reported timing name
-  mapfile -t names < <(sed -nE '/^failures:$/,/^test result:/s/^    (\w+(::\w+)*)$/\1/p' "$1")
-  reported=$(sed -nE 's/^test result: FAILED\. [0-9]+ passed; ([0-9]+) failed;.*/\1/p' "$1")
+  mapfile -t names < <(sed -nE '/^failures:$/,/^test result:/s/^    (\w+(::\w+)*)$/\1/p' "$2")
+  reported=$(sed -nE 's/^test result: FAILED\. [0-9]+ passed; ([0-9]+) failed;.*/\1/p' "$2")
   [ "$reported" = "${#names[@]}" ] || return 1
   timing=$(timing_tests)
   for name in "${names[@]}"; do
-    grep -qxF -e "conformance $name" -e "conformance *::${name#*::}" <<<"$timing" || return 1
+    grep -qxF -e "$1 $name" -e "$1 *::${name##*::}" <<<"$timing" || return 1
   done
 }
 
-# Runs a command that runs the conformance suite where there is no nextest, in an emulated machine.
-# The command is repeated once if only timing tests failed.
+# retry_timing_failures BINARY COMMAND...: runs a test binary where there is no nextest. The command
+# is repeated once if only timing tests failed.
 retry_timing_failures() {
   local first=$logs/first-try status=0
-  "$@" >"$first" 2>&1 || status=$?
-  if [ "$status" = 0 ] || ! only_timing_tests_failed "$first"; then
+  "${@:2}" >"$first" 2>&1 || status=$?
+  if [ "$status" = 0 ] || ! only_timing_tests_failed "$1" "$first"; then
     cat "$first"
     return "$status"
   fi
   # The prefix keeps count_tests from adding the first try to the second.
-  sed -nE 's/^test (\S+) .*FAILED$/!! FLAKY unless it fails again: \1/p; /panicked at/s/^/!! /p' "$first"
-  "$@"
+  sed -nE 's/^(test )?(\S+) .*FAILED$/!! FLAKY unless it fails again: \2/p; /panicked at/s/^/!! /p' "$first"
+  "${@:2}"
 }

@@ -12,24 +12,33 @@ SEAWEEDFS_VERSION=4.18
 # Installed if the machine has no nextest, or an older one than .config/nextest.toml requires.
 NEXTEST_VERSION=0.9.132
 
-# The stages that need each group of tools. Rust, nextest, git and a C compiler are always needed.
-SERVERS="microvm docker hostile whole-program page api cluster chaos packages benches upgrade matrix"
+# The hostile programs and the tests of the CI tier are written in these. Tests that need another
+# language belong in a module named `rare_languages`.
+COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua nim pascal perl php
+  pypy3 python3numpy pytest ruby rust sqlite typescript)
+
+# The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
+CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos services upgrade"
+NEXTEST="$CLUSTERS judging integration program microvm docker languages backends builders importers jury-solutions"
 declare -A NEEDED_BY=(
-  [root]="$SERVERS judging integration broker cgroup-v2 install slice"
-  [languages]="$SERVERS judging integration cgroup-v2 install slice"
+  [nextest]="$NEXTEST sensitivity"
+  [root]="$NEXTEST hostile page api packages benches broker cgroup-v2 install"
+  [rust-lints]="format lints documentation tidy"
+  [all-languages]="languages packages"
+  [frameworks]=builders
+  [kotlin]=jury-solutions
   [typos]=typos
   [python-lints]=scripts
   [deny]="dependencies advisories"
-  [scripts]="scripts generated page-lints"
-  [web]="page-lints page api whole-program broker install"
+  [scripts]="scripts page-lints"
+  [web]="page-lints page api program broker install"
   [browser]=page
-  [builders]=whole-program
-  [seaweedfs]="whole-program cluster matrix slice"
-  [nginx]=whole-program
+  [builders]=builders
+  [services]=services
   [images]="microvm docker hostile install"
-  [qemu]="microvm hostile cgroup-v2 install"
+  [qemu]="microvm cgroup-v2 install"
   [docker]="docker hostile install"
-  [broker]="broker cluster chaos benches upgrade matrix slice"
+  [broker]="$CLUSTERS broker benches"
 )
 
 # needs GROUP STAGE...: succeeds if one of the stages needs the group.
@@ -47,28 +56,28 @@ require_rust_tools() {
   if ! cargo fmt --version >/dev/null 2>&1 || ! cargo clippy --version >/dev/null 2>&1; then
     rustup component add rustfmt clippy
   fi
-  require_nextest
 }
 
 # Installs the system packages of these stages.
 install_system_packages() {
-  local wanted=(cc=gcc make=make git=git package:libc6-dev=libc6-dev)
+  local wanted=("${BASE_PACKAGES[@]}")
+  ! needs rust-lints "$@" || wanted+=(make=make git=git)
   if needs root "$@" || needs scripts "$@" || needs typos "$@"; then
-    wanted+=(python3=python3 package:python3-venv=python3-venv curl=curl)
+    wanted+=(make=make git=git package:python3-venv=python3-venv curl=curl)
   fi
   ! needs scripts "$@" || wanted+=(shellcheck=shellcheck systemd-analyze=systemd)
   ! needs root "$@" || wanted+=(newuidmap=uidmap setpriv=util-linux strip=binutils openssl=openssl
     mkfs.ext4=e2fsprogs pandoc=pandoc pdftocairo=poppler-utils tmux=tmux jq=jq zstd=zstd xz=xz-utils)
-  ! needs builders "$@" || wanted+=(package:lua-unit=lua-unit package:python3-psutil=python3-psutil package:media-types=media-types)
-  ! needs languages "$@" || wanted+=(package:libcommons-lang3-java=libcommons-lang3-java)
-  ! needs root "$@" || wanted+=(package:libssl-dev=libssl-dev)
+  ! needs root "$@" || wanted+=(ps=procps package:lua-unit=lua-unit package:netbase=netbase
+    package:python3-psutil=python3-psutil package:media-types=media-types
+    package:libcommons-lang3-java=libcommons-lang3-java package:libssl-dev=libssl-dev)
   ! needs browser "$@" || wanted+=("${CHROMIUM:-/usr/bin/chromium}=chromium")
   ! needs images "$@" || wanted+=(mksquashfs=squashfs-tools debootstrap=debootstrap)
   ! needs qemu "$@" || wanted+=(qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio)
   ! needs docker "$@" || wanted+=(dockerd=docker.io docker=docker.io runsc=runsc)
   ! needs broker "$@" || wanted+=(amqp-publish=amqp-tools)
-  ! needs builders "$@" || wanted+=(mvn=maven gradle=gradle cmake=cmake ninja=ninja-build ps=procps
-    asciinema=asciinema package:netbase=netbase package:junit4=junit4
+  ! needs builders "$@" || wanted+=(mvn=maven gradle=gradle cmake=cmake ninja=ninja-build
+    asciinema=asciinema package:junit4=junit4
     package:libsurefire-java=libsurefire-java
     package:libmaven-compiler-plugin-java=libmaven-compiler-plugin-java
     package:libmaven-jar-plugin-java=libmaven-jar-plugin-java
@@ -78,21 +87,24 @@ install_system_packages() {
 
 # install_tools STAGE...
 install_tools() {
+  require_supported_machine
   require_rust
+  ! is_full || NEEDED_BY[qemu]+=" hostile" NEEDED_BY[kotlin]+=" benches"
   install_system_packages "$@"
-  ! needs seaweedfs "$@" || conda_tool seaweedfs "$SEAWEEDFS_VERSION"
+  ! needs services "$@" || conda_tool seaweedfs "$SEAWEEDFS_VERSION"
   ! needs web "$@" || deploy/page --tools
   ! needs builders "$@" || install_builders
   ! needs browser "$@" || deploy/app-packages
   ! needs python-lints "$@" || install_python_lints
   # Debian's package would start a web server on port 80.
-  ! needs nginx "$@" || conda_tool nginx 1.31
+  ! needs services "$@" || conda_tool nginx 1.31
   ! needs root "$@" || require_root "the tests of sandboxes"
-  if needs languages "$@"; then
+  if needs root "$@"; then
     install_languages "$@" >"$logs/languages" 2>&1 &
     languages=$!
   fi
-  require_rust_tools
+  ! needs rust-lints "$@" || require_rust_tools
+  ! needs nextest "$@" || require_nextest
   if needs typos "$@" &&
     [ "$("$cache/python/bin/typos" --version 2>/dev/null)" != "typos-cli $TYPOS_VERSION" ]; then
     python3 -m venv "$cache/python" && "$cache/python/bin/pip" install -q "typos==$TYPOS_VERSION"
@@ -104,14 +116,7 @@ install_tools() {
   if needs root "$@" && [ "$(id -u)" != 0 ]; then
     local triple
     triple=$(rustc -vV | sed -n 's/^host: //p' | tr 'a-z-' 'A-Z_')
-    # It is a script because cargo splits a runner into words. The variables are named because
-    # sudo-rs ignores the option without names.
-    cat >"$cache/as-root" <<'SCRIPT'
-#!/usr/bin/env bash
-exec sudo --preserve-env="$(compgen -e | paste -sd,)" -- env PATH="$PATH" "$@"
-SCRIPT
-    chmod 755 "$cache/as-root"
-    export "CARGO_TARGET_${triple}_RUNNER=$cache/as-root"
+    export "CARGO_TARGET_${triple}_RUNNER=$PWD/deploy/test.d/as-root"
   fi
 }
 
@@ -162,7 +167,11 @@ conda_tool() {
 }
 
 install_languages() {
-  deploy/languages
+  local names=("${COMMON_LANGUAGES[@]}")
+  ! needs frameworks "$@" || names+=(go_test jest junit)
+  ! needs kotlin "$@" || names+=(kotlin)
+  ! needs all-languages "$@" || names=()
+  deploy/languages "${names[@]}"
   # A package that is installed later makes the test servers check and prepare every language again.
   ! needs broker "$@" || deploy/rabbitmq install
   # A stage that needs the image tree builds it too, and reports a failure.

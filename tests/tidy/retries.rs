@@ -1,6 +1,6 @@
 //! Only timing tests are retried, and `.config/nextest.toml` names each of them exactly.
 //!
-//! The `tidy` stage of `deploy/test` also checks that each named test exists.
+//! The `tiers` stage of `deploy/test` also checks that each named test exists.
 
 use std::fs;
 
@@ -10,20 +10,12 @@ use super::tree::{manifest, root};
 const CONFIG: &str = ".config/nextest.toml";
 
 /// Test binaries for durability, isolation and cluster safety.
-const PROTECTED_BINARIES: [&str; 8] = [
-    "cluster",
-    "fold",
-    "hostile",
-    "intake",
-    "kill",
-    "simulation",
-    "transfer",
-    "wire",
-];
+const PROTECTED_BINARIES: [&str; 2] = ["kill", "protocols"];
 
 /// Modules of other binaries for durability, access control and isolation.
-const PROTECTED_MODULES: [&str; 7] = [
+const PROTECTED_MODULES: [&str; 8] = [
     "access",
+    "cluster",
     "crash",
     "full_disk",
     "hostile",
@@ -92,7 +84,10 @@ fn patterns_and_protected_tests_are_refused() {
     check("| binary(=program) & test(~fast)", false);
     check("| binary(=program) & test(=a) | test(=b)", false);
     check("| binary(=program) & test(=crash::survives)", false);
-    check("| binary(=cluster) & test(=members::is_fast)", false);
+    check(
+        "| binary(=program) & test(=cluster::members::is_fast)",
+        false,
+    );
     check("package(gavel)", false);
 }
 

@@ -9,25 +9,21 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::report;
-use super::tree::{dependencies, manifest, manifests, root};
+use super::tree::root;
 
 /// Replaces the tools. The workspace has two tests, and running them always succeeds.
 const MOCKS: &str = r#"
 install_tools() { :; }
-dpkg-query() { echo "installed gcc ${MOCK_GCC:-12}"; }
-node() { :; }
-rustc() { :; }
-cargo() {
-  case "$1 ${2:-}" in
-    "nextest list") printf '%s\n' 'crate::one rows::first' 'crate::bin/two slow' ;;
-    "nextest run") echo "Summary [ 1s] 1 test run: 1 passed" ;;
-  esac
-}
-LONG=(slow)
-EXCLUDED=([example]=docs)
-STAGES=(example)
+build() { printf '%s\n' 'one rows::first' 'one rows::slow::second' | assign_stages >"$logs/tests"; }
+cargo() { echo "$*" && echo "Summary [ 1s] 1 test run: 1 passed"; }
+unset -f $(compgen -A function | grep -E '^(tests|check)_' | grep -vxE 'check_(tiers|advisories)')
+tests_long() { run_tests; }
+TIERS=([core]=example [ci]="tiers advisories" [shard-long]=long)
 "#;
+
+const EXAMPLE: &str = "tests_example() { run_tests; }";
+const MODULES: &str = "deploy/test.d/modules.txt";
+const NEXTEST: &str = ".config/nextest.toml";
 
 struct Repository(tempfile::TempDir);
 
@@ -46,7 +42,7 @@ impl Repository {
         let changed = format!("{functions}{MOCKS}{script}\nmain \"$@\"\n");
         repository.write("deploy/test", &changed);
         repository.write(".gitignore", "/.cache/\n");
-        repository.write("docs/page.txt", "");
+        repository.write(MODULES, "long *::slow\nexample one\n");
         let git = "git init -q && git add . && git -c user.name=a -c user.email=a commit -qm a";
         let (succeeded, output) = bash(&repository.top(), git);
         assert!(succeeded, "{output}");
@@ -89,109 +85,89 @@ fn bash(directory: &Path, command: &str) -> (bool, String) {
 }
 
 const RAN: &str = "\n1 passed, 0 failed\n";
-const LEFT_OUT: &str = "left out";
 
 #[test]
-fn a_stage_runs_again_after_any_change_that_is_not_excluded() {
-    let repository = Repository::new("check_example() { :; }");
-    repository.check("deploy/test", true, RAN);
-    repository.write("docs/page.txt", "changed");
-    repository.check("deploy/test", true, LEFT_OUT);
-    for path in ["new/file.rs", "docs.rs"] {
-        repository.write(path, "");
-        repository.check("deploy/test", true, RAN);
-    }
-    for setting in ["MOCK_GCC=13", "TEST_SEED=2", "only=first"] {
-        repository.check(&format!("{setting} deploy/test"), true, RAN);
-        repository.check("deploy/test", true, RAN);
-    }
-}
-
-#[test]
-fn a_symlinked_checkout_has_the_same_inputs() {
-    let repository = Repository::new("check_example() { :; }");
-    symlink(repository.top(), repository.0.path().join("link")).unwrap();
-    repository.check("deploy/test", true, RAN);
-    repository.check("cd ../link && deploy/test", true, LEFT_OUT);
-    repository.write("src/main.rs", "");
-    repository.check("cd ../link && deploy/test", true, RAN);
-}
-
-#[test]
-fn a_stage_that_failed_is_not_left_out() {
-    let repository = Repository::new(r#"check_example() { [ -z "${FAIL:-}" ]; }"#);
-    repository.check("deploy/test", true, RAN);
-    repository.check("FAIL=1 deploy/test --all", false, "0 passed, 1 failed");
-    repository.check("deploy/test", true, RAN);
-}
-
-#[test]
-fn an_exclusion_must_match_a_file() {
-    let repository = Repository::new("check_example() { :; }; EXCLUDED=([example]=moved)");
-    repository.check("deploy/test", false, "moved, which matches no file");
-}
-
-#[test]
-fn no_crate_excludes_a_crate_that_it_depends_on() {
-    let workspace = &manifest("Cargo.toml")["workspace"]["dependencies"];
-    let directory = |name: &str| workspace.get(name)?.get("path")?.as_str();
-    let mut breaches = Vec::new();
-    for path in manifests() {
-        let package = manifest(&path);
-        let name = package["package"]["name"].as_str().unwrap();
-        let command = format!(". deploy/test.d/changes.sh && excluded unit:{name}");
-        let (_, excluded) = bash(root(), &command);
-        assert!(!excluded.trim().is_empty(), "EXCLUDED lacks crate:{name}");
-        let mut needed = BTreeSet::new();
-        let mut next = vec![path];
-        while let Some(path) = next.pop() {
-            if needed.insert(path.clone()) {
-                let sections = ["dependencies", "dev-dependencies", "build-dependencies"];
-                let names = dependencies(&path, &sections);
-                let ours = names.iter().filter_map(|name| directory(name));
-                next.extend(ours.map(|directory| format!("{directory}/Cargo.toml")));
-            }
-        }
-        let wrong = excluded
-            .split_whitespace()
-            .filter(|it| needed.iter().any(|path| Path::new(path).starts_with(it)));
-        breaches.extend(wrong.map(|it| format!("crate:{name} excludes {it}")));
-    }
-    report(
-        "the tests of a crate run when a dependency changes",
-        &breaches,
+fn a_test_belongs_to_the_first_stage_that_matches_its_module() {
+    let repository = Repository::new(EXAMPLE);
+    repository.check("deploy/test", true, "test(/^(rows::first)$/)");
+    repository.check(
+        "deploy/test shard-long",
+        true,
+        "test(/^(rows::slow::second)$/)",
     );
+    repository.check("deploy/test core example shard-long", true, "\n2 passed");
+    repository.check(
+        "deploy/test core other",
+        false,
+        "no stage or tier is named other",
+    );
+}
+
+#[test]
+fn every_test_and_stage_must_have_one_place() {
+    let check = |modules: &str, script: &str, mistake: &str| {
+        let repository = Repository::new(&format!("{EXAMPLE}\n{script}"));
+        repository.write(MODULES, modules);
+        repository.write(NEXTEST, "");
+        repository.check("deploy/test tiers", mistake.is_empty(), mistake);
+    };
+    let right = "long *::slow\nexample one\n";
+    check(right, "", "");
+    check(
+        "long *::slow\nexample *::first\n",
+        "",
+        "no stage has the test one rows::first",
+    );
+    check(
+        "example one\nlong *::slow\n",
+        "",
+        "stage long has no test in *::slow",
+    );
+    check("example one\n", "", "stage long has no tests");
+    check(right, "TIERS[core]+=' long'", "stage long is in 2 tiers");
+    check(right, "check_new() { :; }", "stage new is in 0 tiers");
+    check(right, "TIERS[core]+=' gone'", "stage gone does not exist");
+    check(
+        right,
+        "tests_long() { :; }",
+        "stage long does not run its tests",
+    );
+}
+
+#[test]
+fn a_stage_that_runs_no_test_fails() {
+    Repository::new("tests_example() { :; }").check("deploy/test", false, "\n0 passed, 1 failed");
 }
 
 #[test]
 fn every_name_that_selects_tests_must_match() {
-    let repository = Repository::new("tests_example() { run_tests --test one; }");
-    let check = |variables: &str, succeeds: bool, expected: &str| {
-        repository.check(
-            &format!("{variables} deploy/test --all"),
-            succeeds,
-            expected,
-        );
-    };
-    check("only=rows:: leave_out=slow chosen_of='two slow'", true, RAN);
-    check("only='rows:: renamed'", false, "no test matches 'renamed'");
-    check("only=slow", false, "no test matches 'slow'");
-    check("leave_out=renamed", false, "no test matches 'renamed'");
-    check(
-        "chosen_of='two slow|slo'",
-        false,
-        "no test is named 'two slo'",
+    let repository = Repository::new(EXAMPLE);
+    repository.check(
+        "only=rows:: leave_out=slow deploy/test core long",
+        true,
+        RAN,
     );
+    repository.check("only=slow deploy/test core ci long", true, RAN);
+    for (variable, expected) in [
+        ("only='rows:: renamed'", "no test matches 'renamed'"),
+        (
+            "only=slow",
+            "no test matches 'slow' in these stages; try: long",
+        ),
+        ("leave_out=renamed", "no test matches 'renamed'"),
+        ("leave_out=rows", "leaves no test"),
+    ] {
+        repository.check(&format!("{variable} deploy/test"), false, expected);
+    }
 }
 
 #[test]
 fn a_timing_test_must_exist() {
-    let repository = Repository::new("");
-    let config = ".config/nextest.toml";
-    repository.write(config, "| binary(=one) & test(#*::first)\n");
-    repository.check("deploy/test tidy", true, RAN);
-    repository.write(config, "| binary(=one) & test(=first)\n");
-    repository.check("deploy/test tidy", false, "no test is named 'one first'");
+    let repository = Repository::new(EXAMPLE);
+    repository.write(NEXTEST, "| binary(=one) & test(#*::first)\n");
+    repository.check("deploy/test tiers", true, RAN);
+    repository.write(NEXTEST, "| binary(=one) & test(=first)\n");
+    repository.check("deploy/test tiers", false, "no test is named 'one first'");
 }
 
 #[test]
@@ -208,14 +184,14 @@ suite() {
   printf 'test %s ... FAILED\n' "$@" && echo failures: && printf '    %s\n' "$@"
   echo "test result: FAILED. 0 passed; $# failed; 0 ignored;" && return 101
 }
-tests_example() { rm -f "$logs/tried" && retry_timing_failures suite $FAILING; }"#,
+tests_example() { rm -f "$logs/tried" && retry_timing_failures conformance suite $FAILING; }"#,
     );
     let check = |failing: &str, succeeds: bool, expected: &str| {
-        let command = format!("FAILING='{failing}' deploy/test --all");
+        let command = format!("FAILING='{failing}' deploy/test");
         repository.check(&command, succeeds, expected);
     };
-    let timing = "native::cpu_limit_is_enforced_promptly";
-    let other = "native::network_is_denied";
+    let timing = "native::limits::cpu_limit_is_enforced_promptly";
+    let other = "native::hiding::network_is_denied";
     check(timing, true, "Passed only when tried again");
     check(other, false, "\n0 passed, 1 failed");
     check(&format!("{timing} {other}"), false, "\n0 passed, 2 failed");
@@ -249,25 +225,59 @@ fn seeds_are_fixed_and_printed() {
 #[test]
 fn the_quick_tier_installs_nothing_and_needs_no_root() {
     let script = "install_tools() { exit 1; }; require_rust_tools() { :; }; check_example() { :; }
-        for stage in \"${QUICK_STAGES[@]}\"; do ! needs root $stage || exit 1; done
-        QUICK_STAGES=(example)";
+        ! needs root ${ALIASES[quick]} || exit 1
+        ALIASES[quick]=example";
     Repository::new(script).check("deploy/test --quick", true, RAN);
 }
 
 #[test]
-fn a_slice_runs_only_in_time_and_its_failure_counts() {
-    let repository = Repository::new(
-        r#"
-check_example() { :; }
-tests_long() { sleep "${TAKES:-0}" && run_tests --test one && [ "$partition" = 1/2 ]; }
-SLICES=(long:1/2) SLICE_SECONDS=${LIMIT:-60} LATEST_SLICE_START=${LATEST:-600} EXCLUDED=()"#,
-    );
-    let check = |variables: &str, succeeds: bool, expected: &str| {
-        let command = format!("TEST_SLICE=rotate {variables} deploy/test");
-        repository.check(&command, succeeds, expected);
+fn the_hash_of_the_commit_chooses_the_shard() {
+    let script = "git() { echo $HASH; }; check_example() { :; }; CI_SHARDS=(core shard-long)";
+    let repository = Repository::new(script);
+    repository.check("HASH=abcdef0 deploy/test shard", true, "Stages: example\n");
+    repository.check("HASH=abcdef1 deploy/test shard", true, "Stages: long\n");
+    repository.check("TEST_SLICE=long deploy/test slice", true, "Stages: long\n");
+}
+
+#[test]
+fn an_unsuitable_machine_is_named_before_the_build() {
+    let check = |machine: &str, kernel: &str, expected: &str| {
+        let command = format!(
+            "uname() {{ case $1 in -s) echo Linux;; -m) echo {machine};; -r) echo {kernel};; esac; }}
+            id() {{ echo 0; }}; unshare() {{ false; }}; cargo() {{ false; }}
+            rustc() {{ echo rustc 9.0; }}; export -f uname id unshare cargo rustc; deploy/run"
+        );
+        let repository = Repository::new("");
+        repository.write(
+            "deploy/run",
+            &fs::read_to_string(root().join("deploy/run")).unwrap(),
+        );
+        repository.check(&command, false, expected);
     };
-    check("", true, "\n2 passed, 0 failed\n");
-    check("TEST_SLICE=long:2/2", false, "\n2 passed, 1 failed\n");
-    check("LATEST=0", true, "slice: no time is left");
-    check("LIMIT=1 TAKES=30", true, "was stopped after 1 seconds");
+    check("riscv64", "6.1.0", "this machine is riscv64");
+    check("x86_64", "5.4.0-generic", "or newer, and this is 5.4.0");
+    check("x86_64", "6.1.0", "may not create namespaces");
+}
+
+/// A feature that only tests turn on would compile that crate, and all that use it, a second time.
+#[test]
+fn the_tests_reuse_every_library_of_the_first_start() {
+    let libraries = |selection: &str| {
+        let output = Command::new("cargo")
+            .args("tree --locked --no-default-features --features gavel/development".split(' '))
+            .args(["--prefix", "none", "--format", "{p} {f}"])
+            .args(selection.split(' '))
+            .current_dir(root())
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let text = String::from_utf8(output.stdout).unwrap();
+        BTreeSet::from_iter(text.lines().map(|line| line.replace(" (*)", "")))
+    };
+    let (server, tests) = (libraries("--edges no-dev"), libraries("--workspace"));
+    let differing = Vec::from_iter(server.difference(&tests).cloned());
+    super::report(
+        "add the features that tests need to `development`",
+        &differing,
+    );
 }
