@@ -13,12 +13,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use supervision::Supervision;
+use supervision::clock::Clock;
 
 use self::need::{Bounds, Need, Sample};
-use crate::clock::Clock;
 use crate::job_source::JobSource;
 use crate::pool::{PoolHandle, Pools};
-use crate::supervision::Supervision;
 
 /// The mailbox capacity. The only messages are pings.
 const MAILBOX: usize = 16;
@@ -163,4 +163,4 @@ impl Actor for Autoscaler {
 
 impl Supervised for Autoscaler {}
 
-crate::impl_supervision_handlers!(Autoscaler);
+supervision::impl_supervision_handlers!(Autoscaler);

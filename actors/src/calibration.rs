@@ -10,9 +10,9 @@ use actix::prelude::*;
 use parking_lot::Mutex;
 use sandboxes::sandbox::BackendError;
 use serde::{Deserialize, Serialize};
+use supervision::Supervision;
 
 use crate::pool::{PoolHandle, SlotLease, Urgency, run_code};
-use crate::supervision::Supervision;
 
 /// The mailbox capacity. The actor gets only the messages of its supervisor.
 const MAILBOX: usize = 4;
@@ -200,7 +200,7 @@ impl Actor for Calibrator {
 
 impl Supervised for Calibrator {}
 
-crate::impl_supervision_handlers!(Calibrator);
+supervision::impl_supervision_handlers!(Calibrator);
 
 #[cfg(test)]
 mod tests {

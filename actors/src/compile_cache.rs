@@ -18,10 +18,10 @@ use sandboxes::languages::{
     Toolchain,
 };
 use sandboxes::sandbox::BackendError;
+use store::room;
 
 use self::disk::DiskCache;
 use crate::pool::SlotLease;
-use crate::room;
 use crate::warm::{Finished, Warm, compile_plainly};
 
 /// The result of a compilation.

@@ -10,7 +10,7 @@ mod registry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use judging::contests::ContestFile;
+use contests::ContestFile;
 use judging::ids::{ContestId, Timestamp};
 
 pub use self::index::Contests;

@@ -5,8 +5,7 @@
 //! never deleted.
 
 mod cleaner;
-mod guard;
-mod policy;
+mod obsolete;
 mod scan;
 #[cfg(test)]
 mod tests;
@@ -14,62 +13,17 @@ mod tests;
 use std::time::Duration;
 
 use actix::prelude::*;
-use serde::{Deserialize, Serialize};
+use store::Target;
+use store::event_log::LogError;
+use store::retention_policy::RetentionConfig;
+use supervision::impl_supervision_handlers;
 
 pub use self::cleaner::Cleaner;
-pub use self::guard::{GUARD_FILE, Guard, Setting};
-pub use self::policy::{PERIOD_NAMES, Period, Periods, Policy};
+pub use self::obsolete::{RecordChunk, RecordScan};
 pub use self::scan::{DryRun, dry_run};
-use crate::event_log::LogError;
-use crate::impl_supervision_handlers;
-use crate::store::Target;
 
-const DAY_SECONDS: u64 = 86_400;
 /// How often the janitor looks for erasures.
 const ERASURE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Retention periods.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct JanitorConfig {
-    /// How many days results are kept; 0 means forever.
-    pub keep_days: u32,
-    /// If not 0, replaces `keep_days` with this many seconds.
-    pub keep_seconds: u32,
-    /// How many days the results of contest submissions are kept; 0 means forever.
-    pub keep_contest_days: u32,
-    /// How many seconds outputs larger than 4 kB are kept; 0 means as long as their verdicts.
-    pub keep_output_seconds: u32,
-    /// The interval between two cleanup passes, in seconds.
-    pub every_seconds: u64,
-    /// Deletion needs a confirmation after the clock has jumped ahead, or the server was off, for
-    /// more than this many days; 0 means never.
-    pub max_clock_jump_days: u32,
-}
-
-impl Default for JanitorConfig {
-    fn default() -> Self {
-        Self {
-            keep_days: 7,
-            keep_seconds: 0,
-            keep_contest_days: 365,
-            keep_output_seconds: 86_400,
-            every_seconds: 600,
-            max_clock_jump_days: 3,
-        }
-    }
-}
-
-impl JanitorConfig {
-    fn periods(&self) -> Periods {
-        let practice = match self.keep_seconds {
-            0 => u64::from(self.keep_days) * DAY_SECONDS,
-            seconds => seconds.into(),
-        };
-        let contests = u64::from(self.keep_contest_days) * DAY_SECONDS;
-        [practice, contests, self.keep_output_seconds.into()].map(Period::of_seconds)
-    }
-}
 
 /// What a pass did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -93,7 +47,7 @@ pub struct Janitor {
 impl Janitor {
     /// Creates a janitor.
     #[must_use]
-    pub fn new(config: &JanitorConfig, cleaner: Cleaner) -> Self {
+    pub fn new(config: &RetentionConfig, cleaner: Cleaner) -> Self {
         Self {
             every: Duration::from_secs(config.every_seconds.max(1)),
             cleaner,

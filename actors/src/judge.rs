@@ -65,12 +65,8 @@ use actix::prelude::*;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use judging::events::Event;
 use judging::judgements::VerdictReport;
+use store::event_log::LogError;
 use tokio::sync::{Notify, oneshot};
-
-use self::progress::Progress;
-use crate::event_log::LogError;
-use crate::job_source::Job;
-use crate::pool::SlotLease;
 
 pub use self::answers::ANSWERS;
 pub use self::communication::misses_pool;
@@ -80,7 +76,10 @@ pub use self::function::{lacks_templates, starter_code};
 pub use self::jury::{misses_language, misses_testlib, testlib_here};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;
+use self::progress::Progress;
 pub(crate) use self::report::attempts_exhausted_report;
+use crate::job_source::Job;
+use crate::pool::SlotLease;
 
 /// The initial delay before retrying an append to a busy or failed event log. It doubles each time.
 const LOG_RETRY: Duration = Duration::from_millis(20);
@@ -232,4 +231,4 @@ impl Handler<AbandonJudgement> for Judge {
     }
 }
 
-crate::impl_supervision_handlers!(Judge);
+supervision::impl_supervision_handlers!(Judge);

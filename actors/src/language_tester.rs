@@ -15,9 +15,9 @@ use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::languages::{Language, LanguageState, Toolchain, self_test};
 use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
+use supervision::Supervision;
 
 use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
-use crate::supervision::Supervision;
 use crate::toolchains::{NoToolchain, Tested, ToolchainState, Toolchains};
 
 /// The mailbox capacity. Further messages would only restart the same work.
@@ -328,4 +328,4 @@ impl Handler<RetestLanguages> for LanguageTester {
     }
 }
 
-crate::impl_supervision_handlers!(LanguageTester);
+supervision::impl_supervision_handlers!(LanguageTester);

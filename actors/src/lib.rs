@@ -5,13 +5,10 @@
 pub mod admission;
 pub mod autoscaler;
 pub mod breaker;
-pub mod bucket;
 pub mod calibration;
 pub mod checksummed;
-pub mod clock;
 pub mod compile_cache;
 pub mod contests;
-pub mod event_log;
 pub mod janitor;
 pub mod job_source;
 pub mod judge;
@@ -19,14 +16,10 @@ pub mod language_tester;
 pub mod pool;
 pub mod problems;
 pub mod progress;
-pub mod records;
-pub mod room;
 pub mod sandbox;
 pub mod scheduler;
 pub mod scoreboard;
 pub mod sessions;
-pub mod store;
-pub mod supervision;
 #[cfg(test)]
 mod testing;
 pub mod toolchains;

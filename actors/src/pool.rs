@@ -30,6 +30,8 @@ use std::time::{Duration, Instant};
 
 use actix::prelude::*;
 use sandboxes::sandbox::{Backend, BackendError, SANDBOXES_PER_SLOT, Sandbox as Isolated, Slot};
+use supervision::clock::Clock;
+use supervision::{ChildDown, Supervision};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -42,9 +44,7 @@ pub use self::router::{Pools, Routing};
 pub use self::selection::{Fallbacks, Needs, PoolKind, Step, select};
 pub use self::slots::Urgency;
 use crate::breaker::{BreakerConfig, BreakerState};
-use crate::clock::Clock;
 use crate::sandbox::{BackendHealth, Sandbox, SandboxHandle};
-use crate::supervision::{ChildDown, Supervision};
 use crate::toolchains::Toolchains;
 
 /// The mailbox capacity, for a few sandbox requests and child exits per slot.
@@ -485,5 +485,5 @@ impl Handler<ShutPool> for Pool {
     }
 }
 
-crate::impl_supervision_handlers!(Pool);
-crate::impl_supervision_handlers!(Sandbox);
+supervision::impl_supervision_handlers!(Pool);
+supervision::impl_supervision_handlers!(Sandbox);

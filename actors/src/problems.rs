@@ -20,7 +20,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use judging::formats;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{
     self, Leniency, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use judging::contests::{JURY_TEAM, Phase};
+use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
 use judging::ids::{ContestId, ProblemId, TenantId, Timestamp, UserId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
+use store::{CurrentResult, Store, StoreError, Tally};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Outcomes;
-use crate::store::{CurrentResult, Store, StoreError, Tally};
 
 /// The most stored submissions and runs of one user that are read.
 pub const MAX_READS: usize = 20_000;

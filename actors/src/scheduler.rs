@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use actix::prelude::*;
 use judging::ids::{JudgementId, Timestamp};
+use supervision::{ChildDown, ExitReason, Supervision};
 use tokio::sync::{Notify, oneshot};
 
 pub use self::report::{GetSchedulerReport, RunningJudgement, SchedulerReport};
@@ -25,7 +26,6 @@ use crate::judge::{
     attempts_exhausted_report,
 };
 use crate::pool::{PoolHandle, PoolKind, SlotLease, Urgency};
-use crate::supervision::{ChildDown, ExitReason, Supervision};
 
 /// Attempts before a job ends in JE.
 pub const MAX_ATTEMPTS: u32 = 3;
@@ -402,4 +402,4 @@ impl Handler<CancelSubmission> for Scheduler {
     }
 }
 
-crate::impl_supervision_handlers!(Scheduler);
+supervision::impl_supervision_handlers!(Scheduler);

@@ -2,7 +2,7 @@
 //! subscribers as immutable [`Table`]s.
 //!
 //! The API layer holds [`Boards`], and [`ScoreboardActor`] updates it from the log. The scoring
-//! rules are in `judging::scoreboards`.
+//! rules are in `contests::scoreboards`.
 
 mod amending;
 mod board;
@@ -16,14 +16,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
-pub use judging::scoreboards::View;
+pub use contests::scoreboards::View;
+use store::event_log::{EventBatch, EventLog, follow};
+use supervision::impl_supervision_handlers;
 
 pub use boards::{BoardSnapshot, Boards};
 pub use outcomes::Outcomes;
 pub use table::{Line, Table};
-
-use crate::event_log::{EventBatch, EventLog, follow};
-use crate::impl_supervision_handlers;
 
 /// Events applied per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;

@@ -18,14 +18,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use store::event_log::{EventBatch, EventLog, follow};
+use supervision::impl_supervision_handlers;
 
 pub use frame::{Content, Delivery, Frame, Notice};
 pub use hub::{Hub, Inbox, MAX_TOPICS, Session, SubscribeError, Topic};
 pub(crate) use outbox::Outbox;
 pub use resuming::resume;
-
-use crate::event_log::{EventBatch, EventLog, follow};
-use crate::impl_supervision_handlers;
 
 /// Events published per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;

@@ -11,18 +11,18 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::SystemClock;
-use actors::event_log::EventLog;
 use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
 use actors::pool::PoolKind;
-use actors::store::{Filter, Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use judging::events::Event;
 use judging::evidence::{Evidence, Exit};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::{RunReport, VerdictReport};
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
+use store::event_log::EventLog;
+use store::{Filter, Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 use uuid::Uuid;
 
 /// Number of times the child is killed.

@@ -21,7 +21,6 @@ use actix_web::middleware::{Next, from_fn};
 use actix_web::web::Bytes;
 use actix_web::{App, Error, HttpResponse, HttpServer, web};
 use actors::problems::{ProblemLibrary, UploadError};
-use actors::store::Store;
 use cluster::stream_log::StreamLog;
 use cluster::transfer::builds::BuildQueue;
 use cluster::transfer::{PackageTar, Secret, wire};
@@ -30,13 +29,13 @@ use futures_util::stream::try_unfold;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use serde::Serialize;
+use store::Store;
 use tokio::sync::Semaphore;
 
 use super::error::{ApiError, Code};
 use super::server::Running;
-use crate::middleware::connections;
 use crate::middleware::connections::ConnectionTimeouts;
-use crate::middleware::guard;
+use crate::middleware::{connections, guard};
 
 /// One thread handles network I/O. Disk I/O runs on the blocking thread pool.
 const WORKERS: usize = 1;

@@ -6,11 +6,7 @@ use std::path::Path;
 
 use actix_web::http::StatusCode;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
-use actors::clock::SystemClock;
-use actors::event_log::EventLog;
 use actors::problems::{Inventory, Staged};
-use actors::store::StoreConfig;
-use actors::supervision::{Faults, Supervision};
 use cluster::gateway::{Peer, Sharing};
 use cluster::transfer::{Transfer, TransferConfig, TransferError};
 use judging::events::Event;
@@ -18,6 +14,10 @@ use judging::ids::{SubmissionId, Timestamp};
 use judging::packages::{self, MeasuredLimits};
 use judging::submissions::{Priority, SourceFile, Submission};
 use serde_json::{Value, json};
+use store::StoreConfig;
+use store::event_log::EventLog;
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 use tokio::sync::watch;
 
 use super::*;

@@ -7,13 +7,13 @@ mod writing;
 use actix_web::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue};
 use actix_web::middleware::NormalizePath;
 use actix_web::{HttpResponse, HttpResponseBuilder, ResponseError, web};
-use judging::contest_api::Version;
+use contests::contest_api::Version;
+use gavel_server::system::System;
 use serde_json::json;
 
 use crate::error::ApiError;
 use crate::routes::Routes;
-use crate::v1::logos;
-use gavel_server::system::System;
+use crate::v1::contests::logos;
 
 /// The base path of each version, in matching order.
 const BASES: [(&str, Version); 2] = [("/api/2026-01", Version::V2026), ("/api", Version::V2023)];

@@ -8,14 +8,17 @@ use serde_json::{Value, json};
 use utoipa::OpenApi;
 
 use super::{health, metrics};
-use crate::v1::results;
-use crate::v1::{
-    admin, audit, balloons, batches, clarifications, contest_actions, contest_editing, contests,
-    create, decisions, editing, evidence, feeds, jobs, languages, problem_imports, problems,
-    rejudgings, runs, signing_in, statements, submissions, system, uploads, verification, versions,
-    webhooks, workspaces,
+use crate::v1::access::{admin, signing_in, users};
+use crate::v1::contests::{
+    balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
 };
-use crate::v1::{contest_imports, logos, retention, users};
+use crate::v1::jury::{decisions, evidence, rejudgings};
+use crate::v1::operations::{audit, retention, system};
+use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
+use crate::v1::submissions::{batches, create, languages};
+use crate::v1::webhooks::feeds;
+use crate::v1::workspaces::jobs;
+use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
 
 /// The document.
 #[derive(OpenApi)]

@@ -8,12 +8,12 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use actors::admission::{AdmissionConfig, AdmissionGate, Client, Rule, Ticket};
-use actors::clock::SystemClock;
-use actors::store::{Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use anyhow::ensure;
 use judging::submissions::Submission;
 use serde_json::json;
+use store::{Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 
 use super::figures::{Figure, Output, median};
 use super::http_load::drawn;

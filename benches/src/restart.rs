@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use actors::clock::wall_now;
 use actors::problems::{ProblemLibrary, Staged};
+use supervision::clock::wall_now;
 
 use super::children::Server;
 use super::figures::{Figure, Output, median};

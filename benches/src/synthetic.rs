@@ -3,16 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use actors::clock::{SystemClock, wall_now};
-use actors::event_log::EventLog;
-use actors::store::{Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use judging::events::Event;
 use judging::evidence::{Evidence, Exit};
 use judging::ids::{JudgementId, SubmissionId, TenantId};
 use judging::judgements::{RunReport, VerdictReport};
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
+use store::event_log::EventLog;
+use store::{Store, StoreConfig};
+use supervision::clock::{SystemClock, wall_now};
+use supervision::{Faults, Supervision};
 
 use super::{http_load, problems};
 

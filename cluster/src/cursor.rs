@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use actors::event_log::{EventLog, LogError};
 use judging::events::Sequenced;
 use judging::ids::{ContentHash, SubmissionId};
 use serde::{Deserialize, Serialize};
+use store::event_log::{EventLog, LogError};
 
 /// The number of events by which the logs of two gateways may differ.
 pub const MARGIN: u64 = 10_000;

@@ -16,6 +16,5 @@ pub mod outbound;
 pub mod publisher;
 pub mod rules;
 pub mod stream_log;
-pub mod threads;
 pub mod topology;
 pub mod transfer;

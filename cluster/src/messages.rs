@@ -24,7 +24,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::publisher::Message;
 use crate::topology::{self, Topology};
-
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
 pub use passed::{history, passed_job};
 
@@ -106,7 +105,7 @@ pub enum StreamMessage {
     /// A record was written.
     Record(RecordSet),
     /// A repair republishes the results of deleted submissions.
-    Results(Vec<actors::store::KeptRow>),
+    Results(Vec<store::KeptRow>),
     /// A progress event of a judgement.
     Progress(Box<Event>),
 }

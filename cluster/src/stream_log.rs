@@ -32,10 +32,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use actors::clock::Clock;
-use actors::event_log::{EmbeddedEventLog, EventLog, LogError};
 use actors::pool::PoolKind;
-use actors::store::Store;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -43,13 +40,15 @@ use judging::events::{Event, Sequenced};
 use judging::ids::ContentHash;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
+use store::Store;
+use store::event_log::{EmbeddedEventLog, EventLog, LogError};
+use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use crate::broker::Broker;
 use crate::messages::{Amendments, Envelope, Judged, ReplyTo, StreamMessage, Wake};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::topology::{JobQueue, Topology};
-
 pub use apply::run;
 use doubts::Doubts;
 use echoes::Echoes;
@@ -444,7 +443,7 @@ impl Shared {
 
     /// Returns whether a verdict is ignored, because another submission was accepted first with the
     /// same id or idempotency key.
-    fn is_superseded(&self, envelope: &Envelope) -> Result<bool, actors::store::StoreError> {
+    fn is_superseded(&self, envelope: &Envelope) -> Result<bool, store::StoreError> {
         if let Some(first) = Envelope::stored(&self.store, envelope.id())? {
             return Ok(!first.repeats(envelope));
         }

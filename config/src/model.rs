@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use actors::admission::AdmissionConfig;
-use actors::janitor::JanitorConfig;
 use actors::judge::{ForkPolicy, Transcripts};
 use serde::{Deserialize, Serialize};
+use store::retention_policy::RetentionConfig;
 
 use super::access::{Access, ProxyHeader, Tls};
 use super::canary::Canary;
@@ -69,7 +69,7 @@ pub struct Config {
     /// This process's identity in a cluster.
     pub cluster: Cluster,
     /// How long results are kept.
-    pub retention: JanitorConfig,
+    pub retention: RetentionConfig,
     /// Logs.
     pub log: Log,
     /// The periodic test of judging.

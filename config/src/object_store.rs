@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use actors::bucket::{self, Bucket, BucketError, Endpoint};
-use actors::store::ObjectTier;
 use serde::{Deserialize, Serialize};
+use store::bucket::{Bucket, BucketError, Endpoint};
+use store::{ObjectTier, bucket};
 
 use super::check::Found;
 use super::units::Span;

@@ -366,7 +366,7 @@ check_page-lints() {
   GAVEL="$gavel" npm --prefix web run types
   npm --prefix web run check
   # The scoreboard client and its tests use the same tools.
-  local tools=web/node_modules/.bin scripts=(deploy/examples/scoreboard_client.mjs tests/program/scoreboards/*.mjs)
+  local tools=web/node_modules/.bin scripts=(deploy/examples/scoreboard_client.mjs tests/program/contests/scoreboards/*.mjs)
   scripts+=(workspaces/src/host/watch.cjs api/src/compat/launching/transpile.cjs)
   "$tools/prettier" --no-config --print-width 120 --check "${scripts[@]}"
   "$tools/eslint" --config web/eslint.config.js "${scripts[@]}"

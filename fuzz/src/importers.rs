@@ -5,8 +5,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use judging::formats::source::Source;
-use judging::formats::{Options, convert, finish};
+use formats::source::Source;
+use formats::{Options, convert, finish};
 use judging::packages::load;
 use tempfile::TempDir;
 

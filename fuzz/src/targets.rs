@@ -5,7 +5,7 @@ use std::fs;
 use std::io::Cursor;
 use std::path::Path;
 
-use judging::feed_replay::{Cutoff, Feed};
+use contests::feed_replay::{Cutoff, Feed};
 use judging::grading::{GraderReply, Grading, TestcaseResult};
 use judging::packages::archives::{Bounds, unpack};
 use judging::packages::{Leniency, ProblemPackage, lint, load};
@@ -83,7 +83,7 @@ pub fn archives(data: &[u8]) {
     let dir = TempDir::new().expect("a temporary directory can be made");
     let into = dir.path().join("package");
     if unpack(Cursor::new(data), &into, bounds).is_ok() {
-        let _ = judging::formats::find(&into);
+        let _ = formats::find(&into);
         let _ = load(&into);
         let _ = lint(&into, &Leniency::default());
     }

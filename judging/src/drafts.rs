@@ -10,7 +10,6 @@ use std::collections::HashSet;
 pub use self::body::{Body, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
-use crate::contests;
 use crate::submissions::{SourceFile, is_file_name};
 
 /// The stable error code of a rejected draft.
@@ -94,19 +93,6 @@ impl Refusal {
     pub fn at(mut self, pointer: impl Into<String>) -> Self {
         self.at = Some(pointer.into());
         self
-    }
-}
-
-impl From<contests::Refusal> for Refusal {
-    fn from(refusal: contests::Refusal) -> Self {
-        let code = match refusal {
-            contests::Refusal::NotStarted => Code::ContestNotStarted,
-            contests::Refusal::Over => Code::ContestOver,
-            contests::Refusal::UnknownProblem => Code::ProblemNotInContest,
-            contests::Refusal::Paused => Code::ContestPaused,
-            contests::Refusal::UnknownTeam | contests::Refusal::Disqualified => Code::UnknownTeam,
-        };
-        Self::new(code, refusal.to_string())
     }
 }
 

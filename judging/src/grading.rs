@@ -20,16 +20,14 @@ mod subtasks;
 #[cfg(test)]
 mod tests;
 
-pub use custom::{GraderCall, GraderReply};
-pub use points::TestcasePoints;
-pub(crate) use points::{share_of_rest, sum_of_points};
-pub use replay::{PartScore, part_scores};
-
 use self::exact::{Exact, nearest};
 use self::groups::{GroupGrading, largest_score};
 use self::subtasks::SubtaskGrading;
 use crate::packages::{ProblemKind, ProblemPackage, TestGroup};
 use crate::verdicts::Verdict;
+pub use custom::{GraderCall, GraderReply};
+pub use points::{TestcasePoints, share_of_rest, sum_of_points};
+pub use replay::{PartScore, part_scores};
 
 /// The result of judging one testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]

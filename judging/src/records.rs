@@ -53,7 +53,7 @@ pub const WITHDRAWN: &str = "withdrawn";
 /// A file that was uploaded for runs. The key is `file/HASH`, `part/HASH/NUMBER` or
 /// `usage/DAY/GROUP/TENANT`. These records expire, and trigger no notifications.
 pub const RUN_FILE: &str = "run-file";
-/// A part of a contest; see [`crate::contests::records`].
+/// A part of a contest; see `contests::records`.
 pub const CONTEST: &str = "contest";
 /// A question or an announcement, with the key `CONTEST/ID`, or its answer, `CONTEST/ID/answer`.
 pub const CLARIFICATION: &str = "clarification";
@@ -66,7 +66,7 @@ pub const AUDIT: &str = "audit";
 /// A part of a rejudging. The key is `head/ID`, `members/ID/NUMBER`, or its state and its id:
 /// `open/ID`, `paused/ID`, `applied/ID` or `discarded/ID`.
 pub const REJUDGING: &str = "rejudging";
-/// A penalty or a pause of judging; see [`crate::decisions`].
+/// A penalty or a pause of judging; see `contests::decisions`.
 pub const DECISION: &str = "decision";
 /// A retention period of a tenant. The key is `TENANT/practice`, `TENANT/contests` or
 /// `TENANT/outputs`.

@@ -15,13 +15,13 @@ use serde_saphyr::Spanned;
 ///
 /// # Errors
 /// Returns the position and cause if the text is not valid YAML or not a map.
-pub(crate) fn parse(text: &str) -> Result<Map<String, Value>, String> {
+pub fn parse(text: &str) -> Result<Map<String, Value>, String> {
     parse_with(text, options())
 }
 
 /// Like [`parse`], for a file of a problem package, which a client may have uploaded. A node takes
 /// hundreds of bytes and an alias copies its anchor, so both are limited more tightly.
-pub(crate) fn parse_untrusted(text: &str) -> Result<Map<String, Value>, String> {
+pub fn parse_untrusted(text: &str) -> Result<Map<String, Value>, String> {
     let mut options = options();
     options.budget = serde_saphyr::budget! {
         max_nodes: 50_000,
@@ -39,7 +39,7 @@ fn parse_with(text: &str, options: serde_saphyr::Options) -> Result<Map<String, 
 }
 
 /// Like `parse`, but every value has the type that YAML assigns to it.
-pub(crate) fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
+pub fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
     let value = serde_saphyr::from_str_with_options(text, options());
     map(value.map_err(|error| error.to_string())?)
 }
@@ -179,7 +179,7 @@ impl<'de> Deserialize<'de> for Node {
 ///
 /// # Errors
 /// Returns the position of a duplicate key, or the reason why the text is not valid YAML.
-pub(crate) fn parse_strict(text: &str) -> Result<(), String> {
+pub fn parse_strict(text: &str) -> Result<(), String> {
     let options = serde_saphyr::options! { with_snippet: false };
     match serde_saphyr::from_str_with_options::<Value>(text, options) {
         Ok(_) => Ok(()),
@@ -195,7 +195,7 @@ fn options() -> serde_saphyr::Options {
 }
 
 /// A value as text for a message, at most 60 characters of it.
-pub(crate) fn shown(value: &Value) -> String {
+pub fn shown(value: &Value) -> String {
     let text = value.to_string();
     match text.char_indices().nth(60) {
         Some((end, _)) => format!("{}...", &text[..end]),
@@ -224,7 +224,7 @@ pub(crate) fn quoted_words(text: &str) -> Option<Vec<String>> {
 }
 
 /// A number, also one in quotes or in another spelling, such as `0x10`.
-pub(crate) fn number(value: &Value) -> Option<f64> {
+pub fn number(value: &Value) -> Option<f64> {
     match value {
         Value::Number(number) => number.as_f64(),
         Value::String(text) => {
@@ -241,7 +241,7 @@ pub(crate) fn number(value: &Value) -> Option<f64> {
 }
 
 /// A whole number that is not negative.
-pub(crate) fn whole(value: &Value) -> Option<u64> {
+pub fn whole(value: &Value) -> Option<u64> {
     match value {
         Value::Number(number) => number.as_u64(),
         Value::String(text) => text.trim().parse().ok(),
@@ -250,7 +250,7 @@ pub(crate) fn whole(value: &Value) -> Option<u64> {
 }
 
 /// A boolean in any spelling that YAML allows.
-pub(crate) fn flag(value: &Value) -> Option<bool> {
+pub fn flag(value: &Value) -> Option<bool> {
     match value {
         Value::Bool(flag) => Some(*flag),
         Value::String(text) => serde_saphyr::from_str(text).ok(),

@@ -18,7 +18,7 @@ const ENTRY_BYTES: usize = 1280;
 
 /// Why an archive is not opened.
 #[derive(Debug)]
-pub(crate) enum OpenError {
+pub enum OpenError {
     /// It has too many entries, or its directory is larger than that many entries need.
     TooManyEntries,
     /// It is not a zip archive.
@@ -26,7 +26,7 @@ pub(crate) enum OpenError {
 }
 
 /// Opens an archive that has at most `most_entries` entries.
-pub(crate) fn open<R: Read + Seek>(
+pub fn open<R: Read + Seek>(
     mut reader: R,
     most_entries: usize,
 ) -> Result<ZipArchive<R>, OpenError> {

@@ -6,23 +6,23 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
-use actors::clock::{Clock, SystemClock};
 use actors::pool::Pools;
 use actors::problems::ProblemLibrary;
-use actors::store::Store;
-use actors::supervision::{RootConfig, Supervision, install_panic_hook};
 use actors::toolchains::ToolchainState;
 use anyhow::Context;
 use cluster::broker::BrokerState;
+use gavel_config::access::network;
+use gavel_config::model::{Config, Http, WebSocket};
+use gavel_service::{RunState, Service};
 use ipnet::IpNet;
 use sandboxes::languages::Catalogue;
+use store::Store;
+use supervision::clock::{Clock, SystemClock};
+use supervision::{RootConfig, Supervision, install_panic_hook};
 use tokio::sync::{Notify, watch};
 
 use crate::amqp::{ClusterLink, Gateway};
 use crate::service_manager;
-use gavel_config::access::network;
-use gavel_config::model::{Config, Http, WebSocket};
-use gavel_service::{RunState, Service};
 
 mod environments;
 mod imports;

@@ -8,6 +8,7 @@ mod account_states;
 pub mod accounts;
 pub mod admin_requests;
 mod authentication;
+pub(crate) mod caller;
 pub mod feeds;
 pub mod importing;
 pub mod keys;
@@ -15,10 +16,12 @@ mod logins;
 mod personal;
 pub mod retention;
 mod revoking;
+pub(crate) mod rights;
 mod secrets;
 mod sessions;
 pub mod tenants;
 mod tokens;
+pub mod user_data;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -28,12 +31,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::admission::{AddressLimiter, LimitStatus};
-use actors::records::Records;
 use cluster::topology::Topology;
+use gavel_config::model::Config;
 use judging::ids::Timestamp;
 use judging::records::SITE;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
+use store::records::Records;
 use tokio::sync::watch;
 
 pub(crate) use self::account_states::EnabledAccount;
@@ -44,7 +48,6 @@ pub(crate) use self::secrets::random;
 pub use self::secrets::{Secret, random_bytes};
 pub use self::tokens::Issuers;
 use super::{Caller, Refusal};
-use gavel_config::model::Config;
 
 /// A marker file in the data directory. It keeps authentication on if the store loses its accounts.
 pub(crate) const MARKER: &str = "has-accounts";

@@ -4,17 +4,18 @@ use std::sync::Arc;
 
 use actors::admission::Reception;
 use actors::contests::Registry;
-use actors::event_log::EventLog;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
 use actors::sessions::Hub;
-use actors::store::Store;
 use judging::drafts::Bounds;
 use sandboxes::languages::Catalogue;
+use store::Store;
+use store::event_log::EventLog;
 
 use crate::access::Access;
-use crate::contest_api::Projections;
-use crate::{LanguageAvailability, Stop, contests, problems, statements, webhooks, workspaces};
+use crate::contests::contest_api::Projections;
+use crate::problems::statements;
+use crate::{LanguageAvailability, Stop, contests, problems, webhooks, workspaces};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {
@@ -40,7 +41,7 @@ pub struct Parts {
     pub usual: Bounds,
     /// The maximum limits of runs.
     pub ceilings: judging::snippets::MaxLimits,
-    pub records: actors::records::Records,
+    pub records: store::records::Records,
     pub webhooks: webhooks::Webhooks,
     pub workspaces: workspaces::Workspaces,
 }

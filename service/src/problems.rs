@@ -7,10 +7,12 @@
 mod bundles;
 mod error;
 mod foreign;
+pub(crate) mod functions;
 mod imports;
 mod listing;
 mod quota;
 mod sources;
+pub(crate) mod statements;
 pub mod trial;
 mod uploading;
 mod versions;

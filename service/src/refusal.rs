@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use actors::event_log::LogError;
-use actors::records::RecordError;
 use actors::sessions::MAX_TOPICS;
-use actors::store::StoreError;
 use actors::{admission, in_full};
-use judging::contests::EditError;
+use contests::EditError;
 use judging::drafts;
+use store::StoreError;
+use store::event_log::LogError;
+use store::records::RecordError;
 
 use crate::problems::ProblemError;
 

@@ -4,6 +4,7 @@
 mod files;
 pub mod following;
 pub mod making;
+pub mod views;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
 use workspaces::profiles::Offer;
 use workspaces::state::{Head, Workspace, contender};
 
-use super::views::workspaces::{JobView, WorkspaceView};
+use self::views::{JobView, WorkspaceView};
 use super::{Caller, Refusal, Role, Scope, Service};
 
 /// The maximum number of ended workspaces in a list.

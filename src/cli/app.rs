@@ -6,13 +6,13 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use gavel_config::units::{Span, parse_span};
+use gavel_service::workspaces::views::WorkspaceView;
 use serde_json::{Value, json};
 
 use super::submit::ServerArgs;
 use super::workspace::{ALL, state};
 use super::workspace_files::read_folder;
-use gavel_config::units::{Span, parse_span};
-use gavel_service::views::workspaces::WorkspaceView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

@@ -6,13 +6,13 @@ use std::io::IsTerminal;
 
 use anyhow::Context;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, Table};
-use judging::contests::{Contest, Phase, Scoring, TeamStatus};
+use contests::scoreboards::{Cell as Tries, Row};
+use contests::{Contest, Phase, Scoring, TeamStatus};
+use gavel_service::contests::standings::{ScoreboardMessage, StandingsView};
 use judging::ids::TeamId;
-use judging::scoreboards::{Cell as Tries, Row};
 use serde_json::Value;
 
 use super::table::{fitted, plain};
-use gavel_service::views::standings::{ScoreboardMessage, StandingsView};
 
 /// The client's copy of a scoreboard.
 pub(crate) struct Board {

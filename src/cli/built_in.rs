@@ -13,10 +13,9 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use gavel_config::model::Paths;
 use judging::ids::ContentHash;
 use rust_embed::{EmbeddedFile, RustEmbed};
-
-use gavel_config::model::Paths;
 
 /// The files of three bundled packages, by path: one pass-fail, one interactive and one multi-pass.
 struct Packages;
@@ -227,8 +226,7 @@ mod tests {
 
     #[test]
     fn the_contest_has_the_built_in_problems() {
-        let contest =
-            judging::contests::Contest::parse(CONTEST, judging::ids::Timestamp(0)).unwrap();
+        let contest = contests::Contest::parse(CONTEST, judging::ids::Timestamp(0)).unwrap();
         let problems = contest
             .problems
             .iter()

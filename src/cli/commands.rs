@@ -3,15 +3,15 @@
 
 use std::process::ExitCode;
 
-use actors::store::StoreError;
 use clap::{CommandFactory, Parser, Subcommand};
+use gavel_server::system::Role;
+use store::StoreError;
 
 use super::doctor::command as doctor;
 use super::{
     admin, app, cancel, contest, decide, demo, env, evidence, judge, lint, manual, problem, race,
     rejudge, run, scoreboard, serve, submit, user, validate_output, verify, watch, workspace,
 };
-use gavel_server::system::Role;
 
 /// Exit code for usage errors and failures of Gavel itself.
 pub(crate) const OWN_FAILURE: u8 = 2;

@@ -2,10 +2,10 @@
 
 use std::process::ExitCode;
 
+use gavel_service::jury::views::decisions::{DecisionType, DecisionView, Decisions};
 use serde_json::{Value, json};
 
 use super::rejudge::{Common, escaped, print_table};
-use gavel_service::views::decisions::{DecisionType, DecisionView, Decisions};
 
 const PATH: &str = "/api/v1/decisions";
 

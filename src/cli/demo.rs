@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
+use gavel_config::units::{Span, parse_span};
+use gavel_service::contests::standings::StandingsView;
+use gavel_service::views::times;
 use judging::ids::{ProblemId, Timestamp};
 use judging::times::format_time;
 use serde_json::{Value, json};
@@ -17,9 +20,6 @@ use super::built_in;
 use super::submit::{ServerArgs, read};
 use super::table::plain;
 use crate::client::api::{Api, NewSubmission, Posted};
-use gavel_config::units::{Span, parse_span};
-use gavel_service::views::standings::StandingsView;
-use gavel_service::views::times;
 
 /// Maximum number of attempts per team and problem.
 const TRIES: u32 = 4;

@@ -5,16 +5,15 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use comfy_table::{Cell, Table};
+use gavel_service::jury::views::evidence::{Excerpt, TestcaseEvidence};
+use gavel_service::submission_id;
+use gavel_service::submissions::views::shapes::RunView;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::submit::ServerArgs;
 use super::table::{self, plain};
 use crate::client::api::Api;
-
-use gavel_service::submission_id;
-use gavel_service::views::evidence::{Excerpt, TestcaseEvidence};
-use gavel_service::views::shapes::RunView;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How many lines of a file are printed. `--json` has the rest.

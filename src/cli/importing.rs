@@ -11,8 +11,8 @@ use actors::judge::Environment;
 use actors::judge::building::{
     BuildFailure, BuildLimits, BuildProgress, BuildReport, BuildRequest, build_tests_with_cache,
 };
+use formats::Converted;
 use indicatif::ProgressBar;
-use judging::formats::{self, Converted};
 use judging::packages::{self, ProblemPackage};
 
 use super::plain::{PlainArgs, Refusal, blocking};

@@ -6,6 +6,17 @@ use std::sync::Arc;
 
 use actors::judge::{JudgingOptions, Transcripts};
 use anyhow::{Context, anyhow, bail};
+use gavel_config::layers;
+use gavel_config::layers::Sources;
+use gavel_config::model::{Config, Log, LogFormat};
+use gavel_config::pools::BackendKind;
+use gavel_config::units::{Span, parse_span};
+use gavel_server::system::{Launch, Role, System, linking_to};
+use gavel_service::submissions::views::shapes::{
+    CompileView, ProvenanceView, RunView, SubmissionView,
+};
+use gavel_service::submissions::views::subtasks::SubtaskView;
+use gavel_service::{Caller, Draft, off_here};
 use judging::drafts::{Body, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
@@ -19,18 +30,8 @@ use super::importing::Importer;
 use super::plain::{Located, Opening, PlainArgs, Validating};
 use super::table::{self, Progress};
 use super::watch;
-use gavel_config::layers;
-use gavel_config::layers::Sources;
-use gavel_config::model::{Config, Log, LogFormat};
-use gavel_config::pools::BackendKind;
-use gavel_config::units::{Span, parse_span};
-use gavel_service::views::shapes::{CompileView, ProvenanceView, RunView, SubmissionView};
-use gavel_service::views::subtasks::SubtaskView;
-
 use crate::process::logging;
 use crate::process::signals::Signals;
-use gavel_server::system::{Launch, Role, System, linking_to};
-use gavel_service::{Caller, Draft, off_here};
 
 /// Arguments of `gavel judge`.
 #[derive(clap::Args)]

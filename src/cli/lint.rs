@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow};
 use gavel_config::units::{Span, parse_span};
-use judging::formats;
+use gavel_server::system::linking_to;
 use judging::packages::archives::{Bounds, is_archive, unpack_file};
 use judging::packages::{Deviation, Leniency, PackageError, lint, load_with};
 use serde::Serialize;
@@ -14,7 +14,6 @@ use statements::{ConverterError, Job, Statements};
 
 use super::plain::{memory_limit, name_of, refuse_fps};
 use super::{built_in, table};
-use gavel_server::system::linking_to;
 
 /// Arguments of `gavel lint`.
 #[derive(clap::Args)]
@@ -156,7 +155,9 @@ fn lint_directory(args: &Args, dir: &Path, leniency: &Leniency) -> anyhow::Resul
 fn try_import(problem: &Path, options: &formats::Options) -> anyhow::Result<()> {
     let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
     let name = name_of(problem);
-    let root = scratch.path().join(formats::id_from_name(&name));
+    let root = scratch
+        .path()
+        .join(judging::packages::archives::foreign::id_from_name(&name));
     let converted = formats::convert(problem, &root, options)?;
     let note = |text: String| anstream::eprintln!("note: {}", table::plain(&text));
     converted

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use actors::in_full;
-use judging::formats::{self, Converted};
+use formats::Converted;
+use gavel_config::units::{Size, parse_size, parse_span};
 use judging::packages::plain::{self, Options};
 use judging::packages::{FILE_NAME_RULE, PackageError, archives, is_file_name, is_package};
 use judging::validation::Tolerance;
 
 use super::built_in;
-use gavel_config::units::{Size, parse_size, parse_span};
 
 /// The time limit of a plain folder if none is given.
 const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(2);
@@ -151,7 +151,9 @@ impl Opening {
                 format!("{name} has its own comparison and file names: omit the options for them");
             return Err(refusal("package_rule", message));
         }
-        let root = scratch.join("imported").join(formats::id_from_name(&name));
+        let root = scratch
+            .join("imported")
+            .join(archives::foreign::id_from_name(&name));
         let options = formats::Options {
             time_limit: self.time_limit,
             memory_bytes: self.args.memory_limit,

@@ -5,13 +5,13 @@ mod panes;
 
 use std::process::ExitCode;
 
+use gavel_config::units::{Span, parse_span};
+use gavel_service::workspaces::views::JobView;
 use serde_json::{Value, json};
 
 use self::panes::Panes;
 use super::submit::ServerArgs;
 use crate::client::terminal;
-use gavel_config::units::{Span, parse_span};
-use gavel_service::views::workspaces::JobView;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use anyhow::Context;
 use comfy_table::Table;
+use gavel_service::jury::views::rejudgings::{
+    RankAndTotals, RejudgingPreview, RejudgingSelection, RejudgingStatus, RejudgingView,
+    Rejudgings, VerdictAndScore,
+};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::submit::ServerArgs;
 use super::table::{self, Progress, plain};
 use crate::client::api::Api;
-use gavel_service::views::rejudgings::{
-    RankAndTotals, RejudgingPreview, RejudgingSelection, RejudgingStatus, RejudgingView,
-    Rejudgings, VerdictAndScore,
-};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const PATH: &str = "/api/v1/rejudgings";

@@ -7,13 +7,13 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use gavel_config::units::{Size, Span, parse_size, parse_span};
+use gavel_service::runs::views::run_results::ReturnedFile;
+use gavel_service::runs::views::snippets::{Outputs, SnippetView};
+use gavel_service::submissions::views::shapes::Status;
 use serde_json::json;
 
 use super::submit::{ServerArgs, by_extension, read};
-use gavel_config::units::{Size, Span, parse_size, parse_span};
-use gavel_service::views::run_results::ReturnedFile;
-use gavel_service::views::shapes::Status;
-use gavel_service::views::snippets::{Outputs, SnippetView};
 
 /// The long-poll duration in seconds. It must be shorter than the client's request timeout.
 const WAIT: &str = "wait=20";

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, ensure};
-use judging::feed_replay::{Cutoff, Feed, FeedError, Standings};
+use contests::feed_replay::{Cutoff, Feed, FeedError, Standings};
 
 use super::board::Board;
 use super::table::plain;

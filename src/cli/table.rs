@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
+use gavel_service::submissions::views::shapes::{CompileView, RunView};
 use indicatif::{ProgressBar, ProgressStyle};
-
-use gavel_service::views::shapes::{CompileView, RunView};
 
 /// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
 /// replacing control characters with visible symbols.

@@ -6,12 +6,14 @@ use std::process::ExitCode;
 use anstream::println;
 use anyhow::{Context, ensure};
 use comfy_table::Table;
+use gavel_service::access::user_data::{
+    ErasureView, ProgressPage, ProgressTotals, UserProgressView,
+};
 use serde_json::{Value, json};
 use url::form_urlencoded::byte_serialize;
 
 use super::submit::ServerArgs;
 use super::table::plain;
-use gavel_service::user_data::{ErasureView, ProgressPage, ProgressTotals, UserProgressView};
 
 /// Subcommands of `gavel user`.
 #[derive(clap::Subcommand)]

@@ -3,6 +3,8 @@
 use std::process::ExitCode;
 
 use anyhow::Context;
+use gavel_config::pools::KINDS;
+use gavel_service::submissions::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -11,8 +13,6 @@ use super::submit::ServerArgs;
 use super::table::{self, Progress};
 use crate::client::api::Api;
 use crate::client::feed::{FeedEvent, Next, Topic, follow_blocking};
-use gavel_config::pools::KINDS;
-use gavel_service::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
 
 /// Arguments of `gavel watch`.
 #[derive(clap::Args)]

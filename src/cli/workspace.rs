@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::{Context, bail};
+use gavel_config::units::{Span, parse_span};
+use gavel_service::workspaces::views::WorkspaceView;
 use serde_json::{Value, json};
 
 use super::submit::ServerArgs;
@@ -12,8 +14,6 @@ use super::workspace_files;
 use crate::client::api::Api;
 use crate::client::feed::FeedEvent;
 use crate::client::terminal::{self, Viewer};
-use gavel_config::units::{Span, parse_span};
-use gavel_service::views::workspaces::WorkspaceView;
 
 pub(super) const ALL: &str = "/api/v1/workspaces";
 

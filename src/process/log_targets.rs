@@ -1,6 +1,6 @@
-//! Keeps log filters working that name modules as version 0.1.0 did, such as `gavel::http=debug`.
+//! Keeps log filters working that name modules as released versions did, such as `gavel::http`.
 
-/// The old and the current paths of modules. The first entry that matches is used.
+/// The paths of modules in 0.1.0 and in `0e0a293`. The first entry that matches is used.
 const MOVED: [(&str, &str); 17] = [
     ("gavel::amqp", "gavel_server::amqp"),
     ("gavel::config", "gavel_config"),
@@ -30,6 +30,32 @@ const MOVED: [(&str, &str); 17] = [
     ("workspaces::way_out", "workspaces::egress_proxy"), // released name
 ];
 
+/// The modules that log and have moved since `0e0a293`, with their current paths.
+const REGROUPED: &[(&str, &str)] = &[
+    ("actors::event_log", "store::event_log"),
+    ("actors::janitor::guard", "store::retention_guard"),
+    ("actors::store", "store"),
+    ("actors::supervision", "supervision"),
+    ("gavel_service::audit", "gavel_service::operations::audit"),
+    ("gavel_service::canary", "gavel_service::operations::canary"),
+    (
+        "gavel_service::contest_files",
+        "gavel_service::contests::contest_files",
+    ),
+    (
+        "gavel_service::maintenance",
+        "gavel_service::operations::maintenance",
+    ),
+    (
+        "gavel_service::rejudgings",
+        "gavel_service::jury::rejudgings",
+    ),
+    (
+        "gavel_service::statements",
+        "gavel_service::problems::statements",
+    ),
+];
+
 /// The groups into which the modules of `gavel::http` were sorted.
 const API_GROUPS: [&str; 3] = ["v1", "ws", "middleware"];
 
@@ -47,7 +73,30 @@ pub(super) fn with_current_names(filter: &str) -> String {
             directives.extend(API_GROUPS.map(|group| format!("{new}::{group}{rest}")));
         }
     }
-    directives.join(",")
+    let regrouped = Vec::from_iter(
+        REGROUPED
+            .iter()
+            .flat_map(|(old, new)| regrouped(&directives, old, new)),
+    );
+    // A later directive replaces one with the same target, so the user's own come last.
+    [regrouped, directives].concat().join(",")
+}
+
+/// Returns the directives that give the module `new` the levels that it had as `old`.
+fn regrouped(directives: &[String], old: &str, new: &str) -> Vec<String> {
+    let parts = directives
+        .iter()
+        .map(|it| it.split_at(it.find(['[', '=']).unwrap_or(it.len())));
+    let parents = parts.filter(|(target, _)| !target.is_empty() && old.starts_with(target));
+    let inherited = parents
+        .max_by_key(|(target, _)| target.len())
+        .map(|(_, level)| level);
+    let inside = directives.iter().filter_map(|it| it.strip_prefix(old));
+    inherited
+        .into_iter()
+        .chain(inside)
+        .map(|rest| format!("{new}{rest}"))
+        .collect()
 }
 
 #[cfg(test)]
@@ -60,6 +109,26 @@ mod tests {
     fn logs_debug(filter: &str, target: &str) -> bool {
         let targets: Targets = with_current_names(filter).parse().unwrap();
         targets.would_enable(target, &Level::DEBUG)
+    }
+
+    #[test]
+    fn filters_follow_modules_into_other_crates() {
+        for (filter, target, expected) in [
+            ("actors=debug", "store::writer", true),
+            ("actors::store=warn,actors=debug", "store::writer", false),
+            ("actors::store::writer=debug", "store::writer", true),
+            ("actors::store::writer=debug", "store::fold", false),
+            ("store=warn,actors=debug", "store::fold", false),
+            ("actors::janitor=debug", "store::retention_guard", true),
+            ("actors::judge=debug", "supervision::root", false),
+            (
+                "gavel::contests=debug",
+                "gavel_service::contests::contest_files",
+                true,
+            ),
+        ] {
+            assert_eq!(logs_debug(filter, target), expected, "{filter} {target}");
+        }
     }
 
     #[test]

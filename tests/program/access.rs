@@ -3,23 +3,14 @@
 mod accounts;
 mod authentication;
 mod claims;
-mod decisions;
-mod evidence;
-mod importing;
 mod issuer;
-mod jobe;
 mod key_rotation;
 mod limits;
 mod managing;
 mod nginx;
 mod opening;
-mod problem_imports;
-mod problems;
-mod rejudging;
-mod retention;
 mod routes;
 mod runs;
-mod samples;
 mod socket_tokens;
 mod tenants;
 mod tokens;
@@ -34,21 +25,21 @@ use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
 
 /// A setting for tests whose user accounts submit to `sum`, which a running contest would forbid.
-const NO_CONTESTS: &str = "paths.contests=none";
+pub(crate) const NO_CONTESTS: &str = "paths.contests=none";
 
-struct Site {
-    server: Server,
-    dir: tempfile::TempDir,
+pub(crate) struct Site {
+    pub(crate) server: Server,
+    pub(crate) dir: tempfile::TempDir,
 }
 
 impl Site {
     /// Starts a server that has no accounts yet.
-    fn open(set: &[&str]) -> Self {
+    pub(crate) fn open(set: &[&str]) -> Self {
         Self::of(tempfile::tempdir().unwrap(), set)
     }
 
     /// Starts a server that reads `gavel.toml` in `dir`, if it exists.
-    fn of(dir: tempfile::TempDir, set: &[&str]) -> Self {
+    pub(crate) fn of(dir: tempfile::TempDir, set: &[&str]) -> Self {
         let [problems, contests] = ["problems", "contests"].map(|name| dir.path().join(name));
         packages::sum(&problems);
         Package::new(&problems, "unseen", 64).testcase("secret/1", "1", "1");
@@ -94,25 +85,25 @@ impl Site {
         Self::of(dir, &[set, &["http.trusted_proxies=127.0.0.1"]].concat())
     }
 
-    fn closed(self) -> Self {
+    pub(crate) fn closed(self) -> Self {
         make_tenants(&self.server.data());
         self
     }
 
-    fn url(&self) -> &str {
+    pub(crate) fn url(&self) -> &str {
         self.server.url()
     }
 
-    fn admin(&self, line: &str) -> Value {
+    pub(crate) fn admin(&self, line: &str) -> Value {
         admin(&self.server.data(), line)
     }
 
     /// Creates the API key or account that `line` describes, and returns its caller.
-    fn who(&self, line: &str) -> Caller {
+    pub(crate) fn who(&self, line: &str) -> Caller {
         Caller::of(&self.admin(line))
     }
 
-    fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
+    pub(crate) fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         let path = self.dir.path().join(name);
         std::fs::write(&path, content).unwrap();
         path

@@ -3,10 +3,13 @@
 
 mod clarifications;
 mod contest_api;
+pub(crate) mod demo;
 mod files;
+pub(crate) mod importing;
 mod large;
 mod results;
 mod running;
+pub(crate) mod scoreboards;
 mod secrecy;
 mod visibility;
 
@@ -40,7 +43,7 @@ pub(crate) struct Arena {
 
 /// Returns the time that is `minutes` from now.
 fn in_minutes(minutes: i64) -> String {
-    let now = actors::clock::wall_now();
+    let now = supervision::clock::wall_now();
     judging::times::format_time(Timestamp(now.0 + minutes * 60_000))
 }
 

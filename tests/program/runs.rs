@@ -3,6 +3,7 @@
 
 mod batches;
 mod jobe;
+pub(crate) mod jobe_access;
 mod judge0;
 mod judge0_rules;
 mod launching;
@@ -13,7 +14,6 @@ mod results;
 mod turns;
 mod unit_tests;
 mod verdicts;
-mod webhooks;
 
 use base64::Engine;
 use serde_json::{Value, json};
@@ -23,13 +23,13 @@ use crate::common::packages;
 use crate::common::server::{Options, Server};
 
 /// An open server with the problem `sum`.
-struct Open {
-    server: Server,
+pub(crate) struct Open {
+    pub(crate) server: Server,
     dir: tempfile::TempDir,
 }
 
 impl Open {
-    fn with(set: &[&str]) -> Self {
+    pub(crate) fn with(set: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
         packages::sum(dir.path());
         let options = Options {
@@ -66,21 +66,21 @@ impl Open {
             .unwrap_or(created)
     }
 
-    fn post(&self, path: &str, body: &Value) -> Response {
+    pub(crate) fn post(&self, path: &str, body: &Value) -> Response {
         ask(self.server.url(), &format!("POST {path}"), &[], body)
     }
 
-    fn ask(&self, line: &str) -> Response {
+    pub(crate) fn ask(&self, line: &str) -> Response {
         ask(self.server.url(), line, &[], &Value::Null)
     }
 
-    fn get(&self, path: &str) -> Value {
+    pub(crate) fn get(&self, path: &str) -> Value {
         self.ask(&format!("GET {path}")).json()
     }
 
     /// Submits a batch of `runs` or `submissions`, which must all be accepted, and returns their
     /// ids.
-    fn batch(&self, kind: &str, items: impl IntoIterator<Item = Value>) -> Vec<String> {
+    pub(crate) fn batch(&self, kind: &str, items: impl IntoIterator<Item = Value>) -> Vec<String> {
         let response = self
             .post(
                 &format!("/api/v1/{kind}/batch"),
@@ -100,7 +100,7 @@ impl Open {
             .collect()
     }
 
-    fn ended(&self, id: &str) -> Value {
+    pub(crate) fn ended(&self, id: &str) -> Value {
         let mut tries = (0..6).map(|_| self.get(&format!("/api/v1/runs/{id}?wait=20")));
         tries
             .find(|it| it["status"] == "done")
@@ -108,11 +108,11 @@ impl Open {
     }
 }
 
-fn bash(source: &str) -> Value {
+pub(crate) fn bash(source: &str) -> Value {
     json!({"language": "bash", "source": source})
 }
 
-fn merged(mut usual: Value, more: &Value) -> Value {
+pub(crate) fn merged(mut usual: Value, more: &Value) -> Value {
     usual
         .as_object_mut()
         .unwrap()
@@ -133,7 +133,7 @@ fn rows<const N: usize>(table: &str) -> Vec<[Value; N]> {
 
 /// Asserts the fields in `wanted`. A string that starts with `~` matches as a substring.
 #[track_caller]
-fn has(found: &Value, wanted: &Value) {
+pub(crate) fn has(found: &Value, wanted: &Value) {
     fn fits(found: &Value, wanted: &Value) -> bool {
         match (found, wanted) {
             (Value::Object(_), Value::Object(all)) => {

@@ -109,6 +109,7 @@ pub(crate) fn shipped(sources: &[Source]) -> Vec<&Source> {
     let only_tests = |path: &str| {
         path.starts_with("tests/")
             || path.contains("/tests/")
+            || path == "store/src/samples.rs"
             || tests
                 .iter()
                 .any(|stem| path == format!("{stem}.rs") || path.starts_with(&format!("{stem}/")))

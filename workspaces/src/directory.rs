@@ -15,11 +15,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::records::{RecordError, Records};
 use futures_util::StreamExt;
 use futures_util::future::{join_all, try_join_all};
 use judging::records::WORKSPACE;
 use parking_lot::Mutex;
+use store::records::{RecordError, Records};
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 

@@ -29,12 +29,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use actix::{Addr, ArbiterHandle};
-use actors::supervision::Supervision;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use sandboxes::languages::Catalogue;
+use supervision::Supervision;
 use tokio::sync::{Semaphore, oneshot, watch};
 use uuid::Uuid;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use actors::clock::wall_now;
 use judging::ids::{TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
+use supervision::clock::wall_now;
 use utoipa::ToSchema;
 use uuid::Uuid;
 

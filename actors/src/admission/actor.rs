@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use store::event_log::{EventBatch, EventLog, follow};
+use supervision::impl_supervision_handlers;
 
 use super::gate::AdmissionGate;
-use crate::event_log::{EventBatch, EventLog, follow};
-use crate::impl_supervision_handlers;
 
 /// How often idle clients are evicted and gauges are updated.
 const TICK: Duration = Duration::from_secs(1);

@@ -250,7 +250,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::store::samples::id;
+    use store::samples::id;
 
     proptest! {
         /// Three gateways read one event log with a delay, evict clients and restart. The model

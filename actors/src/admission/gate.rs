@@ -13,6 +13,8 @@ use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Party, Priority, Submission};
 use parking_lot::Mutex;
 use serde::Serialize;
+use store::{PendingJudgement, Store};
+use supervision::clock::Clock;
 
 use super::checks::{AdmissionRequest, Admitted, Checks};
 use super::client::Client;
@@ -25,8 +27,6 @@ use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::Refusal;
 use crate::breaker::{Breaker, BreakerState};
-use crate::clock::Clock;
-use crate::store::{PendingJudgement, Store};
 
 /// How long queue positions are cached, per waiting submission. This is a few hundred times the
 /// cost of computing them.

@@ -116,8 +116,8 @@ impl QuotaLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::samples::id;
     use proptest::prelude::*;
+    use store::samples::id;
 
     #[test]
     fn five_per_minute_then_the_oldest_must_leave() {

@@ -7,13 +7,13 @@ use std::time::Duration;
 use judging::events::Event;
 use judging::ids::{SubmissionId, TenantId};
 use judging::submissions::Submission;
+use store::event_log::{EventLog, LogError};
+use store::{Known, Store, StoreError, content_of};
 
 use super::checks::Admitted;
 use super::client::Client;
 use super::gate::{AdmissionGate, Outcome, Ticket};
 use super::refusal::{Refusal, RefusalKind};
-use crate::event_log::{EventLog, LogError};
-use crate::store::{Known, Store, StoreError, content_of};
 
 /// Confirms that a submission is durable and will get exactly one verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

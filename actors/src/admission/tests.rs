@@ -6,14 +6,14 @@ use std::time::Duration;
 use judging::ids::Timestamp;
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
+use store::event_log::EventLog;
+use store::samples::{id, judged, submission};
+use store::{Store, StoreConfig};
+use supervision::clock::{Clock, ManualClock};
+use supervision::{Faults, PanicPlace, Supervision};
 
 use super::*;
 use crate::breaker::BreakerState;
-use crate::clock::{Clock, ManualClock};
-use crate::event_log::EventLog;
-use crate::store::samples::{id, judged, submission};
-use crate::store::{Store, StoreConfig};
-use crate::supervision::{Faults, PanicPlace, Supervision};
 
 struct House {
     _dir: tempfile::TempDir,
@@ -421,9 +421,7 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
         .expect("it appends");
     while house.reception.gate().status().outstanding != 1 {
         // The message waits in the mailbox until the actor has restarted.
-        addr.send(crate::supervision::Ping)
-            .await
-            .expect("it comes back");
+        addr.send(supervision::Ping).await.expect("it comes back");
     }
     assert_eq!(
         house.store.pending().expect("it reads")[0]

@@ -15,8 +15,8 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use sandboxes::languages::{Artifact, ArtifactError, Compiled};
-
-use crate::room::{self, Room};
+use store::room;
+use store::room::Room;
 
 /// Entries kept open: enough for every problem of a contest and its validators.
 const OPEN_ENTRIES: usize = 128;

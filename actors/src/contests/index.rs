@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use judging::contests::{Contest, Phase};
+use contests::{Contest, Phase};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR;
 

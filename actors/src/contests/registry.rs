@@ -4,14 +4,14 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use judging::contests::records::{Assembly, Write, split_key, writes};
-use judging::contests::{Contest, ContestFile, FileState};
+use contests::records::{Assembly, Write, split_key, writes};
+use contests::{Contest, ContestFile, FileState};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, RecordSet};
 use parking_lot::{Mutex, RwLock};
+use store::{Store, StoreError};
 
 use super::{Contests, Files};
-use crate::store::{Store, StoreError};
 
 /// The source of the current contests.
 pub struct Registry {

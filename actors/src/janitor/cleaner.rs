@@ -3,16 +3,17 @@
 
 use std::sync::Arc;
 
+use contests::scoreboards::Outcome;
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
-use judging::scoreboards::Outcome;
+use store::event_log::LogError;
+use store::retention_guard::Guard;
+use store::retention_policy::Policy;
+use store::{Cleanup, CurrentResult, Deletion, Head, Store, StoreError, Target};
 
 use super::scan::{Chunk, Scan};
-use super::{Guard, Policy};
-use crate::event_log::LogError;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Outcomes;
-use crate::store::{Cleanup, CurrentResult, Deletion, Head, Store, StoreError, Target};
 use crate::{in_full, progress};
 
 /// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use judging::ids::Timestamp;
-
-use super::{Period, Policy};
-use crate::store::{Head, IndexRange, Store, StoreError, Target};
+use store::retention_policy::{Period, Policy};
+use store::{Head, IndexRange, Store, StoreError, Target};
 
 /// A submission that is further in the future was received with a wrong clock. It must not stop
 /// the cursor.

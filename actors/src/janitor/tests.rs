@@ -4,21 +4,22 @@ mod over_time;
 
 use std::sync::Arc;
 
+use judging::events::Event;
 use judging::ids::Timestamp;
+use judging::verdicts::Verdict;
+use store::event_log::EventLog;
+use store::retention_guard::Guard;
+use store::samples::{compile, id, judged, report, submission};
+use store::{Filter, Store, StoreConfig};
+use supervision::clock::ManualClock;
+use supervision::{Faults, Supervision};
 
 use super::*;
-use crate::clock::ManualClock;
-use crate::event_log::EventLog;
 use crate::problems::ProblemLibrary;
-use crate::store::samples::{compile, id, judged, report, submission};
-use crate::store::{Filter, Store, StoreConfig};
-use crate::supervision::{Faults, Supervision};
-use judging::events::Event;
-use judging::verdicts::Verdict;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-fn cleaner(store: &Store, config: &JanitorConfig, clock: Arc<ManualClock>) -> Cleaner {
+fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> Cleaner {
     Cleaner {
         store: store.clone(),
         guard: Guard::install(store, config, &[], clock).expect("it reads"),
@@ -37,7 +38,7 @@ fn by_day(n: u64, day: i64, content: &[u8]) -> Event {
 }
 
 fn files(dir: &std::path::Path) -> usize {
-    crate::store::samples::artifact_count(dir)
+    store::samples::artifact_count(dir)
 }
 
 #[actix::test]
@@ -47,7 +48,7 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
     let clock = Arc::new(ManualClock::new(Timestamp(10 * DAY_MS)));
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _)
         .expect("it opens");
-    let cleaner = cleaner(&store, &JanitorConfig::default(), clock);
+    let cleaner = cleaner(&store, &RetentionConfig::default(), clock);
     let (shared, own) = (vec![b's'; 9000], vec![b'o'; 9000]);
     let mut loud = report(2, Verdict::Ce);
     loud.compile = Some(compile(&"error\n".repeat(2000)));
@@ -74,7 +75,7 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
 
     let janitor = Janitor {
         busy: true,
-        ..Janitor::new(&JanitorConfig::default(), cleaner)
+        ..Janitor::new(&RetentionConfig::default(), cleaner)
     };
     let addr = tree.supervise("janitor", 4, |_| janitor);
     let swept = addr

@@ -18,15 +18,15 @@ use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
 use judging::submissions::Party;
 use parking_lot::Mutex;
+use store::event_log::{EmbeddedEventLog, EventLog, LogError};
+use store::{PendingJudgement, Store, StoreError};
 use tokio::sync::Notify;
 
 use super::paused::Paused;
 use super::queue::{Arrival, Join, Queue};
 use super::weighted::Weights;
 use super::{Classify, Job, JobSource, QueueDepth, time_spent};
-use crate::event_log::{EmbeddedEventLog, EventLog, LogError};
 use crate::pool::PoolKind;
-use crate::store::{PendingJudgement, Store, StoreError};
 
 /// Attempts before a submission ends as a judge error.
 pub const MAX_ATTEMPTS: u32 = 3;

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use judging::ids::{ContestId, JudgementId, ProblemId};
 use judging::submissions::Submission;
+use store::Store;
 
 use super::queue::Queue;
-use crate::store::Store;
 
 /// Judgements that were taken from the queue but must wait, each with its next attempt.
 #[derive(Default)]

@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use judging::formats::plan::{AnswerSource, BuildPlan};
 use parking_lot::Mutex;
 use sandboxes::sandbox::{BackendError, in_full};
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use judging::ids::ContentHash;
 use parking_lot::Mutex;
+use store::event_log::EventLog;
+use supervision::clock::Clock;
 
 use super::options::{OptionsBySubmission, Transcripts};
-use crate::clock::Clock;
 use crate::compile_cache::CompileCache;
-use crate::event_log::EventLog;
 use crate::job_source::JobSource;
 use crate::pool::Pools;
 use crate::problems::ProblemLibrary;

@@ -18,6 +18,7 @@ use judging::packages::time_limits::infer;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
 use judging::submissions::{Extras, Priority, SourceFile, Submission};
 use sandboxes::languages::{Sources, Toolchain};
+use supervision::Supervision;
 use uuid::Uuid;
 
 use super::attempt::Attempt;
@@ -30,7 +31,6 @@ use super::report::Reporter;
 use crate::job_source::Job;
 use crate::language_tester::StopBackgroundWork;
 use crate::pool::{SlotLease, Urgency};
-use crate::supervision::Supervision;
 
 /// The time limit while the real one is being measured: longer than any accepted submission takes.
 pub const PROVISIONAL: Duration = Duration::from_secs(60);
@@ -371,4 +371,4 @@ impl Handler<StopBackgroundWork> for LimitMeasurer {
     }
 }
 
-crate::impl_supervision_handlers!(LimitMeasurer);
+supervision::impl_supervision_handlers!(LimitMeasurer);

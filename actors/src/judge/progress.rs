@@ -7,10 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use judging::events::Event;
+use store::event_log::EventLog;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
-
-use crate::event_log::EventLog;
 
 /// How long an event may wait in a batch. This is too short to notice, but longer than ten trivial
 /// testcases take.

@@ -3,8 +3,8 @@
 use judging::evidence::Stop;
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
+use store::event_log::LogError;
 
-use crate::event_log::LogError;
 use crate::testing::{Package, World};
 
 /// Verdicts of the runs, in order.

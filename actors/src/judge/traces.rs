@@ -159,7 +159,7 @@ impl TraceBudget {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::samples::submission;
+    use store::samples::submission;
 
     /// Returns the bytes that are kept of each of 1,000 testcases with long traces.
     fn kept(contest: Option<&str>, is_accepted: bool) -> Vec<u64> {

@@ -1,9 +1,9 @@
 //! Self-tests in the background, on demand, and across panics.
 
 use judging::verdicts::Verdict;
+use supervision::PanicPlace;
 
 use super::*;
-use crate::supervision::PanicPlace;
 use crate::testing::{Package, World};
 use crate::toolchains::MAX_SANDBOX_FAILURES;
 

@@ -13,6 +13,7 @@ use std::time::Duration;
 use actix::Addr;
 use parking_lot::Mutex;
 use sandboxes::sandbox::{Backend, BackendError, Slot};
+use supervision::clock::Clock;
 use tokio::sync::oneshot;
 
 use super::host::{Host, Member};
@@ -21,7 +22,6 @@ use super::selection::PoolKind;
 use super::slots::{SlotTable, Urgency};
 use super::{Pool, PoolBounds, PoolConfig, PoolReport, RetryGrant, SetLive, ShutPool, WarmTarget};
 use crate::breaker::{Breaker, BreakerState};
-use crate::clock::Clock;
 use crate::sandbox::BackendHealth;
 use crate::toolchains::Toolchains;
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use judging::verdicts::Verdict;
+use supervision::PanicPlace;
 
 use super::*;
 use crate::job_source::JobSource;
-use crate::supervision::PanicPlace;
 use crate::testing::{Package, World};
 
 fn world(slots: u32) -> World {

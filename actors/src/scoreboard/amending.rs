@@ -1,13 +1,13 @@
 //! Turns amendments and penalties into changes of a scoreboard. A preview uses the same changes as
 //! applying does.
 
+use contests::decisions::{PENALTIES, penalty_minutes};
+use contests::scoreboards::Change;
 use judging::amendments::{Amendment, Current};
-use judging::decisions::{PENALTIES, penalty_minutes};
 use judging::ids::{ContestId, SubmissionId};
-use judging::scoreboards::Change;
+use store::{Fetch, Store, StoreError};
 
 use super::outcomes::Outcomes;
-use crate::store::{Fetch, Store, StoreError};
 
 /// Returns the contest of a submission, and the changes that give its board the current judgement.
 /// `considered` is an amendment that counts as if it were stored.

@@ -10,9 +10,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use judging::contests::{Contest, Phase};
+use contests::scoreboards::{Change, Scoreboard, View};
+use contests::{Contest, Phase};
 use judging::ids::{ProblemId, Timestamp};
-use judging::scoreboards::{Change, Scoreboard, View};
 
 use super::table::Table;
 use crate::sessions::{Content, Frame, Notice, Outbox};

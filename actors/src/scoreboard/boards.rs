@@ -8,25 +8,25 @@ mod past;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use contests::Contest;
+use contests::scoreboards::{Change, Row, Scoreboard, View};
 use judging::amendments::Amendment;
-use judging::contests::Contest;
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContestId, SubmissionId};
 use judging::records::DECISION;
-use judging::scoreboards::{Change, Row, Scoreboard, View};
 use parking_lot::{Mutex, MutexGuard};
+use store::event_log::EventLog;
+use store::{Fetch, RecordKey, Store, StoreError};
+use supervision::clock::Clock;
 
 use self::past::is_past;
 use super::amending;
 use super::board::{Board, Instant};
 use super::outcomes::Outcomes;
 use super::table::Table;
-use crate::clock::Clock;
 use crate::contests::{Contests, Registry};
-use crate::event_log::EventLog;
 use crate::problems::ProblemLibrary;
 use crate::sessions::Outbox;
-use crate::store::{Fetch, RecordKey, Store, StoreError};
 
 /// A whole board.
 #[derive(Clone, Debug, PartialEq)]

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use contests::scoreboards::Outcome;
 use judging::ids::{ContentHash, ProblemId};
 use judging::judgements::VerdictReport;
 use judging::packages::ProblemPackage;
-use judging::scoreboards::Outcome;
 
 use crate::problems::ProblemLibrary;
 

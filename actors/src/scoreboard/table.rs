@@ -6,8 +6,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use judging::contests::{Contest, Phase};
-use judging::scoreboards::{Row, Scoreboard, View};
+use contests::scoreboards::{Row, Scoreboard, View};
+use contests::{Contest, Phase};
 use uuid::Uuid;
 
 /// The rows of one view of a scoreboard.

@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use contests::ContestFile;
 use futures_util::{FutureExt, StreamExt};
-use judging::contests::ContestFile;
 use judging::events::Event;
 use judging::ids::{ContestId, Timestamp};
 use judging::verdicts::Verdict;
+use store::samples::{judged, started, submission};
+use store::{Store, StoreConfig};
+use supervision::clock::ManualClock;
+use supervision::{Faults, PanicPlace, Ping, Supervision};
 
 use super::*;
-use crate::clock::ManualClock;
 use crate::contests::{Files, Registry};
 use crate::problems::ProblemLibrary;
 use crate::sessions::{Content, Delivery, Hub, Inbox, SessionHub, Topic};
-use crate::store::samples::{judged, started, submission};
-use crate::store::{Store, StoreConfig};
-use crate::supervision::{Faults, PanicPlace, Ping, Supervision};
 
 const START: i64 = 1_700_000_000_000;
 const MINUTE: i64 = 60_000;

@@ -16,7 +16,7 @@ pub enum Content {
     /// An event of a submission.
     Event(Arc<Sequenced>),
     /// The new state of a contest's submission.
-    Change(Box<crate::store::SubmissionView>),
+    Change(Box<store::SubmissionView>),
     /// News about a contest.
     Contest(ContestId, Notice),
     /// A version of a scoreboard.

@@ -11,18 +11,17 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::Stream;
-use judging::events::Event;
-use judging::events::Sequenced;
+use judging::events::{Event, Sequenced};
 use judging::ids::{ContestId, SubmissionId};
 use parking_lot::Mutex;
+use store::Store;
+use store::event_log::EventLog;
 
 use super::frame::{Content, Delivery, Frame};
 use super::notices::Notices;
 use super::outbox::{Next, Outbox, Replay};
 use super::resuming::resume;
-use crate::event_log::EventLog;
 use crate::scoreboard::{Boards, View};
-use crate::store::Store;
 
 /// The maximum number of topics per session. The web UI needs only a few for a contestant.
 pub const MAX_TOPICS: usize = 64;

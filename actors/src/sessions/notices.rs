@@ -3,14 +3,14 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use judging::contests::records::split_key;
-use judging::contests::{Contest, Phase};
+use contests::records::split_key;
+use contests::{Contest, Phase};
 use judging::ids::{ContestId, Timestamp};
 use judging::records::{BALLOON, CLARIFICATION};
+use store::Store;
 
 use super::{Content, Frame, Notice, Outbox};
 use crate::contests::{Contests, Registry};
-use crate::store::Store;
 
 /// The subscribers of all contests.
 #[derive(Default)]

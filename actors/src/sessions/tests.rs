@@ -8,14 +8,14 @@ use futures_util::{FutureExt, StreamExt};
 use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
+use store::samples::{accepted, first, id, judged, run, started};
+use store::{Store, StoreConfig};
+use supervision::clock::ManualClock;
+use supervision::{Faults, PanicPlace, Ping, Supervision};
 
 use super::outbox::QUEUE_FRAMES;
 use super::*;
-use crate::clock::ManualClock;
 use crate::scoreboard::Boards;
-use crate::store::samples::{accepted, first, id, judged, run, started};
-use crate::store::{Store, StoreConfig};
-use crate::supervision::{Faults, PanicPlace, Ping, Supervision};
 
 struct House {
     _dir: tempfile::TempDir,

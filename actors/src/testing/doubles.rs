@@ -7,9 +7,9 @@ use futures_util::future::BoxFuture;
 use judging::events::{Event, Sequenced};
 use judging::ids::{JudgementId, Timestamp};
 use parking_lot::Mutex;
+use store::event_log::{EventLog, LogError};
 use tokio::sync::{Notify, watch};
 
-use crate::event_log::{EventLog, LogError};
 use crate::job_source::{Classify, Job, JobSource, QueueDepth};
 use crate::pool::PoolKind;
 

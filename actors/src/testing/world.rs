@@ -14,12 +14,13 @@ use sandboxes::languages::Catalogue;
 use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 use tempfile::TempDir;
 use uuid::Uuid;
 
 use super::{MemoryJobs, MemoryLog, Script, ScriptedBackend};
 use crate::breaker::BreakerConfig;
-use crate::clock::SystemClock;
 use crate::compile_cache::CompileCache;
 use crate::job_source::Job;
 use crate::judge::{
@@ -31,7 +32,6 @@ use crate::pool::{
 };
 use crate::problems::ProblemLibrary;
 use crate::scheduler::Scheduler;
-use crate::supervision::{Faults, Supervision};
 use crate::toolchains::Toolchains;
 
 const FIRST_UID: u32 = 70_000;

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use actix::prelude::*;
 use sandboxes::languages::{Preamble, PrecompileError};
 use sandboxes::sandbox::{BackendError, in_full};
+use store::room;
+use supervision::Supervision;
 use tokio::time::{sleep, timeout};
 
 use super::Warm;
 use super::spares::Demand;
 use crate::language_tester::StopBackgroundWork;
 use crate::pool::{PoolHandle, SlotLease, Urgency};
-use crate::room;
-use crate::supervision::Supervision;
 
 /// The mailbox capacity. The only message of its own is the request to stop.
 const MAILBOX: usize = 4;
@@ -207,4 +207,4 @@ impl Handler<StopBackgroundWork> for Warmer {
     }
 }
 
-crate::impl_supervision_handlers!(Warmer);
+supervision::impl_supervision_handlers!(Warmer);

@@ -12,12 +12,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use actors::in_full;
-use actors::store::Progress;
 use anyhow::{Context, bail};
+use gavel_service::operations::backup::Source;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-use gavel_service::backup::Source;
+use store::Progress;
 
 const DATA: u8 = b'D';
 const PROGRESS: u8 = b'P';

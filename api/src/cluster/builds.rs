@@ -5,14 +5,14 @@ use actix_web::{HttpResponse, web};
 use cluster::transfer::PackageTar;
 use cluster::transfer::builds::{Claim, unpack_tests};
 use futures_util::StreamExt;
+use gavel_service::Refusal;
 use judging::packages::Leniency;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use super::{ClusterState, absent, pieces};
 use crate::error::{ApiError, Code};
-use crate::v1::uploads::save;
-use gavel_service::Refusal;
+use crate::v1::problems::uploads::save;
 
 /// What an archive of tests may need beyond their size: headers, and the copies that are samples.
 const OVERHEAD_BYTES: u64 = 256 << 20;

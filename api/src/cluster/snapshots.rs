@@ -10,11 +10,11 @@ use actix_web::http::header;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, web};
 use actors::in_full;
-use actors::store::Store;
 use cluster::stream_log::StreamLog;
 use cluster::transfer::wire;
 use futures_util::stream::poll_fn;
 use judging::ids::ContentHash;
+use store::Store;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use super::{ClusterState, pieces};

@@ -6,8 +6,9 @@ use actix_web::http::Method;
 use actix_web::http::header::{ContentDisposition, ContentType};
 use actix_web::web::{self, ThinData};
 use actix_web::{HttpRequest, HttpResponse};
+use contests::contest_api::Version;
 use futures_util::{StreamExt, stream};
-use judging::contest_api::Version;
+use gavel_server::system::System;
 use judging::ids::ContestId;
 use serde::Deserialize;
 use serde_json::json;
@@ -15,7 +16,6 @@ use serde_json::json;
 use super::{ApiResult, shared_response};
 use crate::error::{ApiError, Code};
 use crate::middleware::identity::{Authenticated, identify};
-use gavel_server::system::System;
 
 #[derive(Deserialize)]
 pub(super) struct FeedQuery {

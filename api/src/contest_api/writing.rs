@@ -3,8 +3,10 @@
 use actix_web::http::header::{ALLOW, LOCATION};
 use actix_web::web::{self, ThinData};
 use actix_web::{HttpRequest, HttpResponse};
-use judging::contest_api::Version;
-use judging::contests::parse_json;
+use contests::contest_api::Version;
+use contests::parse_json;
+use gavel_server::system::System;
+use gavel_service::{Refusal, Scope};
 use judging::ids::ContestId;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -13,9 +15,7 @@ use super::ApiResult;
 use crate::error::ApiError;
 use crate::middleware::identity::{Authenticated, identify};
 use crate::middleware::{bodies, rate_limits};
-use crate::v1::create::{authenticate_and_read, idempotency_key, longest};
-use gavel_server::system::System;
-use gavel_service::{Refusal, Scope};
+use crate::v1::submissions::create::{authenticate_and_read, idempotency_key, longest};
 
 /// Enough for the longest clarification with every character escaped.
 const MAX_BODY_BYTES: usize = 64 << 10;

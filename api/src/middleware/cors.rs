@@ -3,18 +3,18 @@
 use std::rc::Rc;
 
 use actix_cors::Cors;
-use actix_web::Error;
 use actix_web::body::{BoxBody, EitherBody};
 use actix_web::dev::{Service, ServiceRequest, ServiceResponse, Transform, forward_ready};
 use actix_web::http::header::{ETAG, LOCATION, ORIGIN, RETRY_AFTER};
-use actix_web::web;
+use actix_web::{Error, web};
 use futures_util::TryFutureExt;
 use futures_util::future::{Either, LocalBoxFuture, MapOk};
+use gavel_server::system::System;
 
 use super::{guard, origin, rate_limits};
 use crate::compat::Api;
-use crate::v1::{contests, create};
-use gavel_server::system::System;
+use crate::v1::contests;
+use crate::v1::submissions::create;
 
 type Response = ServiceResponse<EitherBody<BoxBody>>;
 

@@ -5,9 +5,22 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
+pub(crate) mod balloons;
+pub(crate) mod clarifications;
+pub(crate) mod contest_actions;
+pub(crate) mod contest_editing;
+pub(crate) mod contest_imports;
+pub(crate) mod logos;
+pub(crate) mod results;
+
 use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse, web};
 use actors::scoreboard::View;
+use gavel_service::Service;
+use gavel_service::contests::ContestProblems;
+use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::standings::{StandingsView, public};
+use gavel_service::contests::views::{ContestList, ContestView};
 use judging::ids::ContestId;
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -15,11 +28,6 @@ use utoipa::IntoParams;
 use super::conditional::{self, Caching};
 use crate::error::ApiError;
 use crate::middleware::identity::Authenticated;
-use gavel_service::Service;
-use gavel_service::contests::ContestProblems;
-use gavel_service::scoreboards::Range;
-use gavel_service::views::contests::{ContestList, ContestView};
-use gavel_service::views::standings::{StandingsView, public};
 
 /// The header with the cursor from which a subscription continues a scoreboard.
 pub(crate) const CURSOR: HeaderName = HeaderName::from_static("x-gavel-cursor");

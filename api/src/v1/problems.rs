@@ -1,12 +1,19 @@
 //! Lists and reads problems.
 
+pub(crate) mod editing;
+pub(crate) mod problem_imports;
+pub(crate) mod statements;
+pub(crate) mod uploads;
+pub(crate) mod verification;
+pub(crate) mod versions;
+
 use actix_web::web;
+use gavel_service::Service;
+use gavel_service::problems::{ProblemList, ProblemQuery, ProblemView};
 use judging::ids::ProblemId;
 
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::identity::Authenticated;
-use gavel_service::Service;
-use gavel_service::problems::{ProblemList, ProblemQuery, ProblemView};
 
 /// Lists the problems, or one page of them.
 #[utoipa::path(get, path = "/api/v1/problems", operation_id = "list_problems", tag = "problems", params(ProblemQuery),

@@ -8,6 +8,11 @@ use std::time::Duration;
 
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
+use gavel_server::system::System;
+use gavel_service::runs::views::snippets::SnippetView;
+use gavel_service::submissions::views::shapes::Status;
+use gavel_service::webhooks::WebhookRequest;
+use gavel_service::{Caller, Refusal, RunState, Scope, Service, SnippetDraft, submission_id};
 use judging::drafts::{Fields, Names};
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
@@ -15,18 +20,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
-use super::create::{OFFSET, authenticate_and_read, idempotency_key};
-use super::intake::FileBody;
 use super::submissions::ReadQuery;
+use super::submissions::create::{OFFSET, authenticate_and_read, idempotency_key};
+use super::submissions::intake::FileBody;
 use super::unknown_fields;
 use crate::error::{ApiError, Code, ErrorBody};
 use crate::middleware::identity::Authenticated;
 use crate::middleware::rate_limits;
-use gavel_server::system::System;
-use gavel_service::views::shapes::Status;
-use gavel_service::views::snippets::SnippetView;
-use gavel_service::webhooks::WebhookRequest;
-use gavel_service::{Caller, Refusal, RunState, Scope, Service, SnippetDraft, submission_id};
 
 /// A program with its own input. Each `…Base64` field takes arbitrary bytes instead of the
 /// corresponding text field.

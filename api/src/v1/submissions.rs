@@ -5,20 +5,24 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
+pub(crate) mod batches;
+pub(crate) mod create;
+pub(crate) mod intake;
+pub(crate) mod languages;
+
 use actix_web::web;
-use actors::store::{Filter, Phase};
+use gavel_service::submissions::views::lists::{Sources, SubmissionPage};
+use gavel_service::submissions::views::shapes::{Status, SubmissionView};
+use gavel_service::views::Seen;
+use gavel_service::{Service, submission_id};
 use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
 use serde::Deserialize;
+use store::{Filter, Phase};
 use utoipa::IntoParams;
 
 use crate::error::{ApiError, Code};
-
 use crate::middleware::identity::Authenticated;
-use gavel_service::views::Seen;
-use gavel_service::views::lists::{Sources, SubmissionPage};
-use gavel_service::views::shapes::{Status, SubmissionView};
-use gavel_service::{Service, submission_id};
 
 /// The list filters. An unknown filter is rejected, because ignoring it would match everything.
 #[derive(Debug, Deserialize, IntoParams)]

@@ -1,16 +1,18 @@
 //! The webhooks of the caller's tenant, and its dead letters.
 
+pub(crate) mod feeds;
+
 use actix_web::{HttpResponse, web};
+use gavel_service::Service;
+use gavel_service::access::Secret;
+use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
+use gavel_service::webhooks::{WebhookRequest, WebhookView};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::bodies::Json;
 use crate::middleware::identity::Authenticated;
-use gavel_service::Service;
-use gavel_service::access::Secret;
-use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
-use gavel_service::webhooks::{WebhookRequest, WebhookView};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct WebhookList {

@@ -1,11 +1,17 @@
 //! `/api/v1/workspaces`, their profiles, and the short status of an app.
 
+pub(crate) mod jobs;
+
 use std::time::Duration;
 
 use actix_web::error::JsonPayloadError;
 use actix_web::http::header::{ContentDisposition, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use gavel_config::units::parse_span;
+use gavel_service::Service;
+use gavel_service::workspaces::making::WorkspaceRequest;
+use gavel_service::workspaces::views::WorkspaceView;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -14,14 +20,10 @@ use workspaces::link::StartOptions;
 use workspaces::profiles::Offer;
 use workspaces::state::State;
 
-use super::create::idempotency_key;
+use super::submissions::create::idempotency_key;
 use crate::error::{ApiError, Code, ErrorBody};
 use crate::middleware::bodies;
 use crate::middleware::identity::Authenticated;
-use gavel_config::units::parse_span;
-use gavel_service::Service;
-use gavel_service::views::workspaces::WorkspaceView;
-use gavel_service::workspaces::making::WorkspaceRequest;
 
 /// Large enough for the maximum file size in base64.
 const MOST_BODY: usize = 16 << 20;

@@ -4,20 +4,20 @@
 use std::sync::LazyLock;
 
 use actix_web::{HttpResponse, Responder};
+use gavel_service::contests::ClarificationView;
+use gavel_service::contests::standings::ScoreboardMessage;
+use gavel_service::contests::views::ContestChanged;
+use gavel_service::submissions::views::feed::{Queued, Rejudged, Started, Verdict};
+use gavel_service::submissions::views::lists::SubmissionLine;
+use gavel_service::submissions::views::shapes::{CompileView, PlaceView, RunView};
+use gavel_service::workspaces::following::{Build, TerminalOutput};
+use gavel_service::workspaces::views::{JobView, WorkspaceView};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::requests::{Authentication, Payload, Typed};
 use super::session::{Complaint, Dropped, Nothing, Warning};
-use crate::v1::signing_in::Identity;
-use gavel_service::contests::ClarificationView;
-use gavel_service::views::contests::ContestChanged;
-use gavel_service::views::feed::{Queued, Rejudged, Started, Verdict};
-use gavel_service::views::lists::SubmissionLine;
-use gavel_service::views::shapes::{CompileView, PlaceView, RunView};
-use gavel_service::views::standings::ScoreboardMessage;
-use gavel_service::views::workspaces::{JobView, WorkspaceView};
-use gavel_service::workspaces::following::{Build, TerminalOutput};
+use crate::v1::access::signing_in::Identity;
 
 /// The direction of a message and the common fields that it carries.
 #[derive(Clone, Copy, PartialEq, Eq)]

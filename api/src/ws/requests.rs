@@ -4,6 +4,9 @@ use std::time::Instant;
 
 use actors::scoreboard::View;
 use actors::sessions::Topic;
+use gavel_service::contests::scoreboards::{BoardOptions, Range};
+use gavel_service::submission_id;
+use gavel_service::workspaces::following::Form;
 use judging::ids::ContestId;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -12,9 +15,6 @@ use workspaces::link::Input;
 
 use super::parameters::{self, Kind, SubscriptionName};
 use crate::error::{ApiError, Code};
-use gavel_service::scoreboards::{BoardOptions, Range};
-use gavel_service::submission_id;
-use gavel_service::workspaces::following::Form;
 
 /// A message from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]

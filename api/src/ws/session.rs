@@ -22,19 +22,19 @@ use actix_http::ws::Item;
 use actix_web::web;
 use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, WebsocketContext};
 use actors::sessions::{Delivery, Inbox, Topic};
-use actors::supervision::Adopted;
-
+use gavel_server::system::System;
+use gavel_service::access::Grant;
+use gavel_service::contests::scoreboards::BoardOptions;
+use gavel_service::submissions::views::feed;
+use gavel_service::views::times;
+use gavel_service::{Caller, Watch};
 use serde::Serialize;
+use supervision::Adopted;
 use utoipa::ToSchema;
 
 use super::parameters::SubscriptionName;
 use super::requests::{self, Allowance, Parsed, Request};
 use crate::error::{ApiError, Code};
-use gavel_server::system::System;
-use gavel_service::access::Grant;
-use gavel_service::scoreboards::BoardOptions;
-use gavel_service::views::{feed, times};
-use gavel_service::{Caller, Watch};
 
 /// How long to wait for a submission that another gateway has just accepted to be replicated here.
 const ARRIVAL: Duration = Duration::from_secs(5);
@@ -385,10 +385,10 @@ impl StreamHandler<Delivery> for Session {
     fn finished(&mut self, _: &mut Self::Context) {}
 }
 
-impl actix::Handler<actors::supervision::InjectPanic> for Session {
+impl actix::Handler<supervision::InjectPanic> for Session {
     type Result = ();
 
-    fn handle(&mut self, message: actors::supervision::InjectPanic, ctx: &mut Self::Context) {
+    fn handle(&mut self, message: supervision::InjectPanic, ctx: &mut Self::Context) {
         message.fire::<Self>(ctx);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use actors::clock::{Clock, SystemClock};
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, Purpose};
 use cluster::messages::{Envelope, Judged, StreamMessage};
@@ -15,6 +14,7 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use lapin::options::{ExchangeDeleteOptions, QueueDeleteOptions, QueuePurgeOptions};
 use lapin::{Connection, ConnectionProperties};
+use supervision::clock::{Clock, SystemClock};
 use uuid::Uuid;
 
 use super::super::children::Server;

@@ -5,17 +5,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::clock::SystemClock;
-use actors::event_log::EventLog;
 use actors::job_source::{Job, JobSource};
 use actors::pool::PoolKind;
-use actors::supervision::Faults;
 use anyhow::Context;
 use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NothingNeeded};
 use cluster::publisher::Publisher;
 use judging::events::Event;
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
+use store::event_log::EventLog;
+use supervision::Faults;
+use supervision::clock::SystemClock;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 

@@ -5,17 +5,17 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::clock::SystemClock;
-use actors::event_log::EventLog;
 use actors::pool::PoolKind;
-use actors::store::{Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use anyhow::Context;
 use cluster::publisher::Publisher;
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
 use cluster::topology::Topology;
 use futures_util::StreamExt;
 use lapin::options::BasicAckOptions;
+use store::event_log::EventLog;
+use store::{Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 
 use super::super::figures::{Figure, Output, median};
 use super::bare::{self, READ_AHEAD};
@@ -60,7 +60,7 @@ async fn read(fixture: &Fixture, topology: &Topology, events: usize) -> anyhow::
 }
 
 async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<f64> {
-    let clock: Arc<dyn actors::clock::Clock> = SystemClock::shared();
+    let clock: Arc<dyn supervision::clock::Clock> = SystemClock::shared();
     let supervision = Supervision::new(Faults::off(), |_| {});
     let dir = fixture.dir(&format!("replay-{round}"))?;
     let store = Store::open(StoreConfig::new(dir), &supervision, Arc::clone(&clock))?;

@@ -1,12 +1,11 @@
 //! Tests which announcements are trusted and which judgehosts are available for a job.
 
-use actors::clock::SystemClock;
-use judging::ids::SubmissionId;
-use uuid::Uuid;
+use std::collections::BTreeSet;
 
 use actors::pool::PoolKind;
-
-use std::collections::BTreeSet;
+use judging::ids::SubmissionId;
+use supervision::clock::SystemClock;
+use uuid::Uuid;
 
 use super::*;
 use crate::rules::passing::Who;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::calibration::Calibration;
-use actors::clock::Clock;
 use actors::pool::PoolKind;
 use judging::ids::{JudgementId, LanguageId};
 use judging::records::PACKAGE;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use crate::rules::Millis;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use actors::in_full;
 use actors::problems::{Entry, Inventory};
-use actors::records::{RecordError, Records};
 use judging::records::PACKAGE;
+use store::records::{RecordError, Records};
 use tokio::sync::{Notify, watch};
 
 use super::sharing::{ShareError, Sharing, blocking};

@@ -8,9 +8,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use actors::records::RecordScan;
-use actors::store::{Store, StoreError};
+use actors::janitor::RecordScan;
 use judging::records::RecordSet;
+use store::{Store, StoreError};
 
 use super::members::Members;
 use crate::stream_log::{Shared, publish_records};

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::LogError;
-use actors::records::{RecordError, RecordLog};
 use futures_util::future::BoxFuture;
 use judging::records::RecordSet;
+use store::event_log::LogError;
+use store::records::{RecordError, RecordLog};
 
 use super::members::Members;
 use crate::messages::StreamMessage;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::job_source::slots_for_trials;
-use actors::store::Store;
 use judging::ids::{ContestId, ProblemId, SubmissionId};
 use lapin::Channel;
 use parking_lot::Mutex;
+use store::Store;
 
 use super::{Leading, Members};
 use crate::messages::{Envelope, JobNote, StreamMessage, Wake};

@@ -6,19 +6,18 @@
 //! fetched package is verified against its hash before it is used.
 
 use std::collections::{HashMap, HashSet};
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
-use actors::clock::Clock;
 use actors::problems::{Entry, ProblemLibrary, UploadError};
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
 use judging::ids::{ContentHash, ProblemId};
+use supervision::clock::Clock;
 use tokio::sync::{Notify, watch};
 
 use super::members::Peer;
@@ -55,7 +54,7 @@ pub struct Sharing {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ShareError {
     #[error(transparent)]
-    Records(#[from] actors::records::RecordError),
+    Records(#[from] store::records::RecordError),
     #[error(transparent)]
     Transfer(#[from] TransferError),
     #[error(transparent)]

@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use actors::event_log::EventLog;
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use lapin::types::AMQPValue;
 use lapin::{Channel, Connection};
+use store::event_log::EventLog;
 
 use super::gauges::Gauges;
 use super::{Leading, Members};

@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use actors::store::Amended;
 use judging::amendments::Action;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use judging::times::format_time;
 use serde_json::{Map, Value, json};
+use store::Amended;
 
 use super::acceptor::Accepted;
 use super::{Problem, SubmissionRequest, Work};

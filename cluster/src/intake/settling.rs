@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use actors::clock::wall_now;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicRejectOptions};
+use supervision::clock::wall_now;
 use tokio::time::Instant;
 
 use super::acceptor::{Accepted, Acceptor, Refused};

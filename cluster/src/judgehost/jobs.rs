@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use actors::clock::Clock;
 use actors::job_source::{Job, JobSource, QueueDepth};
 use actors::pool::PoolKind;
-use actors::supervision::Faults;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::JudgementId;
 use judging::submissions::Priority;
 use parking_lot::Mutex;
+use supervision::Faults;
+use supervision::clock::Clock;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 

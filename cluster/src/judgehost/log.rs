@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use actors::event_log::{EventLog, LogError};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::events::{Event, Sequenced};
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
+use store::event_log::{EventLog, LogError};
 use tokio::sync::watch;
 
 use super::jobs::AmqpJobs;

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::Clock;
-use actors::event_log::LogError;
-use actors::supervision::Faults;
 use parking_lot::Mutex;
+use store::event_log::LogError;
+use supervision::Faults;
+use supervision::clock::Clock;
 use tokio::sync::{Notify, oneshot};
 
 use super::outbox_file::{Name, OutboxFile};

@@ -5,10 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::LogError;
 use judging::ids::JudgementId;
 use judging::packages::ProblemPackage;
 use lapin::Acker;
+use store::event_log::LogError;
 use tokio::sync::oneshot;
 
 use super::outbox::Receipt;

@@ -8,10 +8,8 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-use actors::clock::Clock;
 use actors::job_source::Job;
 use actors::pool::PoolKind;
-use actors::supervision::Faults;
 use futures_util::future::BoxFuture;
 use judging::ids::{JudgementId, LanguageId, UserId};
 use judging::packages::ProblemPackage;
@@ -19,6 +17,8 @@ use judging::submissions::Priority;
 use lapin::Acker;
 use lapin::options::{BasicAckOptions, BasicNackOptions, BasicRejectOptions};
 use parking_lot::Mutex;
+use supervision::Faults;
+use supervision::clock::Clock;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 

@@ -1,9 +1,9 @@
 //! The message format of a submission, with the metadata needed for judging and replying.
 
-use actors::store::{Store, StoreError};
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::submissions::{SourceFile, Submission};
 use serde::{Deserialize, Serialize};
+use store::{Store, StoreError};
 
 use super::INLINE_BYTES;
 

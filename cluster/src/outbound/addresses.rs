@@ -1,11 +1,11 @@
 //! The reply addresses of a submission, which every gateway has on disk. The address of the first
 //! request is stored with the submission. A repeated request may name another, which is a record.
 
-use actors::records::RecordError;
-use actors::store::Fetch;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::records::DELIVERY;
 use serde::{Deserialize, Serialize};
+use store::Fetch;
+use store::records::RecordError;
 
 use super::Outbound;
 use crate::cursor::receiver_name;

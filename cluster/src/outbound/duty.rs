@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::EventLog;
 use judging::records::FEED;
 use parking_lot::Mutex;
+use store::event_log::EventLog;
 
 use crate::gateway::{Leading, Members};
 use crate::rules::Millis;

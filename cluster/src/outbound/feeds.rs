@@ -10,15 +10,15 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::{EventLog, follow};
 use actors::in_full;
-use actors::records::{RecordError, Records};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
 use judging::records::{DELIVERY, FEED};
 use lapin::options::QueueDeleteOptions;
 use serde::{Deserialize, Serialize};
+use store::event_log::{EventLog, follow};
+use store::records::{RecordError, Records};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 use uuid::Uuid;

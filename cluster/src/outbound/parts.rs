@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use actors::clock::Clock;
-use actors::event_log::LogError;
-use actors::records::{RecordError, Records};
-use actors::store::{Fetch, Store, StoreError, SubmissionView};
-use actors::supervision::Faults;
 use judging::amendments::Amendment;
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
+use store::event_log::LogError;
+use store::records::{RecordError, Records};
+use store::{Fetch, Store, StoreError, SubmissionView};
+use supervision::Faults;
+use supervision::clock::Clock;
 
 use super::{Duty, Sender};
 use crate::intake::Outcome;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use actors::event_log::{EventLog, follow};
 use actors::in_full;
 use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
 use judging::ids::JudgementId;
 use judging::records::DELIVERY;
+use store::event_log::{EventLog, follow};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use actors::store::StoreError;
 use parking_lot::Mutex;
+use store::StoreError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 

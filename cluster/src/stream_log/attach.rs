@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use actors::store::Position;
 use futures_util::StreamExt;
 use lapin::message::Delivery;
 use lapin::options::{BasicConsumeOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, LongString};
 use lapin::{Connection, Consumer};
+use store::Position;
 
 use super::Shared;
 use super::detached::Detached;

@@ -8,9 +8,9 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use actors::in_full;
-use actors::store::Position;
 use futures_util::Stream;
 use futures_util::stream::try_unfold;
+use store::Position;
 
 use super::Shared;
 use super::attach::reached;

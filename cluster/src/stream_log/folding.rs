@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::LogError;
-use actors::store::Folded;
+use store::Folded;
+use store::event_log::LogError;
 
 use super::detached::Detached;
 use super::meaning::{Contents, Prepared};

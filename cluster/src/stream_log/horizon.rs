@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use actors::store::{Store, StoreError};
 use judging::events::{Event, Sequenced};
 use judging::ids::JudgementId;
+use store::{Store, StoreError};
 
 use super::reader::Received;
 use crate::messages::StreamMessage;

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::in_full;
-use actors::store::{Aside, Deferral, Replicated, StoreError};
 use judging::events::Event;
 use judging::ids::{ContentHash, SubmissionId};
+use store::{Aside, Deferral, Replicated, StoreError};
 
 use super::detached::Detached;
 use super::reader::Received;

@@ -5,13 +5,13 @@ use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
 
 use actors::in_full;
-use actors::store::Position;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt, Stream, StreamExt};
 use judging::ids::Timestamp;
 use lapin::Consumer;
 use lapin::message::Delivery;
 use lapin::options::BasicAckOptions;
+use store::Position;
 
 use super::Shared;
 use super::detached::Detached;

@@ -13,13 +13,13 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::event_log::EventLog;
-use actors::store::{Store, StoreError};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use judging::amendments::Amendment;
 use judging::events::Event;
 use judging::ids::{ContentHash, SubmissionId};
 use judging::records::RecordSet;
+use store::event_log::EventLog;
+use store::{Store, StoreError};
 
 use super::Shared;
 use super::detached::Detached;

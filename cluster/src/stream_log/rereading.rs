@@ -4,8 +4,8 @@
 
 use std::time::{Duration, Instant};
 
-use actors::event_log::EventLog;
 use lapin::Connection;
+use store::event_log::EventLog;
 
 use super::Shared;
 use super::attach::{consume, reached};

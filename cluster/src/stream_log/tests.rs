@@ -1,13 +1,13 @@
 //! Tests which events a replica accepts, without a broker.
 
-use actors::clock::SystemClock;
-use actors::store::{Position, Replicated, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use judging::evidence::{Evidence, Exit};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::{RunReport, VerdictReport};
 use judging::submissions::{Priority, SourceFile};
 use judging::verdicts::Verdict;
+use store::{Position, Replicated, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 use uuid::Uuid;
 
 use super::meaning::Contents;

@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use actors::job_source::time_spent;
-use actors::store::{Store, StoreError};
 use judging::ids::SubmissionId;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
+use store::{Store, StoreError};
 
 use super::Route;
 use crate::messages::{Envelope, JobNote, StreamMessage};

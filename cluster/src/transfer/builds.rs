@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use actors::judge::Environment;
 use actors::judge::building::{self, BuildFailure, BuildLimits, BuildProgress, BuildRequest};
-use judging::formats::WORK_DIR;
-use judging::formats::plan::{AnswerSource, BuildPlan};
+use formats::WORK_DIR;
+use formats::plan::{AnswerSource, BuildPlan};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use uuid::Uuid;

@@ -7,11 +7,6 @@
 
 use std::time::Duration;
 
-use crate::model::{Folded, State, StreamEvent, rejudging};
-use actors::clock::SystemClock;
-use actors::event_log::EventLog;
-use actors::store::{Position, Replicated, State as StoreState, Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
 use judging::amendments::copy_id;
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
@@ -19,7 +14,13 @@ use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use proptest::prelude::*;
+use store::event_log::EventLog;
+use store::{Position, Replicated, State as StoreState, Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 use uuid::Uuid;
+
+use crate::model::{Folded, State, StreamEvent, rejudging};
 
 const VERDICTS: [Verdict; 4] = [Verdict::Ac, Verdict::Wa, Verdict::Tle, Verdict::Je];
 

@@ -83,11 +83,11 @@ impl TestcasePoints {
 }
 
 /// Adds points without rounding errors.
-pub(crate) fn sum_of_points(points: impl Iterator<Item = f64>) -> f64 {
+pub fn sum_of_points(points: impl Iterator<Item = f64>) -> f64 {
     nearest(&total(points.map(simplest)))
 }
 
 /// Divides what `taken` leaves of `points` into equal shares.
-pub(crate) fn share_of_rest(points: f64, taken: f64, shares: usize) -> f64 {
+pub fn share_of_rest(points: f64, taken: f64, shares: usize) -> f64 {
     nearest(&((simplest(points) - simplest(taken)) / whole(shares.max(1)))).max(0.0)
 }

@@ -7,6 +7,7 @@
 //! from the archive. Names that the format ignores (those starting with a dot or dash) are not
 //! written, except `.timelimit` and Polygon's statements.
 
+pub mod foreign;
 mod layout;
 
 use std::collections::BTreeSet;
@@ -18,9 +19,9 @@ use std::path::{Path, PathBuf};
 use zip::CompressionMethod;
 use zip::read::{ZipArchive, ZipFile};
 
+use self::foreign::id_from_name;
 pub use self::layout::Layout;
 use self::layout::{Foreign, inside, place};
-use crate::formats::id_from_name;
 use crate::zips::{self, OpenError};
 
 /// Size limits for an archive.
@@ -50,7 +51,7 @@ impl Default for Bounds {
 
 impl Bounds {
     /// Returns how many bytes an archive of `packed` bytes may unpack to.
-    pub(crate) fn unpacked_bytes(self, packed: u64) -> u64 {
+    pub fn unpacked_bytes(self, packed: u64) -> u64 {
         let by_ratio = packed.saturating_mul(self.ratio);
         self.bytes.min(self.free_bytes.saturating_add(by_ratio))
     }

@@ -49,7 +49,7 @@ mod testlib;
 #[cfg(test)]
 mod tests;
 pub mod time_limits;
-pub(crate) mod tree;
+pub mod tree;
 
 pub use attachments::check_attachments;
 pub use cache::PackageCache;
@@ -64,14 +64,12 @@ pub use groups::{
 };
 pub use lint::{Deviation, lint};
 pub use load::{is_package, load, load_with};
-pub(crate) use named_files::MAX_BYTES as MAX_NAMED_FILE_BYTES;
-pub use named_files::{FILE_NAME_RULE, is_file_name};
-pub use package::JurySubmission;
+pub use named_files::{FILE_NAME_RULE, MAX_BYTES as MAX_NAMED_FILE_BYTES, is_file_name};
 pub use package::{
-    About, Format, IncludedFiles, InputValidatorArgs, MAX_SUBMISSION_BYTES, PackageLimits,
-    ProblemKind, ProblemPackage, Statement, Testcase, Unsupported, Validation,
+    About, Format, IncludedFiles, InputValidatorArgs, JurySubmission, MAX_SUBMISSION_BYTES,
+    PackageLimits, ProblemKind, ProblemPackage, ProgramFile, ProgramSource, Statement, Testcase,
+    Unsupported, Validation,
 };
-pub use package::{ProgramFile, ProgramSource};
 pub use packing::{pack, pack_into};
 pub use program_settings::{PROGRAM_SETTINGS, ProgramSettings};
 pub use run_limits::{LimitFactors, TestcaseLimits};

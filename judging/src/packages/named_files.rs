@@ -10,7 +10,7 @@ use super::tree::{Tree, is_name};
 
 /// The limit on the input file and the output file together. The smallest work directory of a
 /// sandbox backend holds 256 MiB, and a language's runtime needs some of it.
-pub(crate) const MAX_BYTES: u64 = 240 << 20;
+pub const MAX_BYTES: u64 = 240 << 20;
 
 /// The valid names of input and output files, for error messages.
 pub const FILE_NAME_RULE: &str = "a file name of at most 255 letters, digits, dots, dashes and \

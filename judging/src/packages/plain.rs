@@ -4,21 +4,20 @@
 //! [`Options`]. Its lexicographic order is the natural order of the original names. A file that is
 //! named like an input or an answer is either judged or reported as an error.
 
-pub(crate) mod copying;
+pub mod copying;
 mod names;
 mod scanning;
 #[cfg(test)]
 mod tests;
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::time::Duration;
+use std::{fs, io};
 
 use serde_json::json;
 
 use self::copying::Writer;
-pub(crate) use self::scanning::KEPT;
+pub use self::scanning::KEPT;
 use self::scanning::{Folder, Pair};
 use super::error::PackageError;
 use super::load::is_package;

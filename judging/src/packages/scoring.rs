@@ -117,7 +117,7 @@ impl Scoring {
 
 impl Subtask {
     /// The start of the path of every subtask, and of no group.
-    pub(crate) const PREFIX: &str = "subtasks/";
+    pub const PREFIX: &str = "subtasks/";
 
     /// Returns the path by which `submissions.yaml` and scoreboards name it.
     #[must_use]

@@ -49,9 +49,9 @@ impl Leniency {
 
 /// An open package.
 #[derive(Debug)]
-pub(crate) struct Tree {
+pub struct Tree {
     /// The base name of the directory, before links are resolved.
-    pub(crate) name: String,
+    pub name: String,
     root: PathBuf,
     leniency: Leniency,
     entries: Cell<u64>,
@@ -62,33 +62,37 @@ pub(crate) struct Tree {
 
 /// A directory of the package.
 #[derive(Clone, Debug)]
-pub(crate) struct Dir {
+pub struct Dir {
     /// The path relative to the package, before links are resolved.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// Resolved paths of this directory and all above it.
     chain: Vec<PathBuf>,
 }
 
 /// A file of the package.
 #[derive(Clone, Debug)]
-pub(crate) struct File {
+pub struct File {
     /// The path relative to the package, before links are resolved.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// The resolved path.
-    pub(crate) real: PathBuf,
-    pub(crate) bytes: u64,
+    pub real: PathBuf,
+    /// Its size.
+    pub bytes: u64,
     pub(crate) executable: bool,
 }
 
 /// A member of a directory, with its base name.
 #[derive(Clone, Debug)]
-pub(crate) enum Entry {
+pub enum Entry {
+    /// A file with its name.
     File(String, File),
+    /// A directory with its name.
     Dir(String, Dir),
 }
 
 impl Entry {
-    pub(crate) fn name(&self) -> &str {
+    /// Returns the name within its directory.
+    pub fn name(&self) -> &str {
         match self {
             Self::File(name, _) | Self::Dir(name, _) => name,
         }
@@ -96,7 +100,8 @@ impl Entry {
 }
 
 impl Tree {
-    pub(crate) fn open(root: &Path, leniency: &Leniency) -> Result<Self, PackageError> {
+    /// Opens the directory of a package.
+    pub fn open(root: &Path, leniency: &Leniency) -> Result<Self, PackageError> {
         let read = |step| {
             move |source| PackageError::Read {
                 step,
@@ -124,11 +129,12 @@ impl Tree {
     }
 
     /// Returns a path as messages show it, starting with the package name.
-    pub(crate) fn shown(&self, path: &Path) -> PathBuf {
+    pub fn shown(&self, path: &Path) -> PathBuf {
         Path::new(&self.name).join(path)
     }
 
-    pub(crate) fn warn(&self, path: &Path, message: impl Into<String>) {
+    /// Records a warning about a file.
+    pub fn warn(&self, path: &Path, message: impl Into<String>) {
         let warning = PackageWarning {
             path: self.shown(path),
             message: message.into(),
@@ -144,7 +150,7 @@ impl Tree {
     }
 
     /// Returns the warnings, and the paths that were ignored because of their names.
-    pub(crate) fn into_findings(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
+    pub fn into_findings(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
         (self.warnings.into_inner(), self.misnamed.into_inner())
     }
 
@@ -161,7 +167,8 @@ impl Tree {
         self.misnamed.borrow_mut().insert(path.to_owned());
     }
 
-    pub(crate) fn top(&self) -> Dir {
+    /// Returns the root directory.
+    pub fn top(&self) -> Dir {
         Dir {
             path: PathBuf::new(),
             chain: vec![self.root.clone()],
@@ -169,7 +176,7 @@ impl Tree {
     }
 
     /// Returns the member `name` of a directory. This also finds names that start with a dot.
-    pub(crate) fn find(&self, dir: &Dir, name: &str) -> Result<Option<Entry>, PackageError> {
+    pub fn find(&self, dir: &Dir, name: &str) -> Result<Option<Entry>, PackageError> {
         self.entry(dir, name)
     }
 
@@ -211,7 +218,7 @@ impl Tree {
     }
 
     /// The sorted names in a directory, without those that are to be ignored.
-    pub(crate) fn names(&self, dir: &Dir) -> Result<Vec<String>, PackageError> {
+    pub fn names(&self, dir: &Dir) -> Result<Vec<String>, PackageError> {
         let real = dir.chain.last().unwrap_or(&self.root);
         let failed = |source| self.failed("list", &dir.path, source);
         let mut names = Vec::new();
@@ -346,12 +353,8 @@ impl Tree {
         })
     }
 
-    pub(crate) fn failed(
-        &self,
-        step: &'static str,
-        path: &Path,
-        source: io::Error,
-    ) -> PackageError {
+    /// Returns the error for a file that could not be read.
+    pub fn failed(&self, step: &'static str, path: &Path, source: io::Error) -> PackageError {
         PackageError::Read {
             step,
             path: self.shown(path),
@@ -359,7 +362,8 @@ impl Tree {
         }
     }
 
-    pub(crate) fn too_many(&self, path: &Path, what: &'static str, limit: u64) -> PackageError {
+    /// Returns the error for an exceeded limit.
+    pub fn too_many(&self, path: &Path, what: &'static str, limit: u64) -> PackageError {
         PackageError::TooMany {
             path: self.shown(path),
             what,

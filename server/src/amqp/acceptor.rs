@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::admission::{Receipt, RefusalKind};
-use actors::clock::wall_now;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
 use cluster::intake::{Code, Problem, SubmissionRequest, Work};
 use cluster::messages::ReplyTo;
@@ -12,12 +11,12 @@ use cluster::outbound::{Address, Outbound};
 use cluster::stream_log::{Note, StreamLog};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use gavel_service::webhooks::WebhookRequest;
+use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
 use judging::drafts::{self, Body, Fields, Names, SnippetBody};
 use judging::ids::{SubmissionId, Timestamp};
 use serde_json::{Value, json};
-
-use gavel_service::webhooks::WebhookRequest;
-use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
+use supervision::clock::wall_now;
 
 /// The retry delay for a rejected request if the refusal specifies none.
 const DEFAULT_RETRY_DELAY: Duration = Duration::from_secs(1);

@@ -3,11 +3,9 @@
 use std::sync::Arc;
 
 use actors::calibration::Calibrations;
-use actors::event_log::EventLog;
 use actors::judge::{misses_language, misses_pool};
 use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
-use actors::store::Store;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{Announcement, RECORD_BUCKETS, TESTCASE_SELECTION};
 use cluster::judgehost::{AmqpJobs, Lacks};
@@ -15,6 +13,8 @@ use cluster::rules::presence::Role;
 use cluster::transfer::builds::BuildQueue;
 use judging::packages::ProblemPackage;
 use judging::records;
+use store::Store;
+use store::event_log::EventLog;
 
 use super::gateway::Gateway;
 

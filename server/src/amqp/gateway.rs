@@ -5,11 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::admission::AdmissionGate;
-use actors::clock::Clock;
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
-use actors::records::Records;
-use actors::store::Store;
 use cluster::broker::BrokerState;
 use cluster::gateway::{Housekeeping, Leading, Sharing};
 use cluster::intake::service::Intake;
@@ -17,15 +14,18 @@ use cluster::intake::{IntakeBounds, Producer};
 use cluster::outbound::{Duty, Outbound, Sender};
 use cluster::stream_log::{self, Destination, HistorySource, LogParts, StreamLog};
 use cluster::transfer::Transfer;
+use gavel_config::model::Config;
+use gavel_service::Service;
 use judging::packages::MAX_SUBMISSION_BYTES;
 use judging::snippets::MaxLimits;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
+use store::Store;
+use store::records::Records;
+use supervision::clock::Clock;
 
 use super::acceptor::Orders;
 use super::wire::ClusterLink;
-use gavel_config::model::Config;
-use gavel_service::Service;
 
 /// The maximum lag behind the stream at which a gateway is still ready.
 const MAX_LAG: Duration = Duration::from_secs(5);
@@ -152,7 +152,7 @@ impl Gateway {
             store: self.store.clone(),
             records: parts.records.clone(),
             duty: Arc::new(duty),
-            describe: gavel_service::views::messages::outcome,
+            describe: gavel_service::submissions::views::messages::outcome,
             clock: Arc::clone(&self.clock),
             name: wire.name.clone(),
             is_replying: Arc::clone(&wire.is_replying),

@@ -7,12 +7,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use actors::problems::ProblemLibrary;
-use actors::store::Store;
 use cluster::judgehost::Shelf;
 use cluster::transfer::PinnedPackage;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{self, Leniency, ProblemPackage};
 use parking_lot::Mutex;
+use store::Store;
 
 /// The maximum number of fetched packages kept open, which is more than any contest has. Others
 /// stay in the cache and are reopened on demand.

@@ -7,21 +7,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use actors::clock::Clock;
-use actors::supervision::Supervision;
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
 use cluster::gateway::{Announcement, LiveParts, Members, News, announce_and_listen};
 use cluster::publisher::Publisher;
-use cluster::threads::{self, Closing};
 use cluster::topology::Topology;
 use cluster::transfer::{self, Transfer, TransferConfig};
-
+use gavel_config::model::Config;
 use parking_lot::Mutex;
+use supervision::clock::Clock;
+use supervision::tasks::Closing;
+use supervision::{Supervision, tasks};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
-
-use gavel_config::model::Config;
 
 /// How long shutdown waits for replies to be published and their cursor to be stored.
 const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -118,7 +116,7 @@ impl ClusterLink {
     where
         F: Future<Output = ()>,
     {
-        let thread = threads::start(&self.supervision, name, &self.closing, work);
+        let thread = tasks::start(&self.supervision, name, &self.closing, work);
         let thread = thread.with_context(|| format!("failed to start thread {name}"))?;
         self.threads.lock().push(thread);
         Ok(())

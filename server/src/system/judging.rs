@@ -6,8 +6,6 @@ use std::time::Duration;
 use actix::Addr;
 use actors::autoscaler::Autoscaler;
 use actors::calibration::{Calibrations, Calibrator};
-use actors::clock::Clock;
-use actors::event_log::EventLog;
 use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
 use actors::judge::measure::{LimitMeasurer, MeasureLimits};
 use actors::judge::{Environment, Measuring, OptionsBySubmission, PrecompiledPackages};
@@ -15,18 +13,20 @@ use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::{PoolHandle, Pools};
 use actors::problems::ProblemLibrary;
 use actors::scheduler::{Drain, Scheduler};
-use actors::store::Store;
-use actors::supervision::Supervision;
 use actors::warm::{Warm, Warmer};
 use anyhow::Context;
 use cluster::judgehost::{AmqpJobs, HostLog, HostParts, SelfTest};
 use futures_util::FutureExt;
+use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
+use store::Store;
+use store::event_log::EventLog;
+use supervision::Supervision;
+use supervision::clock::Clock;
 
 use super::settings::{compile_cache, name, testlib, warm_config};
 use super::{Launch, Storage, pools};
 use crate::amqp::{self, ClusterLink, LocalShelf};
-use gavel_config::model::Config;
 
 /// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
 /// the outbox.

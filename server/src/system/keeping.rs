@@ -6,29 +6,29 @@ use std::time::Duration;
 use actix::Addr;
 use actors::admission::{Admission, AdmissionGate, Reception};
 use actors::contests::Registry;
-use actors::event_log::EventLog;
 use actors::janitor::{Cleaner, Janitor};
-use actors::records::Records;
 use actors::scoreboard::{Boards, ScoreboardActor};
 use actors::sessions::{Hub, SessionHub};
-use actors::store::{Store, StoreConfig, StoreError};
 use anyhow::Context;
 use cluster::broker::BrokerState;
 use cluster::gateway::StreamRecords;
-use cluster::threads;
+use gavel_config::model::Http;
+use gavel_service::access::retention::install_guard;
+use gavel_service::access::{Access, Issuers, SyncState};
+use gavel_service::contests::contest_files;
+use gavel_service::problems::Imports;
+use gavel_service::workspaces::Workspaces;
+use gavel_service::{LanguageAvailability, Parts, Service};
 use sandboxes::languages::Catalogue;
+use store::event_log::EventLog;
+use store::records::Records;
+use store::{Store, StoreConfig, StoreError};
+use supervision::tasks;
 use workspaces::directory::Directory;
 
 use super::judging::{self, Judging, SubsystemBuilder};
 use super::{live, pools, settings};
 use crate::amqp::{ClusterLink, Gateway, GatewayParts};
-use gavel_config::model::Http;
-use gavel_service::access::retention::install_guard;
-use gavel_service::access::{Access, Issuers, SyncState};
-use gavel_service::contest_files;
-use gavel_service::problems::Imports;
-use gavel_service::workspaces::Workspaces;
-use gavel_service::{LanguageAvailability, Parts, Service};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
 const FOLLOWER_MAILBOX: usize = 16;
@@ -43,7 +43,7 @@ pub(super) struct Storage {
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
     /// Stops webhook delivery and other background tasks.
-    pub(super) closing: threads::Closing,
+    pub(super) closing: tasks::Closing,
     boards: Arc<Boards>,
     contests: Arc<Registry>,
     _followers: Followers,
@@ -68,7 +68,7 @@ impl SubsystemBuilder<'_> {
             problems,
             ..
         } = *self;
-        let closing = threads::Closing::default();
+        let closing = tasks::Closing::default();
         let store = self.store(wire.is_some(), &closing)?;
         let cluster = wire
             .map(|wire| {
@@ -141,10 +141,11 @@ impl SubsystemBuilder<'_> {
     }
 
     /// Opens the store, and starts moving files to the object store if there is one.
-    fn store(&self, is_replica: bool, closing: &threads::Closing) -> anyhow::Result<Store> {
+    fn store(&self, is_replica: bool, closing: &tasks::Closing) -> anyhow::Result<Store> {
         let mut settings = StoreConfig::new(&self.config.paths.data);
         settings.cache_bytes = self.config.store.cache.0;
         settings.is_replica = is_replica;
+        settings.raise_priority = sandboxes::precedence::take;
         if self.launch.in_background {
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
         } else {
@@ -156,7 +157,7 @@ impl SubsystemBuilder<'_> {
         if store.has_object_store() {
             let own = store.clone();
             let work = move || own.clone().maintain_object_store();
-            threads::start(self.supervision, "object-store", closing, work)
+            tasks::start(self.supervision, "object-store", closing, work)
                 .context("failed to start the uploads to the object store")?;
         }
         Ok(store)
@@ -274,7 +275,7 @@ impl SubsystemBuilder<'_> {
                 );
             }
         };
-        threads::start(self.supervision, "webhooks", &keeping.closing, work).map(drop)
+        tasks::start(self.supervision, "webhooks", &keeping.closing, work).map(drop)
     }
 }
 

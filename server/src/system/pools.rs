@@ -4,14 +4,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use actors::autoscaler::AutoscaleConfig;
-use actors::clock::Clock;
 use actors::pool::{
     Fallbacks, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing,
     WarmTarget,
 };
-use actors::supervision::Supervision;
 use actors::toolchains::{Kept, Toolchains};
 use anyhow::Context;
+use gavel_config::model::Config;
+use gavel_config::pools::{
+    AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
+};
+use gavel_config::{exposed, machine};
 use judging::ids::{ContentHash, UserId};
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
@@ -20,14 +23,10 @@ use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
+use supervision::Supervision;
+use supervision::clock::Clock;
 
 use super::Launch;
-use gavel_config::exposed;
-use gavel_config::machine;
-use gavel_config::model::Config;
-use gavel_config::pools::{
-    AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
-};
 
 /// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
 const FIRST_UID: u32 = 70_000;

@@ -5,25 +5,25 @@ use std::sync::Arc;
 
 use actors::compile_cache::CompileCache;
 use actors::problems::ProblemLibrary;
-use actors::supervision::{Escalation, Faults, KillSwitch, Supervision};
 use actors::warm::WarmConfig;
 use anyhow::Context;
+use gavel_config::model::{Config, Http};
+use gavel_config::units::Size;
+use gavel_service::webhooks::{KeySource, Webhooks};
 use judging::drafts::Bounds;
 use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
 use judging::snippets::MaxLimits;
 use sandboxes::environments::EnvironmentStore;
 use sandboxes::languages::Catalogue;
+use supervision::{Escalation, Faults, KillSwitch, Supervision};
 use tokio::sync::Notify;
 
 use super::Launch;
-use gavel_config::model::{Config, Http};
-use gavel_config::units::Size;
-use gavel_service::webhooks::{KeySource, Webhooks};
 
 /// Creates the data directory if it does not exist.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
     let data = &config.paths.data;
-    actors::store::ensure_complete(data)?;
+    store::ensure_complete(data)?;
     std::fs::create_dir_all(data).with_context(|| format!("failed to create {}", data.display()))
 }
 

@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use actix::Arbiter;
 use anyhow::Context;
-use cluster::threads::{self, Closing};
+use gavel_config::machine::Machine;
+use gavel_config::model::Config;
+use supervision::tasks;
+use supervision::tasks::Closing;
 use workspaces::config::HostConfig;
 use workspaces::host::Host;
 use workspaces::registries::Registries;
 use workspaces::tunnel;
 
 use super::{System, name};
-use gavel_config::machine::Machine;
-use gavel_config::model::Config;
 
 /// Timeout for stopping all workspaces and storing their final state.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
@@ -89,7 +90,7 @@ impl System {
         name: &'static str,
         work: impl Fn() -> F + Send + 'static,
     ) -> anyhow::Result<()> {
-        threads::start(&self.supervision, name, &self.workspaces.closing, work)
+        tasks::start(&self.supervision, name, &self.workspaces.closing, work)
             .map(drop)
             .with_context(|| format!("failed to start the thread {name}"))
     }

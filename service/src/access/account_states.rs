@@ -11,7 +11,8 @@ use serde::de::IgnoredAny;
 
 use super::accounts::{Account, UserView, check_password};
 use super::{Access, Grant, Secret};
-use crate::audit::{self, Subject};
+use crate::operations::audit;
+use crate::operations::audit::Subject;
 use crate::views::times;
 use crate::{Caller, Refusal, Rights};
 

@@ -6,9 +6,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use judging::contests::Teams;
+use contests::Teams;
+use contests::imports::{AccountKind, ListedAccount, Notes};
 use judging::ids::ContestId;
-use judging::imports::{AccountKind, ListedAccount, Notes};
 use judging::records::{ACCOUNT, PASSWORD, RIGHTS};
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -3,9 +3,7 @@
 
 use std::sync::Arc;
 
-use actors::clock::Clock;
-use actors::janitor::{self, Guard, PERIOD_NAMES, Period, Periods, Policy, Setting};
-use actors::store::{Store, StoreError};
+use actors::janitor;
 use gavel_config::model::Config;
 use gavel_config::workspaces::Workspaces;
 use judging::records::RETENTION;
@@ -13,6 +11,10 @@ use judging::tenants::OPERATOR;
 use judging::units::Span;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use store::retention_guard::{Guard, Setting};
+use store::retention_policy::{PERIOD_NAMES, Period, Periods, Policy};
+use store::{Store, StoreError};
+use supervision::clock::Clock;
 use utoipa::ToSchema;
 
 use super::Access;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::View;
-use judging::contests::Contest;
+use contests::Contest;
 use judging::ids::ContestId;
 use serde::de::DeserializeOwned;
 

@@ -1,11 +1,11 @@
 //! Starts, pauses, extends, freezes, ends, thaws and finalises contests.
 
-use judging::contests::Action;
+use contests::Action;
 use judging::ids::ContestId;
 
 use super::Precondition;
 use super::editing::check_provisional;
-use crate::views::contests::ContestView;
+use super::views::ContestView;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use judging::contests::{Contest, Schedule};
+use contests::{Contest, Schedule};
 use serde_json::{Value, json};
 
 use crate::views::times::iso;

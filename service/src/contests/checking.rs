@@ -8,7 +8,7 @@ mod problems;
 
 use std::sync::Arc;
 
-use judging::contests::{Contest, Phase};
+use contests::{Contest, Phase};
 use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -7,7 +7,7 @@
 mod of_user;
 
 use actors::scoreboard::View;
-use judging::contests::{Contest, Phase, check_text};
+use contests::{Contest, Phase, check_text};
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::CLARIFICATION;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::editing::check_provisional;
-use crate::audit::ordered_id;
+use crate::operations::audit::ordered_id;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -384,7 +384,7 @@ fn problem(
     contest: &Contest,
     named: Option<String>,
 ) -> Result<Option<String>, Refusal> {
-    use judging::contests::Refusal::{NotStarted, UnknownProblem};
+    use contests::Refusal::{NotStarted, UnknownProblem};
     let Some(named) = named.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
@@ -398,6 +398,6 @@ fn problem(
 }
 
 fn known_team(contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
-    let unknown = || drafts::Refusal::from(judging::contests::Refusal::UnknownTeam).into();
+    let unknown = || drafts::Refusal::from(contests::Refusal::UnknownTeam).into();
     contest.teams.get(team).map(drop).ok_or_else(unknown)
 }

@@ -5,17 +5,17 @@
 
 use std::sync::Arc;
 
-use judging::contests::records::writes;
-use judging::contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
-use judging::decisions::{PAUSES, PENALTIES};
+use contests::decisions::{PAUSES, PENALTIES};
+use contests::records::writes;
+use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
 use judging::ids::ContestId;
 use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION, LOGO};
 use judging::tenants::OPERATOR;
 use serde::de::IgnoredAny;
 
+use super::views::ContestView;
 use super::{Precondition, changes};
 use crate::access::random;
-use crate::views::contests::ContestView;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Service};
 

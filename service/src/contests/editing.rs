@@ -5,16 +5,16 @@
 
 use std::sync::Arc;
 
-use judging::contests::records::{Write, writes};
-use judging::contests::{Contest, ContestBody, Phase, TeamBody};
+use contests::records::{Write, writes};
+use contests::{Contest, ContestBody, Phase, TeamBody};
 use judging::drafts::{self, Code};
 use judging::ids::{ContestId, TeamId};
 use judging::records::CONTEST;
 use judging::tenants::OPERATOR;
 use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
+use super::views::ContestView;
 use super::{changes, version};
-use crate::views::contests::ContestView;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 

@@ -1,14 +1,15 @@
 //! Decides whether a submission may enter a contest, or be made beside one.
 
-use judging::contests::records::team_write;
-use judging::contests::{Contest, JURY_TEAM, Phase, Team};
+use contests::records::team_write;
+use contests::{Contest, JURY_TEAM, Phase, Team};
 use judging::drafts::{self, Code};
 use judging::ids::ProblemId;
 use judging::records::CONTEST;
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR;
 
-use crate::audit::{self, Subject};
+use crate::operations::audit;
+use crate::operations::audit::Subject;
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
@@ -40,7 +41,7 @@ impl Service {
         let listed = contest.listing(problem);
         match listed.is_some_and(|it| self.resolve_for(&contest.tenant, &it.id) == *problem) {
             true => Ok(()),
-            false => Err(drafts::Refusal::from(judging::contests::Refusal::UnknownProblem).into()),
+            false => Err(drafts::Refusal::from(contests::Refusal::UnknownProblem).into()),
         }
     }
 

@@ -15,10 +15,10 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
-use judging::contest_api::{self, Version};
-use judging::contests::Contest;
+use contests::contest_api::Version;
+use contests::scoreboards::{Row, Supplement};
+use contests::{Contest, contest_api};
 use judging::ids::{ContestId, Timestamp};
-use judging::scoreboards::{Row, Supplement};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
@@ -26,7 +26,8 @@ use utoipa::{IntoParams, ToSchema};
 
 use self::archive::Archive;
 use super::resolver::ranked;
-use crate::audit::{self, Subject};
+use crate::operations::audit;
+use crate::operations::audit::Subject;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use contests::imports::{Import, Overrides};
+use contests::{Contest, ContestBody};
 use futures_util::future::join_all;
-use judging::contests::{Contest, ContestBody};
 use judging::ids::ContestId;
-use judging::imports::{Import, Overrides};
 use judging::packages::ProblemPackage;
 use judging::tenants::OPERATOR;
 
@@ -210,7 +210,7 @@ impl Service {
                 return Ok((Import::of_sheet(&bytes, &contest.teams), None));
             }
             ImportSource::File(bytes) => bytes,
-            ImportSource::Upload(upload) => match upload.head(judging::sheets::MAX_BYTES + 1)? {
+            ImportSource::Upload(upload) => match upload.head(contests::sheets::MAX_BYTES + 1)? {
                 bytes if !bytes.starts_with(b"PK") => bytes,
                 _ => {
                     let bundle = self.unpack_bundle(caller, upload)?;

@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use actors::scoreboard::View;
-use judging::contests::{Contest, Team};
+use contests::logos::{Logo, MAX_LOGOS};
+use contests::{Contest, Team};
 use judging::ids::{ContestId, TeamId};
-use judging::logos::{Logo, MAX_LOGOS};
 use judging::records::LOGO;
 
 use super::Precondition;
 use super::editing::Editing;
-use crate::views::contests::ContestView;
+use super::views::ContestView;
 use crate::{Caller, Refusal, Service};
 
 impl Service {

@@ -1,9 +1,9 @@
 //! The problems of a contest with their titles and limits, and how the teams have fared.
 
 use actors::scoreboard::View;
-use judging::contests::{ContestProblem, Phase, Scoring};
+use contests::scoreboards::Cell;
+use contests::{ContestProblem, Phase, Scoring};
 use judging::ids::ContestId;
-use judging::scoreboards::Cell;
 use serde::Serialize;
 use utoipa::ToSchema;
 

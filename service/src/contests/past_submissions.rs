@@ -1,7 +1,7 @@
 //! Submissions with a time in the past, for demonstrations and for programs that were collected
 //! while the server was down. The time decides the ranking, so only operators may set it.
 
-use judging::contests::Phase;
+use contests::Phase;
 use judging::ids::ContestId;
 use judging::times::parse_local_time;
 

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use judging::contest_api;
-use judging::contests::{Contest, ContestProblem, Phase, Scoring};
+use contests::scoreboards::{History, Resolution, Row};
+use contests::{Contest, ContestProblem, Phase, Scoring, contest_api};
 use judging::ids::ContestId;
-use judging::scoreboards::{History, Resolution, Row};
 use serde::Serialize;
 use utoipa::ToSchema;
 

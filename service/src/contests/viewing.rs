@@ -1,12 +1,10 @@
 //! Lists and describes contests.
 
 use actors::scoreboard::View;
-use judging::contests::{Contest, PauseBody, Phase, Team};
+use contests::{Contest, PauseBody, Phase, Team};
 use judging::ids::ContestId;
 
-use crate::views::contests::{
-    BrokenContest, ContestList, ContestRole, ContestView, ContestWarning,
-};
+use super::views::{BrokenContest, ContestList, ContestRole, ContestView, ContestWarning};
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
 

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use actors::problems::Staged;
 use judging::definitions::{Editor, ProblemBody, Visibility};
-use judging::formats;
 use judging::ids::ProblemId;
 use judging::packages::{self, Leniency, archives};
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use actors::problems::Incoming;
 use cluster::transfer::builds::PACKAGE;
+use formats::Options;
+use formats::plan::BuildPlan;
 use judging::definitions::ProblemBody;
-use judging::formats::{self, Options, plan::BuildPlan};
 use judging::ids::ProblemId;
 
 use super::sources::{broken, stem};
@@ -76,7 +77,10 @@ impl Service {
             let root = archive.unpacked();
             let found = formats::find(&root);
             let by_file = file_name.as_deref().and_then(stem);
-            let name = layout.name().or(by_file).map(formats::id_from_name);
+            let name = layout
+                .name()
+                .or(by_file)
+                .map(judging::packages::archives::foreign::id_from_name);
             let name = settings.id.as_deref().or(name).map(str::to_owned);
             if found.is_empty() {
                 let name = name.ok_or_else(missing_id)?;
@@ -214,7 +218,10 @@ fn named(
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        let name = format!("{prefix}{}", formats::id_from_name(&folder));
+        let name = format!(
+            "{prefix}{}",
+            judging::packages::archives::foreign::id_from_name(&folder)
+        );
         if all.iter().any(|(other, _)| *other == name) {
             return refused(format!(
                 "two problems of the archive would get the id {name}"

@@ -232,7 +232,7 @@ impl Service {
             Source::Converted(problem) => {
                 let package = problem.package();
                 std::fs::rename(&package, root).map_err(failed)?;
-                judging::formats::finish(root).map_err(broken)?;
+                formats::finish(root).map_err(broken)?;
                 apply(problem.settings, package)?;
                 warnings = problem.warnings;
             }

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
+use contests::{Contest, Phase};
 use judging::audiences::Audience;
-use judging::contests::{Contest, Phase};
 use judging::definitions::Visibility;
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;

@@ -126,7 +126,7 @@ impl<T> Seen<T> {
     }
 
     /// Wraps a part of a submission that is sent separately. `at` is `runs.` or `compile.`.
-    pub(super) fn part(audience: Audience, at: &'static str, whole: T) -> Self {
+    pub(crate) fn part(audience: Audience, at: &'static str, whole: T) -> Self {
         Self {
             whole,
             audience,

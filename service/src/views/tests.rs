@@ -12,10 +12,11 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use super::feed::{self, Queued, Started};
 use super::fields::{FIELDS, Seen};
-use super::lists::{Sources, SubmissionLine};
-use super::shapes::SubmissionView;
+use crate::submissions::views::feed;
+use crate::submissions::views::feed::{Queued, Started};
+use crate::submissions::views::lists::{Sources, SubmissionLine};
+use crate::submissions::views::shapes::SubmissionView;
 
 fn paths_of<T: ToSchema>() -> BTreeSet<String> {
     let mut named = Vec::new();

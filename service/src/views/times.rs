@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-pub use actors::clock::wall_now as now;
 pub use judging::times::format_time as iso;
+pub use supervision::clock::wall_now as now;
 
 /// Milliseconds with three decimals.
 pub fn millis(duration: Duration) -> f64 {

@@ -6,8 +6,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::event_log::follow;
-use actors::store::{StoreError, SubmissionView as Stored};
 use cluster::cursor::{Cursor, QUIET, receiver_name};
 use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
@@ -15,6 +13,8 @@ use judging::ids::SubmissionId;
 use judging::records::{DELIVERY, WEBHOOK};
 use judging::submissions::Submission;
 use judging::webhooks::Stage;
+use store::event_log::follow;
+use store::{StoreError, SubmissionView as Stored};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use actors::store::{State, SubmissionView as Stored};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::audiences::Audience;
@@ -12,13 +11,14 @@ use judging::webhooks::{Form, Stage, Webhook};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use store::{State, SubmissionView as Stored};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::DefaultConnector;
 
 use super::Webhooks;
 use super::endpoints::requested_pause;
 use super::guard::Guarded;
-use crate::views::snippets::SnippetView;
+use crate::runs::views::snippets::SnippetView;
 use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Service};
 

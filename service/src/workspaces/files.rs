@@ -5,7 +5,7 @@ use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
 use workspaces::state::{State, Workspace};
 
 use super::making::check_files;
-use crate::views::workspaces::WorkspaceView;
+use super::views::WorkspaceView;
 use crate::{Caller, Refusal, Scope, Service};
 
 impl Service {

@@ -11,8 +11,9 @@ use workspaces::directory::News;
 use workspaces::link::{Frame, Keyboard};
 use workspaces::state::{Head, Reason, Workspace};
 
-use crate::views::workspaces::WorkspaceView;
-use crate::views::{feed, times};
+use super::views::WorkspaceView;
+use crate::submissions::views::feed;
+use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The format in which a subscriber receives terminal output.

@@ -12,8 +12,8 @@ use workspaces::link::{Refused, StartOptions};
 use workspaces::state::{Head, contender, printable};
 
 use super::MOST_CONTENDERS;
+use super::views::WorkspaceView;
 use crate::views::times;
-use crate::views::workspaces::WorkspaceView;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The maximum number of files in a request.

@@ -9,7 +9,6 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-
 use gavel_service::views::times;
 
 /// The start and the end of the names of backups in a directory.
@@ -72,7 +71,7 @@ impl ArchiveFile {
 
 impl Write for ArchiveFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let leaves_room = |data: &PathBuf| actors::room::remains_after(data, bytes.len() as u64);
+        let leaves_room = |data: &PathBuf| store::room::remains_after(data, bytes.len() as u64);
         if !self.data.iter().all(leaves_room) {
             let reason = "the disk is nearly full, and the server needs the rest of it";
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));

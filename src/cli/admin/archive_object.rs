@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use actors::bucket::{self, Bucket, ObjectWriter};
 use anyhow::{Context, ensure};
+use gavel_service::operations::backup::Archive;
+use store::bucket;
+use store::bucket::{Bucket, ObjectWriter};
 
 use super::archive_file::{dated_name, is_dated};
 use super::desk::ServerOptions;
-use gavel_service::backup::Archive;
 
 /// The parts of an archive are much larger than sources and outputs.
 const TIMEOUT_FACTOR: u32 = 10;

@@ -6,6 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
+use gavel_api::admin_socket::streaming;
+use gavel_api::admin_socket::streaming::LongRequest;
+use gavel_config::model::Config;
+use gavel_service::operations::backup;
+use gavel_service::operations::backup::{Source, Summary};
 use indicatif::HumanBytes;
 use serde_json::json;
 
@@ -15,11 +20,6 @@ use super::check::DAMAGE_FOUND;
 use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
-use gavel_api::admin_socket::streaming;
-use gavel_api::admin_socket::streaming::LongRequest;
-use gavel_config::model::Config;
-use gavel_service::backup;
-use gavel_service::backup::{Source, Summary};
 
 #[derive(clap::Args)]
 pub(super) struct Backup {

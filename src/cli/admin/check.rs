@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use actors::store::{Losses, StoppedStore, StoreError};
 use anyhow::Context;
+use gavel_api::admin_socket::streaming;
+use gavel_api::admin_socket::streaming::LongRequest;
+use gavel_service::access::revoked_value;
+use gavel_service::operations::backup;
+use gavel_service::operations::backup::{BackupError, Checked, Source};
+use gavel_service::views::times;
 use serde_json::json;
+use store::{Losses, StoppedStore, StoreError};
 
 use super::archive_object;
 use super::desk::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
-use gavel_api::admin_socket::streaming;
-use gavel_api::admin_socket::streaming::LongRequest;
-use gavel_service::access::revoked_value;
-use gavel_service::backup;
-use gavel_service::backup::{BackupError, Checked, Source};
-use gavel_service::views::times;
 
 /// The exit code of a command that has worked and has found damage.
 pub(super) const DAMAGE_FOUND: u8 = 1;

@@ -3,14 +3,14 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use actors::clock::SystemClock;
-use actors::store::{Compacted, StoppedStore, Store, StoreConfig};
-use actors::supervision::{Faults, Supervision};
+use gavel_api::admin_socket::streaming::{self, LongRequest};
 use indicatif::HumanBytes;
+use store::{Compacted, StoppedStore, Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
 
 use super::desk::{ServerOptions, ensure_owner};
 use super::progress::ProgressDisplay;
-use gavel_api::admin_socket::streaming::{self, LongRequest};
 
 /// Compacts the store of a running or a stopped server.
 pub(super) fn run(place: &ServerOptions) -> anyhow::Result<ExitCode> {

@@ -5,12 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use actors::clock::SystemClock;
-use actors::records::Records;
-use actors::store::{Store, StoreConfig};
 use anyhow::{Context, ensure};
-use serde_json::Value;
-
 use gavel_api::admin_socket;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
@@ -19,6 +14,10 @@ use gavel_server::system::supervision;
 use gavel_service::access::admin_requests::AdminRequest;
 use gavel_service::access::retention::install_guard;
 use gavel_service::access::{Access, Issuers, SyncState};
+use serde_json::Value;
+use store::records::Records;
+use store::{Store, StoreConfig};
+use supervision::clock::SystemClock;
 
 /// Options that select the server.
 #[derive(clap::Args)]

@@ -9,17 +9,18 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, ensure};
 use clap::ValueEnum;
-use judging::imports::is_unsupported_account_type;
-use judging::sheets::{self, Sheet, SheetError, as_text, heading};
+use contests::imports::is_unsupported_account_type;
+use contests::sheets;
+use contests::sheets::{Sheet, SheetError, as_text, heading};
+use gavel_service::Role;
+use gavel_service::access::Secret;
+use gavel_service::access::accounts::NewUser;
+use gavel_service::access::admin_requests::AdminRequest;
 use serde_json::Value;
 
 use super::desk::{AdminClient, ServerOptions};
 use super::show::text;
 use crate::cli::table::plain;
-use gavel_service::Role;
-use gavel_service::access::Secret;
-use gavel_service::access::accounts::NewUser;
-use gavel_service::access::admin_requests::AdminRequest;
 
 /// The cells of one account, keyed by column name.
 type Row = BTreeMap<String, String>;

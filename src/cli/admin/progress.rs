@@ -5,8 +5,8 @@ use std::cell::{Cell, RefCell};
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
-use actors::store::Progress;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use store::Progress;
 
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 

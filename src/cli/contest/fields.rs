@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
-use judging::logos::Logo;
+use contests::logos::Logo;
 use serde_json::{Map, Value, json};
 
 use super::Target;

@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use judging::sheets::as_text;
+use contests::sheets::as_text;
 use serde_json::Value;
 use tempfile::NamedTempFile;
 

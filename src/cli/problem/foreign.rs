@@ -4,8 +4,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use judging::formats::source::is_dispensable;
 use judging::packages::archives::Bounds;
+use judging::packages::archives::foreign::is_dispensable;
 use judging::packages::{Member, MemberKind};
 
 /// Lists the files below the resolved directory `root`. Links may also lead into `linked`.

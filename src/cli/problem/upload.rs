@@ -5,7 +5,6 @@ use std::io::{BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use judging::formats;
 use judging::packages::{self, Leniency, archives};
 use serde_json::{Map, Value, json};
 
@@ -100,7 +99,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
         path.file_stem()
     };
     let name = name.unwrap_or_default().to_string_lossy();
-    let name = formats::id_from_name(&name);
+    let name = archives::foreign::id_from_name(&name);
     let mut settings = args.settings();
     let response = if path.is_dir() || archives::is_archive(&path) {
         let file = if path.is_dir() {

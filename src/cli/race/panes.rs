@@ -3,12 +3,12 @@
 
 use std::ops::ControlFlow;
 
+use gavel_service::workspaces::views::{JobView, WorkspaceView};
 use serde_json::Value;
 
 use crate::client::api::Api;
 use crate::client::feed::FeedEvent;
 use crate::client::terminal::{self, Viewer};
-use gavel_service::views::workspaces::{JobView, WorkspaceView};
 
 pub(super) struct Panes<'a> {
     api: &'a Api,

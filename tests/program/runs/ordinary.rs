@@ -100,7 +100,7 @@ fn runs_get_what_programs_expect_and_submissions_do_not() {
     }
     let body = json!({"problem": "sum", "language": "python3", "source": STRICT});
     has(
-        &crate::answers::judged(&open.server, &body),
+        &crate::submissions::answers::judged(&open.server, &body),
         &json!({"verdict": "AC"}),
     );
 }

@@ -88,7 +88,7 @@ fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
     let ran = run(&open, &merged(json!({"stdin": "1 2"}), &body));
     has(&ran, &json!({"language": "cpp", "stdout": "3\n"}));
     let body = merged(json!({"problem": "sum"}), &body);
-    let judged = crate::answers::judged(&open.server, &body);
+    let judged = crate::submissions::answers::judged(&open.server, &body);
     has(&judged, &json!({"language": "cpp", "verdict": "AC"}));
 }
 

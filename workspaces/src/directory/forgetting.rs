@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use actors::clock::wall_now;
-use actors::records::RecordError;
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::Timestamp;
 use judging::records::WORKSPACE;
+use store::records::RecordError;
+use supervision::clock::wall_now;
 
 use super::Directory;
 use crate::link::HostOrder;

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::records::RecordError;
 use futures_util::future::join_all;
 use judging::records::WORKSPACE;
+use store::records::RecordError;
 use uuid::Uuid;
 
 use super::Directory;

@@ -8,8 +8,7 @@ use actix::{
     Actor, ActorContext, ActorFutureExt, Addr, AsyncContext, Context, Handler, Message, Supervised,
     fut,
 };
-use actors::impl_supervision_handlers;
-use actors::supervision::{ChildDown, ExitReason, Supervision};
+use supervision::{ChildDown, ExitReason, Supervision, impl_supervision_handlers};
 
 use super::running::Running;
 use super::{Shared, group};

@@ -7,10 +7,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::clock::wall_now;
 use futures_util::FutureExt;
 use futures_util::future::{self, LocalBoxFuture};
 use sandboxes::workspace::WORK;
+use supervision::clock::wall_now;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::sleep;
 

@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::wall_now;
 use judging::ids::Timestamp;
+use supervision::clock::wall_now;
 use uuid::Uuid;
 
 use super::{Host, Shared};

@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::wall_now;
 use parking_lot::Mutex;
 use sandboxes::workspace::WorkspaceSandbox;
 use serde_json::Value;
+use supervision::clock::wall_now;
 use tokio::sync::{SetOnce, watch};
 
 use super::Shared;

@@ -34,7 +34,7 @@ impl Recording {
         };
         let term = json!({"cols": cols, "rows": rows, "type": "xterm-256color"});
         made.write(
-            json!({"version": 3, "term": term, "timestamp": actors::clock::wall_now().0 / 1000})
+            json!({"version": 3, "term": term, "timestamp": supervision::clock::wall_now().0 / 1000})
                 .to_string(),
         );
         made

@@ -7,14 +7,21 @@ use judging::judgements::Attachment;
 use judging::outputs::Kept;
 use judging::records::{ERASURE, RETENTION};
 use judging::submissions::Submission;
+use serde::Serialize;
+use store::records::Records;
+use store::retention_guard::GUARD_FILE;
+use store::retention_policy::Policy;
+use store::{Kind, Position, Replicated};
 
 use super::*;
 use crate::janitor::scan::Scan;
 use crate::progress::Reader;
-use crate::records::Records;
-use crate::store::{Kind, Position, Replicated};
 
-fn start(dir: &tempfile::TempDir, day: i64, config: &JanitorConfig) -> (Cleaner, Arc<ManualClock>) {
+fn start(
+    dir: &tempfile::TempDir,
+    day: i64,
+    config: &RetentionConfig,
+) -> (Cleaner, Arc<ManualClock>) {
     let clock = Arc::new(ManualClock::new(Timestamp(day * DAY_MS)));
     let tree = Supervision::new(Faults::off(), |_| {});
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _).unwrap();
@@ -22,7 +29,7 @@ fn start(dir: &tempfile::TempDir, day: i64, config: &JanitorConfig) -> (Cleaner,
 }
 
 fn days(count: u64) -> Duration {
-    Duration::from_secs(count * DAY_SECONDS)
+    Duration::from_secs(count * 86_400)
 }
 
 /// Returns the events of a solved problem by `a/ada` on day 0.
@@ -68,7 +75,7 @@ impl Cleaner {
 
 #[actix::test]
 async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
-    let (dir, config) = (tempfile::tempdir().unwrap(), JanitorConfig::default());
+    let (dir, config) = (tempfile::tempdir().unwrap(), RetentionConfig::default());
     for (day, is_held) in [(1, false), (9, true), (9, true), (2, false), (400, true)] {
         let (cleaner, _) = start(&dir, day, &config);
         cleaner.append(solved(1, |_| {})).await;
@@ -87,7 +94,7 @@ async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
 #[actix::test]
 async fn the_store_of_an_older_version_shows_that_it_kept_more() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 50, &JanitorConfig::default());
+    let (cleaner, _) = start(&dir, 50, &RetentionConfig::default());
     let recent = solved(2, |it| it.received_at = Timestamp(50 * DAY_MS));
     cleaner.append([solved(1, |_| {}), recent].concat()).await;
     cleaner.store.close();
@@ -96,9 +103,9 @@ async fn the_store_of_an_older_version_shows_that_it_kept_more() {
         let (cleaner, _) = start(
             &dir,
             50,
-            &JanitorConfig {
+            &RetentionConfig {
                 keep_days,
-                ..JanitorConfig::default()
+                ..RetentionConfig::default()
             },
         );
         assert_eq!(cleaner.deletes().await, deleted);
@@ -109,7 +116,7 @@ async fn the_store_of_an_older_version_shows_that_it_kept_more() {
 #[actix::test]
 async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expire() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, clock) = start(&dir, 8, &JanitorConfig::default());
+    let (cleaner, clock) = start(&dir, 8, &RetentionConfig::default());
     let in_contest = |n| solved(n, |it| it.contest = Some("final".into()));
     cleaner
         .append((1..=300).flat_map(in_contest).collect())
@@ -145,7 +152,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
 #[actix::test]
 async fn a_tenant_keeps_large_outputs_longer() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, clock) = start(&dir, 2, &JanitorConfig::default());
+    let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
     cleaner.set(RETENTION, "a/outputs", "3d").await;
     for (n, tenant) in [(1, "a"), (2, "b")] {
         let mut verdict = report(n, Verdict::Ac);
@@ -174,7 +181,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
 #[actix::test]
 async fn replayed_submissions_count_once() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &JanitorConfig::default());
+    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
     for _ in 0..2 {
         // Neighbours arrive in the wrong order.
         cleaner
@@ -189,7 +196,7 @@ async fn replayed_submissions_count_once() {
 #[actix::test]
 async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &JanitorConfig::default());
+    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
     let (store, mut waiting) = (&cleaner.store, solved(2, |_| {}));
     let verdict = waiting.split_off(1);
     cleaner.append([solved(1, |_| {}), waiting].concat()).await;
@@ -239,7 +246,7 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
 #[actix::test]
 async fn users_are_listed_by_name_whatever_its_length() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &JanitorConfig::default());
+    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
     let names = [
         "a", "aa", "aaz", "ab", "b", "ba", "baa", "bb", "c", "ccccc", "z",
     ];

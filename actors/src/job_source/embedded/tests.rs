@@ -1,14 +1,15 @@
 //! Tests the job queue over a real store.
 
-use super::super::weighted::CLASSES;
-use super::*;
-use crate::clock::ManualClock;
-use crate::store::StoreConfig;
-use crate::store::samples::{accepted, first, id, judged, started, submission};
-use crate::supervision::{Faults, Supervision};
 use judging::ids::{TenantId, Timestamp};
 use judging::submissions::Priority;
 use judging::verdicts::Verdict;
+use store::StoreConfig;
+use store::samples::{accepted, first, id, judged, started, submission};
+use supervision::clock::ManualClock;
+use supervision::{Faults, Supervision};
+
+use super::super::weighted::CLASSES;
+use super::*;
 
 fn open(dir: &std::path::Path) -> Store {
     let tree = Supervision::new(Faults::off(), |_| {});

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use judging::formats::plan::{AnswerSource, BuildPlan, Command, PlannedTest};
+use formats::plan::{AnswerSource, BuildPlan, Command, PlannedTest};
 use judging::ids::ContentHash;
 use judging::packages::{self, JurySubmission, ProblemPackage, ProgramSource};
 use parking_lot::Mutex;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-use judging::formats::plan::{AnswerSource, Command, Generation, InputCheck, PlannedTest};
+use formats::plan::{AnswerSource, Command, Generation, InputCheck, PlannedTest};
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::sandbox::{Content, Run};
 

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use formats::plan;
+use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::future::{join_all, try_join3};
-use judging::formats::plan::{self, AnswerSource, BuildPlan};
 use judging::packages::{TimeLimit, Validation};
 use sandboxes::languages::{CompileBounds, EntryKind, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::{Content, Limits};

@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 
-use judging::contests::Contest;
+use contests::Contest;
 use judging::events::Event;
 use judging::ids::{ContestId, Timestamp};
+use store::event_log::EventLog;
 
 use super::{Boards, State};
-use crate::event_log::EventLog;
 use crate::scoreboard::CHUNK;
 
 /// How long after its end a contest's board is kept ready.

@@ -4,16 +4,16 @@
 use std::collections::{BTreeMap, HashMap};
 
 use actix_web::HttpResponse;
-use actors::store::State;
+use gavel_service::Scope;
+use gavel_service::views::times;
 use judging::ids::Timestamp;
 use serde_json::{Map, Value, json};
+use store::State;
 use tokio::sync::Mutex;
 
 use super::languages::Language;
 use super::statuses::Status;
 use super::{Call, CompatResult, Failure, refused};
-use gavel_service::Scope;
-use gavel_service::views::times;
 
 const KEPT_MS: i64 = 600_000;
 const DAY_MS: i64 = 86_400_000;

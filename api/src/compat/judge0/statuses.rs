@@ -1,6 +1,8 @@
 //! Judge0's fourteen statuses and their messages.
 
 use actix_web::web;
+use gavel_service::RunState;
+use gavel_service::submissions::views::shapes;
 use judging::evidence::{Exit, Stop};
 use judging::judgements::RunReport;
 use judging::outputs::{Kept, STDERR, STDOUT};
@@ -8,8 +10,6 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use super::Call;
-use gavel_service::RunState;
-use gavel_service::views::shapes;
 
 const DESCRIPTIONS: [&str; 14] = [
     "In Queue",

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use actix::AsyncContext;
 use actix::fut::{ActorFutureExt, wrap_future};
 use actix_web_actors::ws::{CloseCode, WebsocketContext};
+use gavel_service::access::{Credentials, Grant};
+use gavel_service::submissions::views::feed;
+use gavel_service::views::times;
+use gavel_service::{Caller, Refusal};
 
 use super::{Session, complain};
 use crate::error::{ApiError, Code};
-use crate::v1::signing_in::identity;
-use gavel_service::access::{Credentials, Grant};
-use gavel_service::views::{feed, times};
-use gavel_service::{Caller, Refusal};
+use crate::v1::access::signing_in::identity;
 
 impl Session {
     /// Replaces the credentials by a JWT or an API key. Later messages wait for the result.

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::clock::SystemClock;
 use actors::problems::{Entry, Inventory, Mark, ProblemLibrary, VersionState};
 use cluster::gateway::{Peer, Sharing};
 use cluster::transfer::wire;
 use judging::ids::{ProblemId, Timestamp};
+use supervision::clock::SystemClock;
 use tokio::sync::watch;
 
 use crate::transfer::fixture::{Fixture, Gateway, MockResponse, Package, whole};

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use actors::clock::SystemClock;
 use actors::job_source::JobSource;
 use actors::pool::PoolKind;
-use actors::supervision::Faults;
 use cluster::judgehost::{AmqpJobs, HostParts, NothingNeeded};
 use cluster::messages::{Envelope, StreamMessage};
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
 use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use judging::submissions::{Priority, Submission};
+use supervision::Faults;
+use supervision::clock::SystemClock;
 
 use crate::wire::support::{Bench, TEST_TIMEOUT, together};
 

@@ -4,8 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::ArchiveError;
-use crate::formats::source::is_dispensable;
-use crate::formats::{MARKERS, id_from_name};
+use super::foreign::{MARKERS, id_from_name, is_dispensable};
 use crate::packages::hash::DOT_TIMELIMIT;
 
 /// The files that mark a Kattis package.

@@ -64,11 +64,13 @@ impl<'a> Writer<'a> {
     }
 }
 
-pub(crate) fn create_parent(path: &Path) -> io::Result<()> {
+/// Creates the directories above a file.
+pub fn create_parent(path: &Path) -> io::Result<()> {
     path.parent().map_or(Ok(()), fs::create_dir_all)
 }
 
-pub(crate) fn create(path: &Path, executable: bool) -> io::Result<fs::File> {
+/// Creates a file of a package.
+pub fn create(path: &Path, executable: bool) -> io::Result<fs::File> {
     create_parent(path)?;
     let file = fs::File::create_new(path)?;
     // Override the umask, because submissions run as other users and may reopen their input.
@@ -90,7 +92,7 @@ fn copy(file: &File, target: &Path, is_data: bool) -> io::Result<()> {
 
 /// Copies text without a byte-order mark and with Unix line endings. UTF-16 becomes UTF-8. The
 /// data is copied unchanged if `is_binary` is true of its first bytes.
-pub(crate) fn copy_text(
+pub fn copy_text(
     mut from: impl Read,
     to: &mut impl Write,
     is_binary: fn(&[u8]) -> bool,

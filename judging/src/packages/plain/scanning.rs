@@ -11,7 +11,7 @@ use crate::packages::tree::{Dir, Entry, File, Tree};
 /// The maximum number of files, which is also that of an archive.
 const MAX_FILES: usize = 50_000;
 /// The directories that are copied into the package, where they have their usual meaning.
-pub(crate) const KEPT: [&str; 4] = [
+pub const KEPT: [&str; 4] = [
     "attachments",
     "input_validators",
     "statement",

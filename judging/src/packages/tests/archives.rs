@@ -98,19 +98,6 @@ fn a_package_is_found_however_it_was_packed() {
 }
 
 #[test]
-fn an_archive_may_hold_several_hydro_problems() {
-    let files = [
-        "x/1/problem.yaml",
-        "x/1/testdata/1.in",
-        "x/2/problem.yaml",
-        "x/2/testdata/1.in",
-    ];
-    let (_dir, root) = unpacked(archive(&files.map(|name| (name, "")), &[])).unwrap();
-    let found = crate::formats::find(&root).into_iter().map(|it| it.0);
-    assert_eq!(Vec::from_iter(found), [root.join("1"), root.join("2")]);
-}
-
-#[test]
 fn problems_that_are_not_imported_are_named() {
     let left_out = |names: &str, imported: &str| {
         let files = Vec::from_iter(names.split(' ').map(|name| (name, "")));

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use actors::scoreboard::View;
-use judging::contests::{Contest, Team, TeamStatus};
+use contests::{Contest, Team, TeamStatus};
 use judging::ids::TeamId;
 
 use super::Severity::{Error, Warning};

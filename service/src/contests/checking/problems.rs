@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use judging::contests::{Contest, ContestProblem, Phase, Scoring};
+use contests::{Contest, ContestProblem, Phase, Scoring};
 use judging::definitions::Visibility;
 use judging::ids::{ProblemId, TenantId};
 use judging::packages::ProblemPackage;

@@ -1,6 +1,6 @@
 //! The scoreboard as one HTML page, without scripts or references to other files.
 
-use judging::scoreboards::{Cell, Medal, Row};
+use contests::scoreboards::{Cell, Medal, Row};
 use quick_xml::escape::escape;
 
 use super::Results;

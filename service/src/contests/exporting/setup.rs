@@ -1,12 +1,12 @@
 //! Writes the setup of a contest in the ICPC's contest package format, with the additional keys
-//! that [`judging::imports`] reads.
+//! that [`contests::imports`] reads.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::File;
 
-use judging::contest_api::identifier;
-use judging::contests::{Contest, Scoring};
-use judging::logos::Logo;
+use contests::contest_api::identifier;
+use contests::logos::Logo;
+use contests::{Contest, Scoring};
 use judging::records::LOGO;
 use judging::times::format_reltime;
 use serde_json::{Value, json};

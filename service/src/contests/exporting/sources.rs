@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::io::Cursor;
 
-use actors::store::{Filter, State};
-use judging::contests::Contest;
+use contests::Contest;
 use judging::submissions::Submission;
+use store::{Filter, State};
 
 use super::archive::Archive;
 use super::tables::{Sheet, optional, text};

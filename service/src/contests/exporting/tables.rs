@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use judging::contests::Scoring;
-use judging::scoreboards::{Medal, Row};
-use judging::sheets::as_text;
+use contests::Scoring;
+use contests::scoreboards::{Medal, Row};
+use contests::sheets::as_text;
 
 use super::{Results, write_failed};
 use crate::Refusal;

@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
-use judging::contests::{Contest, ContestBody, MAX_TEAMS, Phase, Team};
+use contests::imports::{AccountKind, Import, ListedProblem};
+use contests::{Contest, ContestBody, MAX_TEAMS, Phase, Team};
 use judging::ids::ProblemId;
-use judging::imports::{AccountKind, Import, ListedProblem};
 use judging::tenants::OPERATOR;
 
 use super::PreparedImport;
@@ -89,7 +89,7 @@ impl Service {
                 Ok(team) => {
                     // A repeated import must not let a disqualified team back in.
                     let was = known.teams.get(&team.id).map(|it| it.status);
-                    let kept = was.filter(|it| *it == judging::contests::TeamStatus::Disqualified);
+                    let kept = was.filter(|it| *it == contests::TeamStatus::Disqualified);
                     to.teams.put(Team {
                         logo: listed.body.logo.clone().or(team.logo.clone()),
                         status: kept.unwrap_or(team.status),

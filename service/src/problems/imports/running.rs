@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use actors::judge::Environment;
 use cluster::transfer::builds::{self, PACKAGE, ProgressSender};
+use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::definitions::Editor;
-use judging::formats::plan::BuildPlan;
 use judging::packages::{self, Leniency};
 use judging::records::IMPORT;
 

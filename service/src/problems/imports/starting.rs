@@ -13,11 +13,12 @@ use serde_json::{Value, json};
 
 use super::files::{Description, ImportJob};
 use super::status::{HISTORY, JobRecord, Status};
+use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
 use crate::problems::{ConvertedProblem, ProblemError, Turn, blocking};
 use crate::views::times;
-use crate::{Caller, Refusal, Service, audit};
+use crate::{Caller, Refusal, Service};
 
 /// The open jobs of one owner at a gateway. This is enough for the problems of a contest.
 const MAX_JOBS_OF_OWNER: usize = 32;
@@ -140,7 +141,7 @@ impl Service {
     pub(super) fn room_for_tests(&self, mut bytes: u64) -> Result<u64, ProblemError> {
         let root = &self.parts.imports.root;
         // Tests from a judgehost are on the disk twice while they are unpacked.
-        while !actors::room::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
+        while !store::room::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
             if bytes <= MIN_FREE_BYTES {
                 return Err(ProblemError::NoRoom);
             }

@@ -98,7 +98,8 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
     admin(&data, "init");
     admin(&data, "tenant add a");
     let organiser = Caller::of(&admin(&data, "key add --tenant a"));
-    let start = judging::times::format_time(Timestamp(actors::clock::wall_now().0 + 3_600_000));
+    let start =
+        judging::times::format_time(Timestamp(supervision::clock::wall_now().0 + 3_600_000));
     let body = json!({
         "name": "Final", "startTime": start, "duration": "5h",
         "problems": [{"id": "sum"}], "teams": [{"id": "otters"}, {"id": "newts"}],

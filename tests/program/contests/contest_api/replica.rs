@@ -56,7 +56,7 @@ impl Replica {
 
     fn put(&mut self, kind: &str, id: &Value, object: &Value) {
         id.as_str()
-            .inspect(|id| judging::contests::check_id(id, id).unwrap());
+            .inspect(|id| contests::check_id(id, id).unwrap());
         for (property, target) in REFERENCES {
             let value = &object[property];
             for id in value

@@ -1,0 +1,239 @@
+//! Decides which records are no longer needed. Each gateway removes them from its own store, and
+//! offers them to no other.
+//!
+//! **Invariant**: only records are obsolete that do no harm if a replay brings them back. The
+//! deletions of keys, accounts, contests and everything else that grants access stay forever.
+
+use judging::amendments::{HEAD, OPEN, members_prefix};
+use judging::ids::{SubmissionId, Timestamp};
+use judging::records::{
+    DELIVERY, IMPORT, PACKAGE, REJUDGING, RUN_FILE, RecordSet, WITHDRAWN, WORKSPACE,
+};
+use serde::Deserialize;
+use store::{Store, StoreError};
+
+use crate::problems::{Entry, MAX_DELETIONS, VersionState};
+
+const DAY_MS: i64 = 86_400_000;
+/// The least time for which a rejudging is listed.
+const REJUDGING_DAYS: i64 = 30;
+/// The time for which an import job is listed.
+const IMPORT_DAYS: i64 = 30;
+/// Records per read. Each may have 64 KiB.
+const CHUNK: usize = 256;
+
+/// Reads the records in chunks, and sorts them into needed and obsolete ones.
+pub struct RecordScan {
+    store: Store,
+    kind: Option<&'static str>,
+    last: Option<RecordSet>,
+    /// The time before which inventories have forgotten the deletions of packages.
+    forgotten_before: Option<Timestamp>,
+}
+
+/// Some consecutive records.
+#[derive(Default)]
+pub struct RecordChunk {
+    /// Those that every gateway must have.
+    pub needed: Vec<RecordSet>,
+    /// Those to [purge](Store::purge_records).
+    pub obsolete: Vec<RecordSet>,
+}
+
+#[derive(Deserialize)]
+struct Members {
+    submissions: Vec<SubmissionId>,
+}
+
+impl RecordScan {
+    /// The kinds whose records can become obsolete.
+    pub const EXPIRING: [&str; 7] = [
+        IMPORT, WORKSPACE, WITHDRAWN, DELIVERY, REJUDGING, PACKAGE, RUN_FILE,
+    ];
+
+    /// Starts a scan of one kind, or of all.
+    #[must_use]
+    pub fn new(store: &Store, kind: Option<&'static str>) -> Self {
+        Self {
+            store: store.clone(),
+            kind,
+            last: None,
+            forgotten_before: None,
+        }
+    }
+
+    /// Returns the next records and the rest of the scan, or `None` at the end.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub async fn advance(mut self) -> Result<Option<(RecordChunk, Self)>, StoreError> {
+        let read = tokio::task::spawn_blocking(move || {
+            let sets = self
+                .store
+                .records_after(self.kind, self.last.as_ref(), CHUNK)?;
+            self.last = sets.last().cloned();
+            let mut chunk = RecordChunk::default();
+            for set in sets {
+                match self.is_obsolete(&set)? {
+                    true => chunk.obsolete.push(set),
+                    false => chunk.needed.push(set),
+                }
+            }
+            Ok(self.last.is_some().then_some((chunk, self)))
+        });
+        read.await
+            .map_err(|error| StoreError::Broken(error.to_string()))?
+    }
+
+    fn is_obsolete(&mut self, set: &RecordSet) -> Result<bool, StoreError> {
+        // A revision is at least the time of its write. Whole days let gateways agree.
+        let written = i64::try_from(set.revision).unwrap_or(i64::MAX);
+        let days = self.store.clock().now().0 / DAY_MS - written / DAY_MS - 1;
+        Ok(match &*set.kind {
+            _ if days < 1 => false,
+            RUN_FILE => true,
+            IMPORT => days >= IMPORT_DAYS,
+            WORKSPACE => set.value.is_empty(),
+            WITHDRAWN => self.is_gone(&set.key)?,
+            // The additional reply addresses of a submission.
+            DELIVERY => match set
+                .key
+                .strip_prefix("reply ")
+                .and_then(|it| it.split_once(' '))
+            {
+                Some((submission, _)) => self.is_gone(submission)?,
+                None => false,
+            },
+            REJUDGING => days >= REJUDGING_DAYS && self.is_of_past_rejudging(&set.key)?,
+            PACKAGE => match deleted_at(set) {
+                Some(at) => at < self.forgotten_before()?,
+                None => false,
+            },
+            _ => false,
+        })
+    }
+
+    fn is_gone(&self, submission: &str) -> Result<bool, StoreError> {
+        submission
+            .parse()
+            .map_or(Ok(false), |id| Ok(!self.store.has_submission(id)?))
+    }
+
+    /// The head goes when the rejudging has ended and its submissions are gone. The other records
+    /// follow it, so that a rejudging exists completely or not at all.
+    fn is_of_past_rejudging(&self, key: &str) -> Result<bool, StoreError> {
+        let id = key.split('/').nth(1).unwrap_or_default();
+        let parent = if key.starts_with(HEAD) { OPEN } else { HEAD };
+        let parent = self.store.record(REJUDGING, &[parent, id].concat())?;
+        if parent.is_some_and(|it| !it.value.is_empty()) {
+            return Ok(false);
+        }
+        if !key.starts_with(HEAD) {
+            return Ok(true);
+        }
+        for set in self.store.records(Some((REJUDGING, &members_prefix(id))))? {
+            let Ok(Members { submissions }) = serde_json::from_str(&set.value) else {
+                return Ok(false);
+            };
+            for submission in submissions {
+                if self.store.has_submission(submission)? {
+                    return Ok(false);
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    fn forgotten_before(&mut self) -> Result<Timestamp, StoreError> {
+        if let Some(known) = self.forgotten_before {
+            return Ok(known);
+        }
+        let all = self.store.records(Some((PACKAGE, "")))?;
+        let mut times = Vec::from_iter(all.iter().filter_map(deleted_at));
+        times.sort_unstable();
+        let oldest = times.into_iter().nth_back(MAX_DELETIONS);
+        Ok(*self
+            .forgotten_before
+            .insert(oldest.unwrap_or(Timestamp(i64::MIN))))
+    }
+}
+
+fn deleted_at(package: &RecordSet) -> Option<Timestamp> {
+    let mark = serde_json::from_str::<Entry>(&package.value).ok()?.mark;
+    (mark.fate == VersionState::Deleted).then_some(mark.at)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use store::StoreConfig;
+    use store::event_log::EventLog;
+    use supervision::clock::ManualClock;
+    use supervision::{Faults, Supervision};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_records_that_guard_nothing_are_purged() {
+        use store::samples::{accepted, id};
+
+        let (dir, clock) = (
+            tempfile::tempdir().unwrap(),
+            Arc::new(ManualClock::new(Timestamp(9))),
+        );
+        let tree = Supervision::new(Faults::off(), |_| {});
+        let store =
+            Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _).unwrap();
+        store.log().append(vec![accepted(1)]).await.unwrap();
+        let of = |kind: &str, key: &str, value: &str| RecordSet {
+            kind: kind.to_owned(),
+            key: key.to_owned(),
+            value: value.to_owned(),
+            revision: 9,
+        };
+        let members = |n| format!(r#"{{"submissions": ["{}"]}}"#, id(n));
+        let mut kept = vec![
+            of("workspace", "living", "{}"),
+            of("withdrawn", &id(1).to_string(), "true"),
+            of("rejudging", "head/used", "{}"),
+            of("rejudging", "members/used/0", &members(1)),
+            of("rejudging", "head/running", "{}"),
+            of("rejudging", "open/running", "true"),
+        ];
+        kept.extend(
+            ["key", "account", "contest", "session", "webhook"].map(|kind| of(kind, "a", "")),
+        );
+        store.keep_records(kept.clone()).await.unwrap();
+        let digest = store.records_digest().unwrap();
+        let mut others = vec![
+            of("withdrawn", &id(2).to_string(), "true"),
+            of("delivery", &format!("reply {} a", id(2)), ""),
+            of("run-file", "file/a", "{}"),
+            of("rejudging", "head/past", "{}"),
+            of("rejudging", "members/past/0", &members(2)),
+            of("rejudging", "open/past", ""),
+        ];
+        others.extend((0..300).map(|n| of("workspace", &n.to_string(), "")));
+        store.keep_records(others).await.unwrap();
+        for (days, left) in [(1, 306), (1, 3), (30, 2), (0, 0)] {
+            clock.advance(std::time::Duration::from_secs(days * 86_400));
+            for kind in RecordScan::EXPIRING
+                .into_iter()
+                .chain(["key", "account", "contest"])
+            {
+                let mut scan = RecordScan::new(&store, Some(kind));
+                while let Some((chunk, rest)) = scan.advance().await.unwrap() {
+                    scan = rest;
+                    store.purge_records(chunk.obsolete).await.unwrap();
+                }
+            }
+            assert_eq!(store.records(None).unwrap().len(), kept.len() + left);
+        }
+        store
+            .purge_records(vec![of("workspace", "living", "")])
+            .await
+            .unwrap();
+        assert_eq!(store.records_digest().unwrap(), digest);
+    }
+}

@@ -1,0 +1,45 @@
+//! Actor supervision. actix does not restart an actor that panicked, not even with its own
+//! `Supervisor`.
+//!
+//! Long-lived actors run under [`Supervision::supervise`]. They keep their address and mailbox
+//! across a panic, and rebuild their state in `Supervised::restarting`. They are restarted with a
+//! growing delay at most [`Intensity::max`] times in [`Intensity::window`]. Another panic is
+//! escalated.
+//!
+//! Actors for one judgement, sandbox or session are linked children
+//! ([`Supervision::spawn_linked`]). Their parent gets a [`ChildDown`] with the reason and decides
+//! what to do.
+//!
+//! The root watchdog ([`Supervision::start_root`]) pings every long-lived actor and reads every
+//! thread's heartbeat. It escalates those that stay unresponsive. Escalation calls a callback once,
+//! which drains the server and exits with a non-zero code.
+//!
+//! **Invariant**: an actor is never dropped while its own panic unwinds, so a second panic in
+//! `stopping`, `stopped` or `Drop` does not abort the process.
+
+#![forbid(unsafe_code)]
+
+#[cfg(panic = "abort")]
+compile_error!("supervision needs panic = \"unwind\": with abort one bug ends every judgement");
+
+pub mod clock;
+mod faults;
+mod intensity;
+mod linked;
+mod panics;
+mod registry;
+mod root;
+mod supervised;
+pub mod tasks;
+#[cfg(test)]
+mod tests;
+mod threads;
+mod tree;
+
+pub use self::tree::{Escalation, Ping, Supervision};
+pub use faults::{Faults, InjectPanic, KillSwitch, PanicPlace};
+pub use intensity::{Intensity, RestartWindow, Verdict as RestartVerdict};
+pub use linked::{ChildDown, ExitReason};
+pub use panics::{install_panic_hook, panic_text};
+pub use registry::{ActorKind, ActorStatus, Adopted, Registry};
+pub use root::{Heartbeat, RootConfig};

@@ -1,0 +1,249 @@
+//! `/api/v1/admin`: tenants, accounts and API keys. An admin manages their own tenant, and an
+//! operator manages all tenants.
+
+use actix_web::{HttpResponse, web};
+use gavel_service::access::accounts::{NewRights, NewUser, UserView};
+use gavel_service::access::keys::{KeyView, NewKey};
+use gavel_service::access::tenants::TenantView;
+use gavel_service::access::{Access, Secret};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::error::{ApiError, ErrorBody};
+use crate::middleware::bodies::Json;
+use crate::middleware::identity::Authenticated;
+
+type ApiResult = Result<HttpResponse, ApiError>;
+
+/// Tenants, sorted by name.
+#[derive(Serialize, ToSchema)]
+struct Tenants {
+    tenants: Vec<TenantView>,
+}
+
+/// Accounts, sorted by name.
+#[derive(Serialize, ToSchema)]
+struct Users {
+    users: Vec<UserView>,
+}
+
+/// API keys, oldest first.
+#[derive(Serialize, ToSchema)]
+struct Keys {
+    keys: Vec<KeyView>,
+}
+
+/// The RabbitMQ users whose messages belong to a tenant.
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct Producers {
+    broker_users: Vec<String>,
+}
+
+/// A new password.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewPassword {
+    /// At least 8 characters. If omitted, a password is generated.
+    password: Option<Secret>,
+}
+
+/// Lists the tenants that the caller manages.
+#[utoipa::path(get, path = "/api/v1/admin/tenants", tag = "admin",
+    responses((status = 200, body = Tenants)))]
+pub(crate) async fn list_tenants(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+) -> ApiResult {
+    let response = Tenants {
+        tenants: access.tenants(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Creates a tenant.
+#[utoipa::path(post, path = "/api/v1/admin/tenants", tag = "admin", request_body = TenantView,
+    responses((status = 201, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn add_tenant(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    body: Json<TenantView>,
+) -> ApiResult {
+    let response = access.add_tenant(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
+}
+
+/// Replaces the RabbitMQ users of a tenant.
+#[utoipa::path(patch, path = "/api/v1/admin/tenants/{name}", tag = "admin", request_body = Producers, params(("name" = String, Path)),
+    responses((status = 200, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn set_tenant(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+    body: Json<Producers>,
+) -> ApiResult {
+    let response = access
+        .set_tenant(
+            &caller,
+            TenantView {
+                name: path.into_inner(),
+                broker_users: body.0.broker_users,
+            },
+        )
+        .await?;
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Deletes a tenant. It must have no accounts and no API keys.
+#[utoipa::path(delete, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn remove_tenant(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+) -> ApiResult {
+    access.remove_tenant(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Assigns the data that was stored before the first account existed to a tenant.
+#[utoipa::path(post, path = "/api/v1/admin/tenants/{name}/adopt", tag = "admin", params(("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn adopt(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+) -> ApiResult {
+    access.adopt(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Lists accounts.
+#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin",
+    responses((status = 200, body = Users)))]
+pub(crate) async fn list_users(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+) -> ApiResult {
+    let response = Users {
+        users: access.users(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Creates an account.
+#[utoipa::path(post, path = "/api/v1/admin/users", tag = "admin", request_body = NewUser,
+    responses((status = 201, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn add_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    body: Json<NewUser>,
+) -> ApiResult {
+    let response = access.add_user(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
+}
+
+/// Changes the permissions of an account.
+#[utoipa::path(patch, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", request_body = NewRights, params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn set_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+    body: Json<NewRights>,
+) -> ApiResult {
+    let response = access.set_user(&caller, &login(&path), body.0).await?;
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Deletes an account and its API keys.
+#[utoipa::path(delete, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn remove_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+) -> ApiResult {
+    access.remove_user(&caller, &login(&path)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Sets or generates a password, and ends the account's sessions.
+#[utoipa::path(post, path = "/api/v1/admin/users/{tenant}/{name}/password", tag = "admin", request_body = NewPassword, params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn set_password(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+    body: Json<NewPassword>,
+) -> ApiResult {
+    let response = access
+        .set_password(&caller, &login(&path), body.0.password)
+        .await?;
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Disables an account. Its sessions end, and its password and API keys are refused.
+#[utoipa::path(post, path = "/api/v1/admin/users/{tenant}/{name}/disable", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn disable_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+) -> ApiResult {
+    let response = access.set_disabled(&caller, &login(&path), true).await?;
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Enables an account that was disabled.
+#[utoipa::path(post, path = "/api/v1/admin/users/{tenant}/{name}/enable", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn enable_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+) -> ApiResult {
+    let response = access.set_disabled(&caller, &login(&path), false).await?;
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Lists API keys, without their tokens.
+#[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin",
+    responses((status = 200, body = Keys)))]
+pub(crate) async fn list_keys(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+) -> ApiResult {
+    let response = Keys {
+        keys: access.keys(&caller)?,
+    };
+    Ok(HttpResponse::Ok().json(response))
+}
+
+/// Creates an API key.
+#[utoipa::path(post, path = "/api/v1/admin/keys", tag = "admin", request_body = NewKey,
+    responses((status = 201, body = KeyView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn add_key(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    body: Json<NewKey>,
+) -> ApiResult {
+    let response = access.add_key(&caller, body.0).await?;
+    Ok(HttpResponse::Created().json(response))
+}
+
+/// Revokes an API key.
+#[utoipa::path(delete, path = "/api/v1/admin/keys/{id}", tag = "admin", params(("id" = String, Path)),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn revoke_key(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+) -> ApiResult {
+    access.revoke_key(&caller, &path).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+fn login((tenant, name): &(String, String)) -> String {
+    format!("{tenant}/{name}")
+}

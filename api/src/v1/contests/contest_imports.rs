@@ -1,0 +1,221 @@
+//! Imports contests and teams, and checks the setup of a contest.
+
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
+use contests::imports::Overrides;
+use contests::sheets::MAX_BYTES;
+use futures_util::future::join_all;
+use gavel_server::system::System;
+use gavel_service::access::importing::Passwords;
+use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
+use gavel_service::problems::trial;
+use gavel_service::{Caller, Scope};
+use judging::ids::ContestId;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::contest_editing::ApiResult;
+use crate::error::{ApiError, Code, ErrorBody};
+use crate::middleware::bodies;
+use crate::middleware::identity::Authenticated;
+use crate::v1::problems::uploads;
+use crate::v1::submissions::create::Accepted;
+use crate::v1::submissions::intake::{Archive, CreateBody};
+use crate::v1::submissions::{create, intake};
+use crate::v1::unknown_fields;
+
+/// How a contest is imported.
+#[derive(Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ContestQuery {
+    /// Checks everything, but changes nothing.
+    dry_run: Option<bool>,
+    /// Whether accounts are created. Defaults to true.
+    accounts: Option<bool>,
+    /// Which existing accounts get a new password.
+    #[param(inline)]
+    passwords: Option<Passwords>,
+    /// Replaces the id in the file.
+    id: Option<String>,
+    /// Replaces the start in the file.
+    start_time: Option<String>,
+    /// The zone of local times, such as `Europe/Berlin`.
+    time_zone: Option<String>,
+    /// The owner. Defaults to the caller's tenant.
+    tenant: Option<String>,
+    /// Whether a package may replace a different problem that is not in this contest.
+    replace_problems: Option<bool>,
+}
+
+/// How teams are imported.
+#[derive(Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct TeamsQuery {
+    /// Checks everything, but changes nothing.
+    dry_run: Option<bool>,
+    /// Whether accounts are created. Defaults to true.
+    accounts: Option<bool>,
+    /// Which existing accounts get a new password.
+    #[param(inline)]
+    passwords: Option<Passwords>,
+}
+
+/// The time of a past submission.
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PastQuery {
+    /// A past time during the contest.
+    at: String,
+}
+
+/// Imports an ICPC contest package or a `contest.yaml`.
+///
+/// Nothing is created unless all of it is valid. Repeating an import creates nothing twice.
+#[utoipa::path(post, path = "/api/v1/contest-imports", operation_id = "import_contest", tag = "contests", params(ContestQuery),
+    request_body(content((inline(Archive) = "application/octet-stream")), description = "a zip archive, or a YAML or JSON file"),
+    responses((status = 200, body = ImportReport), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(crate) async fn contest(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    query: web::Query<ContestQuery>,
+    body: web::Payload,
+) -> ApiResult {
+    let (service, query) = (system.service(), query.into_inner());
+    service.may_organise(&caller)?;
+    let options = ImportOptions {
+        dry_run: query.dry_run == Some(true),
+        without_accounts: query.accounts == Some(false),
+        passwords: query.passwords.unwrap_or_default(),
+        replace_problems: query.replace_problems == Some(true),
+        tenant: query.tenant,
+        overrides: Overrides {
+            id: query.id,
+            start_time: query.start_time,
+            time_zone: query.time_zone,
+            ..Overrides::default()
+        },
+    };
+    let kind = request.content_type();
+    let is_archive = kind.contains("zip") || kind.starts_with("multipart/");
+    if is_archive || kind == "application/octet-stream" && service.may_upload(&caller).is_ok() {
+        let upload = service.receive_archive(&caller)?;
+        uploads::receive(&system, &request, body, &upload.path()).await?;
+        return import(&system, &caller, ImportSource::Upload(upload), options).await;
+    }
+    let body = bodies::read(&request, body, MAX_BYTES).await?;
+    if body.bytes.starts_with(b"PK\x03\x04") {
+        service.may_upload(&caller)?;
+        let sentence = "send an archive with Content-Type: application/zip";
+        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+    }
+    import(&system, &caller, ImportSource::File(body.bytes), options).await
+}
+
+/// Imports teams and their accounts from a spreadsheet.
+///
+/// Nothing is created unless all of it is valid. Repeating an import creates nothing twice.
+#[utoipa::path(post, path = "/api/v1/contests/{id}/import-teams", operation_id = "import_teams", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), TeamsQuery),
+    request_body(content((inline(Archive) = "application/octet-stream")), description = "a CSV or TSV file"),
+    responses((status = 200, body = ImportReport), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn teams(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    query: web::Query<TeamsQuery>,
+    body: web::Payload,
+) -> ApiResult {
+    system.service().may_organise(&caller)?;
+    let options = ImportOptions {
+        dry_run: query.dry_run == Some(true),
+        without_accounts: query.accounts == Some(false),
+        passwords: query.passwords.unwrap_or_default(),
+        ..ImportOptions::default()
+    };
+    let body = read_file(&request, body, MAX_BYTES).await?;
+    let source = ImportSource::Sheet(id.into_inner(), body.bytes);
+    import(&system, &caller, source, options).await
+}
+
+/// Lists what is wrong with the setup of a contest, and which teams have signed in and submitted.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/check", operation_id = "check_contest", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id")),
+    responses((status = 200, body = ContestCheck), (status = 404, body = ErrorBody)))]
+pub(crate) async fn check(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<ContestId>,
+) -> ApiResult {
+    let check = system.service().check_contest(&caller, &id).await?;
+    Ok(HttpResponse::Ok().json(check))
+}
+
+/// Creates a submission to a contest as if it had arrived earlier. Only operators may.
+#[utoipa::path(post, path = "/api/v1/contests/{id}/past-submissions", operation_id = "create_past_submission", tag = "contests", request_body = CreateBody,
+    params(("id" = String, Path, description = "a contest's id"), PastQuery),
+    responses((status = 202, body = Accepted), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(crate) async fn past_submission(
+    system: web::Data<System>,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    query: web::Query<PastQuery>,
+    body: web::Payload,
+) -> ApiResult {
+    let most = system.http.max_body.bytes();
+    let (caller, body) = create::authenticate_and_read(&system, &request, body, most).await?;
+    caller.operates(Scope::Judge)?;
+    let (json, mut reservation) = body.json()?;
+    let (mut draft, unknown) = intake::draft(json)?;
+    reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    draft.idempotency_key = create::idempotency_key(request.headers())?;
+    let taken = system
+        .service()
+        .submit_in_the_past(&caller, (&id, &query.at), draft);
+    Ok(create::answer(taken.await?, warnings))
+}
+
+/// Reads a body that is a file of any media type.
+pub(crate) async fn read_file(
+    request: &HttpRequest,
+    body: web::Payload,
+    most: usize,
+) -> Result<bodies::Body, ApiError> {
+    if request.content_type().starts_with("multipart/") {
+        let sentence = "send the file itself as the body, not in a form";
+        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+    }
+    bodies::read(request, body, most).await
+}
+
+async fn import(
+    system: &System,
+    caller: &Caller,
+    source: ImportSource,
+    options: ImportOptions,
+) -> ApiResult {
+    uploads::refuse_while_draining(system)?;
+    let service = system.service();
+    let mut prepared = service.prepare_import(caller, source, options).await?;
+    let packages = prepared.packages();
+    let trials = packages
+        .iter()
+        .map(|it| trial::check(system.environment(), it));
+    for result in join_all(trials).await {
+        prepared.note_trial(result.map_err(|why| why.message));
+    }
+    let report = service.finish_import(caller, prepared).await;
+    if !packages.is_empty() {
+        system.problems_changed();
+    }
+    Ok(HttpResponse::Ok().json(report?))
+}

@@ -1,0 +1,5 @@
+//! Operating a server: its status, backups, maintenance and audit log.
+
+pub(crate) mod audit;
+pub(crate) mod retention;
+pub(crate) mod system;

@@ -1,0 +1,318 @@
+//! `/api/v1/system`: the status of actors, circuit breakers, pools and queues. Also fault
+//! injection, if it is enabled.
+
+use std::sync::atomic::Ordering;
+
+use actix_web::web;
+use actors::admission::GateStatus;
+use actors::breaker::BreakerState;
+use actors::calibration::{self, CalibrationReport};
+use actors::pool::{PoolKind, PoolReport};
+use actors::scheduler::{GetSchedulerReport, SchedulerReport};
+use cluster::broker::BrokerState;
+use cluster::gateway::Announcement;
+use gavel_server::amqp::Gateway;
+use gavel_server::system::System;
+use gavel_service::views::times;
+use gavel_service::{Scope, StoreView};
+use serde::{Deserialize, Serialize};
+use supervision::{ActorStatus, PanicPlace};
+use utoipa::ToSchema;
+
+use crate::error::{ApiError, Code};
+use crate::middleware::bodies::Json;
+use crate::middleware::identity::Authenticated;
+
+/// The status of the server.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SystemView {
+    version: &'static str,
+    uptime_ms: f64,
+    draining: bool,
+    /// Long-lived actors and threads by name; children by kind.
+    actors: Vec<ActorStatus>,
+    /// The state of admission control and its circuit breakers.
+    admission: GateStatus,
+    pools: Vec<PoolView>,
+    queue: QueueView,
+    /// Judgements in progress, oldest first.
+    running: Vec<RunningView>,
+    jobs: JobsView,
+    sessions: usize,
+    store: StoreView,
+    /// The speed of each judgehost.
+    calibration: Vec<CalibrationReport>,
+    /// The cluster that this process is part of.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<ClusterView>,
+}
+
+/// A pool.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PoolView {
+    kind: &'static str,
+    wall: &'static str,
+    /// The maximum number of concurrent programs.
+    slots: usize,
+    /// Slots that are kept ready now.
+    live: usize,
+    /// Idle sandboxes that are ready for use.
+    spares: usize,
+    busy: usize,
+    waiting: usize,
+    /// The maximum total memory of the pool's programs.
+    memory_budget_bytes: u64,
+    /// The memory reserved for running programs.
+    memory_used_bytes: u64,
+    /// The slowdown factor of the pool's sandbox backend.
+    time_factor: f64,
+    /// How long the last sandbox took to create.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cold_start_ms: Option<f64>,
+    /// The circuit breaker of the sandbox backend.
+    breaker: BreakerState,
+}
+
+/// The numbers of queued jobs by priority.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct QueueView {
+    high: usize,
+    normal: usize,
+    low: usize,
+    total: usize,
+}
+
+/// A judgement in progress.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RunningView {
+    submission_id: String,
+    generation: u32,
+    problem: String,
+    language: String,
+    /// The pool it was started in.
+    pool: &'static str,
+    attempt: u32,
+    since: String,
+}
+
+/// Job counts since the server started.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct JobsView {
+    settled: u64,
+    retried: u64,
+    given_up: u64,
+}
+
+/// The cluster, as this gateway sees it.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ClusterView {
+    /// The name of this gateway.
+    name: String,
+    /// The broker's state: `up`, `blocked` (not accepting messages) or `down`.
+    broker: &'static str,
+    /// The reason why the broker is not up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    /// Whether this gateway is the leader.
+    leads: bool,
+    /// The time since this gateway was last caught up with the stream. Absent until it first
+    /// catches up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lag_ms: Option<f64>,
+    /// Gateways and judgehosts that have announced themselves recently.
+    members: Vec<MemberView>,
+}
+
+/// A process of the cluster.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct MemberView {
+    /// The time since its last announcement.
+    silent_ms: u64,
+    /// Its last announcement: role, name, slots, sandbox backends, languages, running jobs and
+    /// load.
+    #[serde(flatten)]
+    says: Announcement,
+}
+
+/// Returns the status of the server and its cluster.
+#[utoipa::path(get, path = "/api/v1/system", operation_id = "read_system", tag = "system", responses((status = 200, body = SystemView)))]
+pub(crate) async fn read(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<SystemView>, ApiError> {
+    let (store, admission) = system.service().status(&caller)?;
+    let report = match system.judging() {
+        Some(half) => half
+            .scheduler
+            .send(GetSchedulerReport)
+            .await
+            .map_err(|error| ApiError::internal("ask the scheduler", &error))?,
+        None => SchedulerReport::default(),
+    };
+    let SchedulerReport {
+        pools,
+        running,
+        waiting,
+        counts,
+        ..
+    } = report;
+    Ok(web::Json(SystemView {
+        version: env!("CARGO_PKG_VERSION"),
+        uptime_ms: times::millis(system.since.elapsed()),
+        draining: system.is_draining(),
+        actors: system.supervision.registry().snapshot(),
+        admission,
+        pools: pools.into_iter().map(pool).collect(),
+        queue: QueueView {
+            high: waiting.high,
+            normal: waiting.normal,
+            low: waiting.low,
+            total: waiting.total(),
+        },
+        running: running
+            .into_iter()
+            .map(|running| RunningView {
+                submission_id: running.judgement.submission.to_string(),
+                generation: running.judgement.generation,
+                problem: running.problem.0,
+                language: running.language.0,
+                pool: running.pool.name(),
+                attempt: running.attempt,
+                since: times::iso(running.since),
+            })
+            .collect(),
+        jobs: JobsView {
+            settled: counts.settled,
+            retried: counts.retried,
+            given_up: counts.given_up,
+        },
+        sessions: system.open_sessions.load(Ordering::Relaxed),
+        store,
+        calibration: calibration_reports(&system),
+        cluster: system.gateway().map(cluster_view),
+    }))
+}
+
+fn calibration_reports(system: &System) -> Vec<CalibrationReport> {
+    let own = || {
+        let half = system.judging()?;
+        Some((
+            half.environment.judgehost.clone(),
+            half.calibrations.latest()?,
+        ))
+    };
+    calibration::compare(match system.gateway() {
+        Some(gateway) => gateway.wire.members.calibrations(),
+        None => Vec::from_iter(own()),
+    })
+}
+
+fn cluster_view(gateway: &Gateway) -> ClusterView {
+    let mut members = Vec::new();
+    gateway.wire.members.each(|member| {
+        members.push(MemberView {
+            silent_ms: member.silent_ms,
+            says: member.state.clone(),
+        });
+    });
+    let (broker, reason) = match gateway.wire.broker.state().borrow().clone() {
+        BrokerState::Up => ("up", None),
+        BrokerState::Blocked { reason } => ("blocked", Some(reason)),
+        BrokerState::Down { reason } => ("down", Some(reason)),
+    };
+    ClusterView {
+        name: gateway.wire.name.clone(),
+        broker,
+        reason,
+        leads: gateway.leads_now()(),
+        lag_ms: gateway.log.lag().map(times::millis),
+        members,
+    }
+}
+
+fn pool(report: PoolReport) -> PoolView {
+    PoolView {
+        kind: report.kind.name(),
+        wall: report.backend,
+        slots: report.slots,
+        live: report.live,
+        spares: report.spares,
+        memory_budget_bytes: report.memory_budget_bytes,
+        memory_used_bytes: report.memory_used_bytes,
+        time_factor: report.time_factor,
+        cold_start_ms: report.cold_start.map(times::millis),
+        busy: report.busy,
+        waiting: report.waiting,
+        breaker: report.breaker,
+    }
+}
+
+/// A fault to inject.
+#[derive(Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Fault {
+    /// A panic.
+    Panic {
+        /// The name or kind of an actor, as in the list of actors.
+        actor: String,
+        place: Place,
+    },
+    /// A failing sandbox backend.
+    Wall {
+        /// The kind of its pool.
+        pool: PoolKind,
+        /// The number of upcoming sandbox creations that fail.
+        failures: u64,
+    },
+}
+
+/// Where an actor panics.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Place {
+    Handler,
+    Spawned,
+}
+
+/// The result of an injection.
+#[derive(Serialize)]
+pub(crate) struct Planted {
+    /// Whether the target exists.
+    hit: bool,
+}
+
+/// Makes an actor panic or a sandbox backend fail. Returns 404 unless `debug.faults` is on.
+pub(crate) async fn plant(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    fault: Json<Fault>,
+) -> Result<web::Json<Planted>, ApiError> {
+    if !system.supervision.faults().is_on() {
+        return Err(ApiError::new(
+            Code::NotFound,
+            "there is nothing at this address",
+        ));
+    }
+    caller.operates(Scope::Admin)?;
+    let hit = match &fault.0 {
+        Fault::Panic { actor, place } => {
+            let place = match place {
+                Place::Handler => PanicPlace::Handler,
+                Place::Spawned => PanicPlace::Spawned,
+            };
+            system.supervision.inject_panic(actor, place)
+        }
+        Fault::Wall { pool, failures } => {
+            let pool = system.judging().and_then(|half| half.pools.get(*pool));
+            pool.inspect(|pool| pool.inject_failures(*failures))
+                .is_some()
+        }
+    };
+    Ok(web::Json(Planted { hit }))
+}

@@ -1,0 +1,218 @@
+//! Imports the problems of other systems, and serves the jobs that build their tests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::http::header::{LOCATION, RETRY_AFTER};
+use actix_web::{HttpRequest, HttpResponse, web};
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use gavel_server::system::System;
+use gavel_service::Caller;
+use gavel_service::problems::{
+    ForeignProblem, ImportJob, ImportList, ImportView, Source, UploadedView,
+};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::uploads::{put_in_use, refuse_while_draining, stored};
+use crate::error::{ApiError, ErrorBody};
+use crate::middleware::connections;
+use crate::middleware::identity::Authenticated;
+
+/// How long an upload waits for its jobs.
+const MAX_WAIT: Duration = Duration::from_secs(300);
+
+/// The version that an upload has put in use.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct UploadStored {
+    #[serde(flatten)]
+    first: UploadedView,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    collection: Option<Collection>,
+}
+
+/// The job that builds the tests of an upload.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct UploadAccepted {
+    #[serde(flatten)]
+    first: ImportView,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    collection: Option<Collection>,
+}
+
+/// All problems of an archive that has several. The other fields describe the first of them.
+#[derive(Default, Serialize, ToSchema)]
+#[schema(as = ProblemCollection)]
+struct Collection {
+    stored: Vec<UploadedView>,
+    /// The jobs that have not ended yet.
+    building: Vec<ImportView>,
+    refused: Vec<RefusedProblem>,
+}
+
+/// A problem that was not imported.
+#[derive(Serialize, ToSchema)]
+struct RefusedProblem {
+    id: String,
+    code: &'static str,
+    message: String,
+}
+
+enum Stage {
+    Stored(UploadedView),
+    Building(Arc<ImportJob>),
+}
+
+/// Lists the jobs that build the tests of uploaded problems.
+#[utoipa::path(get, path = "/api/v1/problem-imports", operation_id = "list_problem_imports", tag = "problems",
+    responses((status = 200, body = ImportList)))]
+pub(crate) async fn list(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+) -> Result<web::Json<ImportList>, ApiError> {
+    Ok(web::Json(system.service().problem_imports(&caller).await?))
+}
+
+/// Returns the progress or the result of an import job.
+#[utoipa::path(get, path = "/api/v1/problem-imports/{id}", operation_id = "read_problem_import", tag = "problems",
+    params(("id" = String, Path, description = "a job's id")),
+    responses((status = 200, body = ImportView), (status = 404, body = ErrorBody)))]
+pub(crate) async fn read(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<ImportView>, ApiError> {
+    Ok(web::Json(
+        system.service().problem_import(&caller, &id).await?,
+    ))
+}
+
+/// Cancels an import job.
+#[utoipa::path(post, path = "/api/v1/problem-imports/{id}/cancel", operation_id = "cancel_problem_import", tag = "problems",
+    params(("id" = String, Path, description = "a job's id")),
+    responses((status = 200, body = ImportView), (status = 404, body = ErrorBody),
+        (status = 409, body = ErrorBody), (status = 503, body = ErrorBody)))]
+pub(crate) async fn cancel(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<ImportView>, ApiError> {
+    Ok(web::Json(
+        system.service().cancel_problem_import(&caller, &id).await?,
+    ))
+}
+
+/// Imports each problem of an archive, and waits for the jobs for as long as the client wants.
+pub(crate) async fn import(
+    system: &System,
+    caller: &Caller,
+    request: &HttpRequest,
+    problems: Vec<ForeignProblem>,
+) -> Result<HttpResponse, ApiError> {
+    let mut stages = Vec::new();
+    for problem in problems {
+        stages.push((problem.name.clone(), begin(system, caller, problem).await));
+    }
+    let jobs = stages.iter().filter_map(|(_, stage)| match stage {
+        Ok(Stage::Building(job)) => Some(job.ended()),
+        _ => None,
+    });
+    let preferences = request
+        .headers()
+        .get_all("prefer")
+        .filter_map(|it| it.to_str().ok());
+    tokio::select! {
+        _ = tokio::time::timeout(preferred_wait(preferences), join_all(jobs)) => {}
+        () = system.stopping() => {}
+        () = connections::closed(request) => {}
+    }
+    let (mut all, mut first_error, has_several) = (Collection::default(), None, stages.len() > 1);
+    for (id, stage) in stages {
+        match stage.and_then(refresh) {
+            Ok(Stage::Stored(version)) => all.stored.push(version),
+            Ok(Stage::Building(job)) => {
+                all.building
+                    .push(system.service().problem_import(caller, job.id()).await?);
+            }
+            Err(error) => {
+                let (code, message) = (error.code(), error.message().to_owned());
+                all.refused.push(RefusedProblem { id, code, message });
+                first_error.get_or_insert(error);
+            }
+        }
+    }
+    let (job, version) = (all.building.first().cloned(), all.stored.first().cloned());
+    let collection = has_several.then_some(all);
+    match (job, version) {
+        (Some(first), _) => Ok(HttpResponse::Accepted()
+            .insert_header((LOCATION, format!("/api/v1/problem-imports/{}", first.id)))
+            .insert_header((RETRY_AFTER, "1"))
+            .json(UploadAccepted { first, collection })),
+        (None, Some(first)) => Ok(stored(&first).json(UploadStored { first, collection })),
+        (None, None) => Err(first_error.expect("there is at least one problem")),
+    }
+}
+
+async fn begin(
+    system: &System,
+    caller: &Caller,
+    problem: ForeignProblem,
+) -> Result<Stage, ApiError> {
+    refuse_while_draining(system)?;
+    let problem = system.service().convert_problem(caller, problem).await?;
+    Ok(match problem.needs_build() {
+        true => Stage::Building(system.service().start_import(caller, problem).await?),
+        false => Stage::Stored(put_in_use(system, caller, Source::Converted(problem)).await?),
+    })
+}
+
+/// Replaces a job that has ended with its outcome.
+fn refresh(stage: Stage) -> Result<Stage, ApiError> {
+    let Stage::Building(job) = &stage else {
+        return Ok(stage);
+    };
+    let ended = tokio::task::unconstrained(job.ended()).now_or_never();
+    match ended {
+        Some(outcome) => outcome
+            .map(Stage::Stored)
+            .map_err(|it| ApiError::from(&*it)),
+        None => Ok(stage),
+    }
+}
+
+/// Reads `respond-async` and `wait=SECONDS` (RFC 7240, 4.1 and 4.3).
+fn preferred_wait<'a>(lines: impl Iterator<Item = &'a str>) -> Duration {
+    let (mut given, mut usual) = (None, MAX_WAIT);
+    for preference in lines.flat_map(|line| line.split(',')) {
+        let mut words = preference
+            .split(['=', ';'])
+            .map(|it| it.trim().trim_matches('"'));
+        match words.next().map(str::to_ascii_lowercase).as_deref() {
+            Some("respond-async") => usual = Duration::ZERO,
+            Some("wait") => given = given.or(words.next().and_then(|it| it.parse().ok())),
+            _ => {}
+        }
+    }
+    given.map_or(usual, Duration::from_secs).min(MAX_WAIT)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_client_can_only_shorten_the_wait() {
+        for (line, seconds) in [
+            ("handling=strict", 300),
+            ("Respond-Async", 0),
+            ("wait = \"10\"; x, respond-async", 10),
+            ("wait=9999", 300),
+            ("wait=soon", 300),
+        ] {
+            assert_eq!(
+                super::preferred_wait([line].into_iter()).as_secs(),
+                seconds,
+                "{line}"
+            );
+        }
+    }
+}

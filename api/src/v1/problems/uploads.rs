@@ -1,0 +1,292 @@
+//! Creates a problem or a new version of one, from JSON or from an archive. An archive is streamed
+//! to disk under a size limit. A version is used only after it is fully validated and durable.
+
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use actix_multipart::MultipartError;
+use actix_web::http::StatusCode;
+use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, LOCATION};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web};
+use futures_util::{Stream, StreamExt};
+use gavel_server::system::System;
+use gavel_service::problems::{Contents, Source, UploadedView, refuse_fps, trial};
+use gavel_service::{Caller, Refusal};
+use judging::definitions::{self, Comparison, ProblemBody, Visibility};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tokio::sync::mpsc;
+use utoipa::IntoParams;
+
+use super::problem_imports::{self, UploadAccepted, UploadStored};
+use crate::error::{ApiError, Code, ErrorBody};
+use crate::middleware::bodies::{self, Reservation};
+use crate::middleware::identity::Authenticated;
+use crate::v1::submissions::intake::Archive;
+
+/// The number of chunks buffered between network and disk. A faster client has to wait.
+const PIECES: usize = 16;
+
+/// The settings of an archive. They override those in a package, and complete a plain folder.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase")]
+#[into_params(parameter_in = Query)]
+pub(crate) struct UploadQuery {
+    /// The problem's id. Defaults to the name of the archive's only directory, or else of the
+    /// archive. If the archive has several problems, this is a prefix for their ids.
+    id: Option<String>,
+    /// The title.
+    name: Option<String>,
+    #[param(inline)]
+    visibility: Option<Visibility>,
+    /// The CPU time limit of a run. Defaults to 1000 for a plain folder.
+    time_limit_ms: Option<u32>,
+    memory_limit_bytes: Option<u64>,
+    #[param(inline)]
+    comparison: Option<Comparison>,
+    tolerance: Option<f64>,
+    /// The file that programs read in place of standard input.
+    input_file: Option<String>,
+    /// The file that programs write in place of standard output.
+    output_file: Option<String>,
+    /// Whether Python starts once for a submission and forks for each testcase.
+    fork_server: Option<bool>,
+}
+
+impl From<UploadQuery> for ProblemBody {
+    fn from(query: UploadQuery) -> Self {
+        Self {
+            id: query.id,
+            name: query.name,
+            visibility: query.visibility,
+            time_limit_ms: query.time_limit_ms,
+            memory_limit_bytes: query.memory_limit_bytes,
+            comparison: query.comparison,
+            tolerance: query.tolerance,
+            input_file: query.input_file,
+            output_file: query.output_file,
+            fork_server: query.fork_server,
+            ..Self::default()
+        }
+    }
+}
+
+/// Creates a problem, or a new version of one.
+///
+/// Send the problem as JSON. Or send a `.zip` or `.kpp` archive of a package or a plain folder, as
+/// the body or as a file of a multipart form. It becomes the active version of the problem.
+///
+/// An archive may also have Polygon, CMS, TPS, DMOJ or Hydro problems. If their tests must be
+/// built, the request waits for that job for up to five minutes.
+#[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery,
+        ("Prefer" = Option<String>, Header, description = "`respond-async` or `wait=SECONDS` shortens the wait for a job")),
+    request_body(content((ProblemBody = "application/json"), (inline(Archive) = "application/octet-stream")),
+        description = "the problem or an archive; application/zip and multipart/form-data work too"),
+    responses(
+        (status = 201, body = UploadStored, description = "a new version"),
+        (status = 200, body = UploadStored, description = "this version already exists"),
+        (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests"),
+        (status = 409, body = ErrorBody),
+        (status = 400, body = ErrorBody), (status = 413, body = ErrorBody),
+        (status = 415, body = ErrorBody), (status = 422, body = ErrorBody),
+        (status = 503, body = ErrorBody)))]
+pub(crate) async fn upload(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    query: web::Query<UploadQuery>,
+    body: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let (service, settings) = (system.service(), ProblemBody::from(query.into_inner()));
+    let view = if bodies::is_of_type(&request, "application/json") {
+        let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
+        if settings != ProblemBody::default() {
+            let sentence = "the query is only for archives; put these settings into the JSON body";
+            return Err(ApiError::new(Code::InvalidRequest, sentence));
+        }
+        put_in_use(&system, &caller, Source::Json(problem)).await?
+    } else {
+        let archive = service.receive_archive(&caller)?;
+        refuse_while_draining(&system)?;
+        if let Some(id) = &settings.id {
+            service.new_problem_id(&caller, id)?;
+        }
+        let file_name = receive(&system, &request, body, &archive.path()).await?;
+        match service
+            .open_archive(&caller, archive, file_name, Box::new(settings))
+            .await?
+        {
+            Contents::Native(source) => put_in_use(&system, &caller, source).await?,
+            Contents::Foreign(problems) => {
+                return problem_imports::import(&system, &caller, &request, problems).await;
+            }
+        }
+    };
+    Ok(stored(&view).json(view))
+}
+
+/// Begins the response for a version that is now in use.
+pub(crate) fn stored(view: &UploadedView) -> HttpResponseBuilder {
+    let status = if view.created {
+        StatusCode::CREATED
+    } else {
+        StatusCode::OK
+    };
+    let mut response = HttpResponse::build(status);
+    response.insert_header((LOCATION, format!("/api/v1/problems/{}", view.id)));
+    response
+}
+
+/// Reads the JSON of a problem or an edit, if the caller may upload.
+pub(crate) async fn read_json<T: DeserializeOwned>(
+    system: &System,
+    caller: &Caller,
+    request: &HttpRequest,
+    body: web::Payload,
+) -> Result<(T, Reservation), ApiError> {
+    system.service().may_upload(caller)?;
+    if !bodies::is_of_type(request, "application/json") {
+        return Err(ApiError::wrong_media_type());
+    }
+    let (json, reservation) = bodies::read(request, body, system.max_problem_json)
+        .await?
+        .json()?;
+    Ok((
+        definitions::parse(json).map_err(Refusal::from)?,
+        reservation,
+    ))
+}
+
+/// Builds a new version, checks it and makes it the active one.
+pub(crate) async fn put_in_use(
+    system: &System,
+    caller: &Caller,
+    source: Source,
+) -> Result<UploadedView, ApiError> {
+    refuse_while_draining(system)?;
+    let mut pending = system.service().stage_version(caller, source).await?;
+    if let Some(package) = pending.package() {
+        let warning = trial::check(system.environment(), package).await;
+        let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
+        pending.warnings.extend(warning);
+    }
+    let stored = system.service().store_version(caller, pending).await;
+    system.problems_changed();
+    Ok(stored?)
+}
+
+pub(crate) fn refuse_while_draining(system: &System) -> Result<(), ApiError> {
+    if system.is_draining() {
+        return Err(ApiError::new(Code::Draining, "the server is stopping")
+            .retry_after(Duration::from_secs(5)));
+    }
+    Ok(())
+}
+
+/// Streams the body, or the first file of a form, into `archive`. Returns the client's file name.
+pub(crate) async fn receive(
+    system: &System,
+    request: &HttpRequest,
+    body: web::Payload,
+    archive: &Path,
+) -> Result<Option<String>, ApiError> {
+    let cap = system.http.max_package.0;
+    let file_name =
+        |disposition: &ContentDisposition| disposition.get_filename().map(str::to_owned);
+    if request.content_type().starts_with("multipart/") {
+        let mut form = actix_multipart::Multipart::new(request.headers(), body);
+        let file = async {
+            while let Some(field) = form.next().await {
+                let field = field.map_err(|error| broken_off(&error))?;
+                let name = field.content_disposition().and_then(file_name);
+                if name.is_some() || field.name() == Some("file") {
+                    return Ok((field, name));
+                }
+            }
+            Err(ApiError::new(Code::InvalidRequest, "the form has no file"))
+        };
+        let (field, name) = file.await?;
+        let pieces = field.map(|piece| piece.map_err(|error| broken_off(&error)));
+        save(pieces, archive, cap).await?;
+        return Ok(name);
+    }
+    let kind = request.content_type();
+    if !matches!(
+        kind,
+        "application/zip" | "application/x-zip-compressed" | "application/octet-stream"
+    ) {
+        if kind.ends_with("xml") {
+            refuse_fps(&head(body).await)?;
+        }
+        let sentence = "send a problem with Content-Type: application/json, or an archive with application/zip or as a file of multipart/form-data";
+        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+    }
+    let name = request.headers().get(CONTENT_DISPOSITION);
+    let name = name.and_then(|value| ContentDisposition::from_raw(value).ok());
+    let pieces = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));
+    save(pieces, archive, cap).await?;
+    Ok(name.as_ref().and_then(file_name))
+}
+
+/// Reads enough of a body to recognise its format.
+async fn head(mut body: web::Payload) -> Vec<u8> {
+    let mut head = Vec::new();
+    while head.len() < 4096
+        && let Some(Ok(piece)) = body.next().await
+    {
+        head.extend_from_slice(&piece);
+    }
+    head
+}
+
+/// Writes a stream to a file on a thread that may block, up to `cap` bytes.
+pub(crate) async fn save(
+    body: impl Stream<Item = Result<web::Bytes, ApiError>>,
+    archive: &Path,
+    cap: u64,
+) -> Result<(), ApiError> {
+    let (sender, mut pieces) = mpsc::channel::<web::Bytes>(PIECES);
+    let path: PathBuf = archive.to_owned();
+    let writer = tokio::task::spawn_blocking(move || {
+        let mut file = File::create(path)?;
+        while let Some(piece) = pieces.blocking_recv() {
+            file.write_all(&piece)?;
+        }
+        Ok::<_, std::io::Error>(())
+    });
+    let mut body = std::pin::pin!(body);
+    let mut taken = 0;
+    while let Some(piece) = body.next().await {
+        let piece = piece?;
+        taken += piece.len() as u64;
+        if taken > cap {
+            let sentence = format!("the archive is larger than {cap} bytes; see http.max_package");
+            return Err(ApiError::new(Code::PackageTooLarge, sentence));
+        }
+        if sender.send(piece).await.is_err() {
+            break;
+        }
+    }
+    drop(sender);
+    let written = writer
+        .await
+        .map_err(|error| ApiError::internal("write an upload", &error))?;
+    written.map_err(|error| ApiError::internal("write an upload", &error))
+}
+
+fn broken_off(error: &MultipartError) -> ApiError {
+    match error {
+        MultipartError::Payload(error) => error.into(),
+        error => ApiError::new(
+            Code::InvalidRequest,
+            format!("invalid multipart form: {error}"),
+        ),
+    }
+}

@@ -1,0 +1,130 @@
+//! Lists, downloads and deletes the versions of a problem.
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
+use std::fs::File;
+use std::io::{self, Read};
+
+use actix_web::body::SizedStream;
+use actix_web::http::header::{CACHE_CONTROL, ContentDisposition};
+use actix_web::{HttpResponse, web};
+use gavel_server::system::System;
+use gavel_service::problems::{ProblemError, VersionList};
+use gavel_service::{Refusal, Service};
+use judging::ids::{ContentHash, ProblemId};
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use crate::cluster::pieces;
+use crate::error::{ApiError, ErrorBody};
+use crate::middleware::identity::Authenticated;
+use crate::v1::submissions::intake::Archive;
+
+/// The size of the pieces in which an archive is sent.
+const PIECE_BYTES: u64 = 256 << 10;
+
+/// The query of a deletion.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct DeleteQuery {
+    /// Deletes the problem even if a contest uses it or submissions are queued for it. Those
+    /// submissions end as JE.
+    #[serde(default)]
+    force: bool,
+}
+
+/// The query of a download.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct DownloadQuery {
+    /// The hash of a version. Defaults to the active one.
+    version: Option<String>,
+}
+
+/// Lists the versions of a problem, the newest first.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/versions", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
+    responses((status = 200, body = VersionList), (status = 404, body = ErrorBody)))]
+pub(crate) async fn versions(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<VersionList>, ApiError> {
+    let id = ProblemId(id.into_inner());
+    Ok(web::Json(service.versions(&caller, &id).await?))
+}
+
+/// Downloads a version of a problem as a zip archive, which can be uploaded again.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/package", operation_id = "download_problem", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id"), DownloadQuery),
+    responses((status = 200, body = inline(Archive), content_type = "application/octet-stream"), (status = 404, body = ErrorBody)))]
+pub(crate) async fn download(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+    query: web::Query<DownloadQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let version = query.version.as_deref().map(hash).transpose()?;
+    let (name, file) = service
+        .download(&caller, &ProblemId(id.into_inner()), version)
+        .await?;
+    let length = file
+        .metadata()
+        .map_err(|error| ApiError::internal("read an archive", &error))?
+        .len();
+    Ok(HttpResponse::Ok()
+        .content_type("application/octet-stream")
+        .insert_header(ContentDisposition::attachment(format!("{name}.zip")))
+        .insert_header((CACHE_CONTROL, "no-store"))
+        .body(SizedStream::new(length, pieces(file, next_piece))))
+}
+
+/// Deletes an uploaded problem with all its versions. Judgements in progress finish normally.
+#[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn delete(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+    query: web::Query<DeleteQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let id = ProblemId(id.into_inner());
+    system
+        .service()
+        .delete_problem(&caller, &id, None, query.force)
+        .await?;
+    system.problems_changed();
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Deletes one uploaded version of a problem. If it was active, the previous version becomes
+/// active.
+#[utoipa::path(delete, path = "/api/v1/problems/{id}/versions/{hash}", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn delete_version(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+    query: web::Query<DeleteQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let (id, version) = path.into_inner();
+    let (id, only) = (ProblemId(id), Some(hash(&version)?));
+    system
+        .service()
+        .delete_problem(&caller, &id, only, query.force)
+        .await?;
+    system.problems_changed();
+    Ok(HttpResponse::NoContent().finish())
+}
+
+fn hash(text: &str) -> Result<ContentHash, Refusal> {
+    text.parse().map_err(|_| ProblemError::NoVersion.into())
+}
+
+pub(crate) fn next_piece(file: &mut File) -> io::Result<Option<Vec<u8>>> {
+    let mut piece = Vec::new();
+    let length = file.take(PIECE_BYTES).read_to_end(&mut piece)?;
+    Ok((length > 0).then_some(piece))
+}

@@ -1,0 +1,150 @@
+//! `POST /api/v1/submissions`: stores a submission durably and returns `202`. This is the hot path,
+//! so avoid locks and logging.
+
+use std::time::Duration;
+
+use actix_web::http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION};
+use actix_web::{HttpRequest, HttpResponse, web};
+use gavel_server::system::System;
+use gavel_service::{AcceptedSubmission, Caller, Scope};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::intake::{self, CreateBody};
+use crate::error::{ApiError, Code};
+use crate::middleware::{bodies, identity, rate_limits};
+use crate::v1::unknown_fields;
+
+/// The log offset of a write. Clients pass it as `min_offset` to read their write from another
+/// gateway.
+pub(crate) const OFFSET: HeaderName = HeaderName::from_static("x-gavel-offset");
+const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+
+/// The response to an accepted submission.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(examples(json!({"id": "019b52c4-7a10-7c3e-9d41-6f0e8a2b5c17", "status": "queued", "problem": "hello", "language": "python3", "seq": 1})))]
+pub(crate) struct Accepted {
+    /// The submission's id.
+    id: String,
+    /// Always `queued`.
+    status: &'static str,
+    problem: String,
+    language: String,
+    /// The sequence number in the event log.
+    seq: u64,
+    /// Whether the `Idempotency-Key` was used before. If so, no new submission was created.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    repeated: bool,
+    /// Warnings about unknown fields in the request body.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+/// Creates a submission. A `202` response means that it is stored durably and will be judged.
+#[utoipa::path(post, path = "/api/v1/submissions", tag = "submissions",
+    params(
+        ("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields"),
+        ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one submission"),
+        ("X-Gavel-User" = Option<String>, Header, description = "the user on whose behalf a service submits; on a server without accounts any client may set it, and it defaults to the client's IP address"),
+    ),
+    request_body = CreateBody,
+    responses(
+        (status = 202, body = Accepted),
+        (status = 400, body = crate::error::ErrorBody),
+        (status = 409, body = crate::error::ErrorBody),
+        (status = 413, body = crate::error::ErrorBody),
+        (status = 422, body = crate::error::ErrorBody),
+        (status = 429, body = crate::error::ErrorBody),
+        (status = 503, body = crate::error::ErrorBody),
+    ))]
+pub(crate) async fn create(
+    system: web::Data<System>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let (caller, body) =
+        authenticate_and_read(&system, &request, payload, longest(&system, &request)).await?;
+    let (json, mut reservation) = body.json()?;
+    let (mut draft, unknown) = intake::draft(json)?;
+    reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
+    let warnings = unknown_fields::warnings(&request, &unknown)?;
+    draft.idempotency_key = idempotency_key(request.headers())?;
+
+    let taken = system.service().submit(&caller, draft).await;
+    rate_limits::note(&request, system.service().allowances(&caller));
+    Ok(answer(taken?, warnings))
+}
+
+/// Authenticates the submitter and reads a body of at most `most` bytes.
+pub(crate) async fn authenticate_and_read(
+    system: &System,
+    request: &HttpRequest,
+    payload: web::Payload,
+    most: usize,
+) -> Result<(Caller, bodies::Body), ApiError> {
+    let (caller, _) = identity::identify(system, request).await?;
+    // Check the permission before reading any of the body.
+    caller.needs(Scope::Submit)?;
+    if !bodies::is_of_type(request, "application/json") {
+        return Err(ApiError::wrong_media_type());
+    }
+    if system.is_draining() {
+        return Err(ApiError::new(Code::Draining, "the server is stopping")
+            .retry_after(Duration::from_secs(5)));
+    }
+    Ok((caller, bodies::read(request, payload, most).await?))
+}
+
+pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
+    let Some(key) = headers.get(IDEMPOTENCY_KEY) else {
+        return Ok(None);
+    };
+    key.to_str()
+        .ok()
+        .filter(|key| (1..=128).contains(&key.len()))
+        .map(|key| Some(key.to_owned()))
+        .ok_or_else(|| {
+            ApiError::new(
+                Code::InvalidRequest,
+                "Idempotency-Key must be 1 to 128 printable characters",
+            )
+        })
+}
+
+/// Returns the body size limit. It can exceed `http.max_body` if a problem package allows larger
+/// submissions.
+pub(crate) fn longest(system: &System, request: &HttpRequest) -> usize {
+    let usual = system.http.max_body.bytes();
+    match bodies::length(request) {
+        Some(length) if length <= usual => usual,
+        _ => usual.max(in_json(system.problems.max_submission_bytes())),
+    }
+}
+
+/// Returns the JSON size needed for `bytes` of files, which base64 makes a third larger.
+fn in_json(bytes: u64) -> usize {
+    const REST: u64 = 64 << 10;
+    usize::try_from(bytes / 3 * 4 + REST).unwrap_or(usize::MAX)
+}
+
+pub(crate) fn answer(taken: AcceptedSubmission, warnings: Vec<String>) -> HttpResponse {
+    let receipt = taken.receipt;
+    let id = receipt.submission.to_string();
+    HttpResponse::Accepted()
+        .insert_header((LOCATION, ["/api/v1/submissions/", &id].concat()))
+        .insert_header((OFFSET, receipt.seq))
+        .insert_header((
+            CONTENT_TYPE,
+            const { HeaderValue::from_static("application/json") },
+        ))
+        .json(Accepted {
+            id,
+            status: "queued",
+            problem: taken.problem.0,
+            language: taken.language.0,
+            seq: receipt.seq,
+            repeated: receipt.repeated,
+            warnings,
+        })
+}

@@ -1,0 +1,230 @@
+//! Parses the body of a submission request into a draft, without I/O. The service layer validates
+//! it later.
+
+use gavel_service::Draft;
+use gavel_service::webhooks::WebhookRequest;
+use judging::drafts::{Fields, Names};
+use judging::submissions::Priority;
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use crate::error::ApiError;
+
+/// The body of `POST /api/v1/submissions`.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
+#[schema(rename_all = "camelCase")]
+#[schema(examples(json!({"problem": "hello", "language": "python3", "source": "print(f'Hello, {input()}!')"})))]
+pub(crate) struct CreateBody {
+    /// Id of a problem.
+    #[schema(example = "hello")]
+    problem: String,
+    /// Id or alias of a language. Required except for submit-answer problems.
+    #[schema(example = "cpp")]
+    language: Option<String>,
+    /// A single source file. Use either `source` or `files`.
+    source: Option<String>,
+    /// The source files. Use either `source` or `files`.
+    files: Option<Vec<FileBody>>,
+    /// The main file or main class, if the language needs one.
+    entry_point: Option<String>,
+    /// Id of a contest. Requires `team`. The spellings `contestId`, `teamId`, `contest_id` and
+    /// `team_id` are also accepted.
+    contest: Option<String>,
+    /// Id of a team of the contest.
+    team: Option<String>,
+    /// `high`, `normal` or `low`. Contest submissions default to `high`.
+    priority: Option<Priority>,
+    /// Judges the samples only. Such a submission never counts, and has no `contest` and `team`.
+    samples_only: Option<bool>,
+    /// A webhook to notify about this submission.
+    webhook: Option<WebhookRequest>,
+}
+
+/// A file, such as a `.zip` or `.kpp` archive.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what an upload sends")]
+#[schema(value_type = String, format = Binary)]
+pub(crate) struct Archive(Vec<u8>);
+
+/// One file: text as `content`, or bytes as `contentBase64`.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes what `draft` reads")]
+#[schema(rename_all = "camelCase")]
+pub(crate) struct FileBody {
+    /// A bare file name.
+    name: String,
+    /// The content as text.
+    content: Option<String>,
+    /// The content in base64.
+    content_base64: Option<String>,
+}
+
+/// Parses the body. Also returns the unknown fields.
+pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
+    let mut fields = Fields::of(json, Names::AsGiven)?;
+    Ok((
+        Draft {
+            webhook: WebhookRequest::read(&mut fields)?,
+            ..Draft::new(fields.body()?)
+        },
+        fields.unread(),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use judging::drafts::Bounds;
+
+    use super::*;
+
+    fn parse(body: &[u8]) -> Result<(judging::drafts::Body, Vec<String>), ApiError> {
+        draft(judging::json::parse(body)?).map(|(draft, unknown)| (draft.body, unknown))
+    }
+
+    const BOUNDS: Bounds = Bounds {
+        source_bytes: 32,
+        files: 2,
+    };
+
+    fn check(body: &str, expected: Result<&[(&str, &str)], &str>) {
+        let outcome = parse(body.as_bytes())
+            .map(|(body, _)| body.source)
+            .and_then(|source| Ok(source.check(BOUNDS).map(|()| source)?))
+            .map(|source| source.into_files("main.cpp"));
+        match (outcome, expected) {
+            (Ok(files), Ok(expected)) => {
+                let files: Vec<(&str, &str)> = files
+                    .iter()
+                    .map(|file| {
+                        (
+                            file.name.as_str(),
+                            std::str::from_utf8(&file.content).unwrap(),
+                        )
+                    })
+                    .collect();
+                assert_eq!(files, expected, "{body}");
+            }
+            (Err(error), Err(code)) => assert_eq!(error.code(), code, "{body}"),
+            (outcome, _) => panic!("{body}: {outcome:?}"),
+        }
+    }
+
+    fn with(rest: &str) -> String {
+        format!(r#"{{"problem":"p","language":"cpp",{rest}}}"#)
+    }
+
+    #[test]
+    fn source_and_files_are_two_ways_to_say_the_same() {
+        check(
+            &with(r#""source":"int\nmain""#),
+            Ok(&[("main.cpp", "int\nmain")]),
+        );
+        check(
+            &with(r#""files":[{"name":"a.c","content":"x"}]"#),
+            Ok(&[("a.c", "x")]),
+        );
+        check(
+            &with(r#""files":[{"name":"a.c","contentBase64":"aGk="},{"name":"b.h","content":""}]"#),
+            Ok(&[("a.c", "hi"), ("b.h", "")]),
+        );
+    }
+
+    #[test]
+    fn bodies_come_as_editors_and_tools_write_them() {
+        check(
+            &format!("\u{feff}{}", with(r#""source":"x""#)),
+            Ok(&[("main.cpp", "x")]),
+        );
+        for encoded in ["aGk=", "aG\\nk=\\n", "aGk", " aG k= "] {
+            let files = format!(r#""files":[{{"name":"a.c","contentBase64":"{encoded}"}}]"#);
+            check(&with(&files), Ok(&[("a.c", "hi")]));
+        }
+        for id in ["", "Id", "_id"] {
+            let named = format!(
+                r#"{{"problem{id}":"p","language{id}":"c","contest{id}":"final","team{id}":"otters","source":""}}"#
+            );
+            let (body, _) = parse(named.as_bytes()).unwrap();
+            assert_eq!(
+                (body.problem.as_str(), body.language.as_deref()),
+                ("p", Some("c"))
+            );
+            assert_eq!(body.entry, Some(("final".into(), "otters".into())));
+        }
+    }
+
+    #[test]
+    fn what_is_wrong_has_a_stable_code() {
+        check("", Err("malformed_json"));
+        check("{", Err("malformed_json"));
+        check("\u{1}\u{2}garbage", Err("malformed_json"));
+        check("[]", Err("invalid_request"));
+        check("{}", Err("invalid_request"));
+        check(
+            r#"{"problem":1,"language":"c","source":""}"#,
+            Err("invalid_request"),
+        );
+        check(
+            &with(r#""priority":"urgent","source":"x""#),
+            Err("invalid_request"),
+        );
+        check(&with(r#""entryPoint":null"#), Err("invalid_request"));
+        check(&with(r#""source":"x","files":[]"#), Err("invalid_request"));
+        check(&with(r#""files":[]"#), Err("invalid_request"));
+        check(&with(r#""files":[{"name":"a"}]"#), Err("invalid_request"));
+        check(
+            &with(r#""files":[{"name":"a","contentBase64":"%"}]"#),
+            Err("invalid_request"),
+        );
+        check(&with(r#""source":"a\u0000b""#), Err("invalid_source"));
+        check(
+            &with(&format!(r#""source":"{}""#, "x".repeat(33))),
+            Err("source_too_large"),
+        );
+        let two = r#"{"name":"a","content":"x"},{"name":"a","content":"y"}"#;
+        check(
+            &with(&format!(r#""files":[{two}]"#)),
+            Err("invalid_file_name"),
+        );
+        let three =
+            r#"{"name":"a","content":"x"},{"name":"b","content":"y"},{"name":"c","content":"y"}"#;
+        check(
+            &with(&format!(r#""files":[{three}]"#)),
+            Err("invalid_request"),
+        );
+    }
+
+    #[test]
+    fn names_never_leave_their_directory() {
+        for name in [
+            "..",
+            ".",
+            "",
+            "../a",
+            "a/b",
+            "/etc/passwd",
+            "a\\\\b",
+            ".bashrc",
+            "a\\n",
+        ] {
+            check(
+                &with(&format!(r#""files":[{{"name":"{name}","content":""}}]"#)),
+                Err("invalid_file_name"),
+            );
+        }
+        for name in ["Main.java", "_x", "a..b", "2.py", "-rf", "a (1).c", "é"] {
+            check(
+                &with(&format!(r#""files":[{{"name":"{name}","content":""}}]"#)),
+                Ok(&[(name, "")]),
+            );
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn no_bytes_are_too_strange(bytes: Vec<u8>) {
+            if let Ok((body, _)) = parse(&bytes) { body.source.check(BOUNDS).ok();
+            }
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! A contest and its problems.
+
+use judging::drafts;
+use judging::drafts::Code;
+use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::body::check_id;
+use crate::files::FileState;
+use crate::schedule::{Phase, Schedule};
+use crate::settings::Settings;
+use crate::teams::{MAX_TEAMS, TeamStatus, Teams};
+
+/// A contest.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Contest {
+    /// The id used in URLs.
+    pub id: ContestId,
+    /// The name of the tenant that it belongs to.
+    pub tenant: String,
+    /// The id that its creator asked for, if `id` differs from it.
+    pub external_id: Option<String>,
+    /// Its name and rules.
+    pub settings: Settings,
+    /// Its times.
+    pub schedule: Schedule,
+    /// The problems, in the order of the scoreboard.
+    pub problems: Vec<ContestProblem>,
+    /// The teams.
+    pub teams: Teams,
+    /// The version of its file that was last applied, if it has a file.
+    pub file: Option<FileState>,
+}
+
+/// A problem of a contest.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ContestProblem {
+    /// The id of the problem package.
+    #[schema(value_type = String)]
+    pub id: ProblemId,
+    /// The label that teams see, such as `A`.
+    pub label: String,
+    /// The balloon colour, such as `#ff0000`.
+    pub rgb: Option<String>,
+    /// The name of the balloon colour.
+    pub color: Option<String>,
+    /// The points for solving a problem that has no scores of its own. The default is 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub points: Option<u32>,
+    /// Whether the operator listed it. The contest then restricts the problem, and its staff see
+    /// the problem's secrets, even if another tenant owns it.
+    #[serde(skip)]
+    pub is_granted: bool,
+}
+
+impl ContestProblem {
+    /// Returns the points for solving it, if it has no scores of its own.
+    #[must_use]
+    pub fn full_points(&self) -> u32 {
+        self.points.unwrap_or(100)
+    }
+}
+
+/// The reason why a contest rejects a submission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// The submission arrived before the start.
+    #[error("the contest has not begun")]
+    NotStarted,
+    /// The submission arrived during a pause.
+    #[error("the contest is paused")]
+    Paused,
+    /// The submission arrived at or after the end.
+    #[error("the contest is over")]
+    Over,
+    /// The problem is not part of the contest.
+    #[error("the problem is not part of the contest")]
+    UnknownProblem,
+    /// The team is not registered for the contest.
+    #[error("the team does not take part in the contest")]
+    UnknownTeam,
+    /// The team was disqualified.
+    #[error("the team is disqualified")]
+    Disqualified,
+}
+
+impl Contest {
+    /// Returns the phase at time `at`.
+    #[must_use]
+    pub fn phase(&self, at: Timestamp) -> Phase {
+        self.schedule.phase(at)
+    }
+
+    /// Returns whether the contest has started and not ended. It may be paused.
+    #[must_use]
+    pub fn is_open(&self, at: Timestamp) -> bool {
+        matches!(self.phase(at), Phase::Running | Phase::Frozen)
+    }
+
+    /// Checks that a submission by `team` for `problem`, received at `at`, belongs to this contest.
+    /// Before the start, the result does not depend on the problem, whose id is a secret.
+    ///
+    /// # Errors
+    /// Returns the reason why it does not.
+    pub fn admits(&self, team: &TeamId, problem: &ProblemId, at: Timestamp) -> Result<(), Refusal> {
+        match self.teams.get(team).map(|team| team.status) {
+            Some(TeamStatus::Disqualified) => return Err(Refusal::Disqualified),
+            None if !self.would_register(team) => return Err(Refusal::UnknownTeam),
+            _ => {}
+        }
+        match self.phase(at) {
+            Phase::Before => Err(Refusal::NotStarted),
+            _ if !self.lists(problem) => Err(Refusal::UnknownProblem),
+            Phase::Over => Err(Refusal::Over),
+            _ if self.schedule.is_paused(at) => Err(Refusal::Paused),
+            Phase::Running | Phase::Frozen => Ok(()),
+        }
+    }
+
+    /// Returns whether a first submission adds this team to the contest.
+    #[must_use]
+    pub fn would_register(&self, team: &TeamId) -> bool {
+        self.settings.open_registration
+            && self.teams.get(team).is_none()
+            && self.teams.len() < MAX_TEAMS
+            && check_id("team", team.as_str()).is_ok()
+    }
+
+    /// Returns the entry of a problem, which is listed under the id by which the tenant knows it.
+    #[must_use]
+    pub fn listing(&self, problem: &ProblemId) -> Option<&ContestProblem> {
+        let name = problem.name_for(&self.tenant);
+        self.problems.iter().find(|it| it.id.as_str() == name)
+    }
+
+    /// Returns whether the contest lists a problem.
+    #[must_use]
+    pub fn lists(&self, problem: &ProblemId) -> bool {
+        self.listing(problem).is_some()
+    }
+}
+
+/// Returns the default label of a problem: `A`, ..., `Z`, `AA`, `AB`, ...
+pub(crate) fn letters(index: usize) -> String {
+    let letter = char::from(b'A' + (index % 26) as u8);
+    if index < 26 {
+        letter.to_string()
+    } else {
+        format!("{}{letter}", letters(index / 26 - 1))
+    }
+}
+
+impl From<Refusal> for drafts::Refusal {
+    fn from(refusal: Refusal) -> Self {
+        let code = match refusal {
+            Refusal::NotStarted => Code::ContestNotStarted,
+            Refusal::Over => Code::ContestOver,
+            Refusal::UnknownProblem => Code::ProblemNotInContest,
+            Refusal::Paused => Code::ContestPaused,
+            Refusal::UnknownTeam | Refusal::Disqualified => Code::UnknownTeam,
+        };
+        Self::new(code, refusal.to_string())
+    }
+}

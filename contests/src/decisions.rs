@@ -1,0 +1,89 @@
+//! The jury's decisions about a contest as a whole: penalty time, and pauses of judging.
+//!
+//! Each is a [record](judging::records::DECISION) with the key `penalty/CONTEST/ID` or
+//! `pause/CONTEST/ID`.
+
+use std::collections::BTreeMap;
+
+use judging::ids::{ContestId, ProblemId, TeamId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+/// The beginning of the keys of penalties.
+pub const PENALTIES: &str = "penalty/";
+/// The beginning of the keys of pauses.
+pub const PAUSES: &str = "pause/";
+
+/// A decision about a contest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContestDecision {
+    /// What was decided.
+    pub effect: Effect,
+    /// Who decided it.
+    pub made: Signature,
+    /// Who has undone it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<Signature>,
+}
+
+/// The effect of a decision about a contest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "lowercase")]
+pub enum Effect {
+    /// Time is added to a team's total.
+    Penalty {
+        /// The team.
+        team: TeamId,
+        /// The added time.
+        minutes: u32,
+    },
+    /// The contest's submissions to a problem stay queued.
+    Pause {
+        /// The problem, as submissions name it.
+        problem: ProblemId,
+    },
+}
+
+/// Who did something, when and why.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signature {
+    /// The user.
+    pub by: UserId,
+    /// The time.
+    pub at: Timestamp,
+    /// The reason.
+    pub reason: String,
+}
+
+impl ContestDecision {
+    /// Returns the key of the record.
+    #[must_use]
+    pub fn key(&self, contest: &ContestId, id: &str) -> String {
+        match self.effect {
+            Effect::Penalty { .. } => format!("{PENALTIES}{contest}/{id}"),
+            Effect::Pause { .. } => format!("{PAUSES}{contest}/{id}"),
+        }
+    }
+
+    /// Returns whether this is a pause of the problem, even one that was undone.
+    #[must_use]
+    pub fn is_pause_of(&self, wanted: &ProblemId) -> bool {
+        matches!(&self.effect, Effect::Pause { problem } if problem == wanted)
+    }
+}
+
+/// Returns the minutes that are added to each team that ever had a penalty.
+#[must_use]
+pub fn penalty_minutes(decisions: &[ContestDecision]) -> BTreeMap<TeamId, u64> {
+    let mut sums = BTreeMap::<TeamId, u64>::new();
+    for decision in decisions {
+        if let Effect::Penalty { team, minutes } = &decision.effect {
+            let added = if decision.undone.is_none() {
+                *minutes
+            } else {
+                0
+            };
+            *sums.entry(team.clone()).or_default() += u64::from(added);
+        }
+    }
+    sums
+}

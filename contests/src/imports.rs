@@ -1,0 +1,127 @@
+//! Reads what organisers have into one [`Import`]: an ICPC contest package, a `contest.yaml`, or a
+//! spreadsheet of teams. The service layer compares it with what exists, and applies it.
+//!
+//! **Invariants**: reading goes on after an error, so that all errors are reported together. No
+//! message quotes a password. Nothing outside the directory of a package is read.
+
+mod contest_yaml;
+mod entries;
+mod lists;
+mod package;
+mod roster;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+pub use self::contest_yaml::Overrides;
+pub use self::lists::is_unsupported_account_type;
+use crate::logos::Logo;
+use crate::{ContestBody, ProblemEntry, TeamBody};
+
+/// The most messages of one kind that are kept.
+const MAX_NOTES: usize = 200;
+/// The most errors in one message.
+const SHOWN_ERRORS: usize = 20;
+
+/// The content of an organiser's files.
+#[derive(Default)]
+pub struct Import {
+    /// The settings and times, without problems and teams.
+    pub contest: ContestBody,
+    /// Replaces the list of problems, unless it is empty.
+    pub problems: Vec<ListedProblem>,
+    /// The teams to add or change.
+    pub teams: Vec<ListedTeam>,
+    /// The accounts to create.
+    pub accounts: Vec<ListedAccount>,
+    /// The logos of the teams, by their hash.
+    pub logos: BTreeMap<String, Logo>,
+    /// What is wrong or ignored.
+    pub notes: Notes,
+}
+
+/// A problem of an import.
+pub struct ListedProblem {
+    /// Its entry in the contest.
+    pub entry: ProblemEntry,
+    /// Replaces the time limit of its package.
+    pub time_limit_ms: Option<u32>,
+    /// The directory or archive of its package, if the import has one.
+    pub package: Option<PathBuf>,
+}
+
+/// A team of an import.
+pub struct ListedTeam {
+    /// Where it was found, such as `row 3`.
+    pub place: String,
+    /// Its fields. `logo` is a key of [`Import::logos`].
+    pub body: TeamBody,
+}
+
+/// An account of an import.
+pub struct ListedAccount {
+    /// Where it was found.
+    pub place: String,
+    /// Without one, a team's account is found or named by the team's id.
+    pub login: Option<String>,
+    /// Without one, a password is generated.
+    pub password: Option<String>,
+    /// What the account is for.
+    pub kind: AccountKind,
+}
+
+/// The purpose of an account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AccountKind {
+    /// It belongs to the team with this id.
+    Team(String),
+    /// It judges the contest.
+    Judge,
+    /// It manages the tenant.
+    Admin,
+}
+
+/// The errors and warnings about an import, each without repetitions.
+#[derive(Debug, Default)]
+pub struct Notes {
+    errors: Vec<String>,
+    /// What the organiser should know.
+    pub warnings: Vec<String>,
+}
+
+impl Notes {
+    /// Notes a reason why nothing may be imported.
+    pub fn error(&mut self, place: &str, what: impl std::fmt::Display) {
+        add(&mut self.errors, &format!("{place}: {what}"));
+    }
+
+    /// Notes something that does not stop the import.
+    pub fn warn(&mut self, sentence: impl AsRef<str>) {
+        add(&mut self.warnings, sentence.as_ref());
+    }
+
+    /// Checks that there was no error.
+    ///
+    /// # Errors
+    /// Returns a message with one line for each of the first errors.
+    pub fn check(&self) -> Result<(), String> {
+        let mut lines = Vec::from_iter(self.errors.iter().take(SHOWN_ERRORS).map(String::as_str));
+        lines.extend((self.errors.len() > SHOWN_ERRORS).then_some("and more"));
+        match lines.is_empty() {
+            true => Ok(()),
+            false => Err(format!("nothing was imported:\n{}", lines.join("\n"))),
+        }
+    }
+}
+
+fn add(all: &mut Vec<String>, sentence: &str) {
+    let sentence = match all.len() < MAX_NOTES {
+        true => format!("{sentence:.600}").replace(char::is_control, " "),
+        false => "further messages are left out".to_owned(),
+    };
+    if !all.contains(&sentence) {
+        all.push(sentence);
+    }
+}

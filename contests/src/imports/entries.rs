@@ -1,0 +1,141 @@
+//! Reads the maps in the YAML, JSON and TSV files of a contest package. A key is taken out when it
+//! is read, so that the rest can be reported as ignored.
+
+use judging::{text, yaml};
+use serde_json::{Map, Value};
+
+use super::Notes;
+use crate::sheets::{MAX_BYTES, MAX_ROWS};
+
+/// One map of a file.
+pub(super) struct Entry {
+    file: String,
+    /// The file and the position in it.
+    pub(super) place: String,
+    map: Map<String, Value>,
+}
+
+impl Entry {
+    pub(super) fn new(file: &str, place: String, map: Map<String, Value>) -> Self {
+        let plain = |(key, value): (String, _)| (key.to_lowercase().replace('-', "_"), value);
+        Self {
+            file: file.to_owned(),
+            place,
+            map: map.into_iter().map(plain).collect(),
+        }
+    }
+
+    /// Returns the value of the first of these synonyms that has one.
+    pub(super) fn take(&mut self, keys: &[&str]) -> Option<Value> {
+        let all = Vec::from_iter(keys.iter().filter_map(|key| self.map.remove(*key)));
+        all.into_iter().find(|it| !it.is_null() && *it != "")
+    }
+
+    /// Reads a value with `read`. `form` describes the values that it accepts.
+    pub(super) fn typed<T>(
+        &mut self,
+        keys: &[&str],
+        form: &str,
+        notes: &mut Notes,
+        read: impl FnOnce(&Value) -> Option<T>,
+    ) -> Option<T> {
+        let typed = read(&self.take(keys)?);
+        if typed.is_none() {
+            notes.error(&self.place, format!("{} must be {form}", keys[0]));
+        }
+        typed
+    }
+
+    pub(super) fn text(&mut self, keys: &[&str], notes: &mut Notes) -> Option<String> {
+        self.typed(keys, "text", notes, yaml::text)
+    }
+
+    pub(super) fn flag(&mut self, key: &str, notes: &mut Notes) -> Option<bool> {
+        self.typed(&[key], "true or false", notes, yaml::flag)
+    }
+
+    /// Reads a list of texts, or a single one.
+    pub(super) fn texts(&mut self, keys: &[&str], notes: &mut Notes) -> Option<Vec<String>> {
+        self.typed(keys, "a list of names", notes, |value| match value {
+            Value::Array(all) => all.iter().map(yaml::text).collect(),
+            one => Some(vec![yaml::text(one)?]),
+        })
+    }
+
+    /// Warns about the keys that were not read. `usual` are standard keys that need no warning.
+    pub(super) fn finish(self, usual: &[&str], notes: &mut Notes) {
+        for (key, value) in &self.map {
+            if !value.is_null() && !usual.contains(&key.as_str()) {
+                notes.warn(format!("{}: the key \"{key:.60}\" is ignored", self.file));
+            }
+        }
+    }
+}
+
+/// Decodes a file.
+pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
+    if bytes.len() > MAX_BYTES {
+        return Err(format!("it has more than {MAX_BYTES} bytes"));
+    }
+    let decoded = text::decode(bytes).map_err(|error| format!("it {error}"));
+    Ok(decoded?.0)
+}
+
+/// Parses a map or a list of maps.
+pub(super) fn parse(file: &str, text: &str) -> Result<Value, String> {
+    match serde_json::from_str(text) {
+        Ok(value) => return Ok(value),
+        Err(error) if file.ends_with(".json") => return Err(format!("not valid JSON: {error}")),
+        Err(_) => {}
+    }
+    // The message of the first parser does not quote the file.
+    let list = yaml::parse_list(text).map(Value::from);
+    list.or_else(|reason| yaml::parse(text).map(Value::from).map_err(|_| reason))
+}
+
+/// Returns the maps of a list, which may be the value of `key` in a map.
+pub(super) fn list(file: &str, key: &str, mut value: Value, notes: &mut Notes) -> Vec<Entry> {
+    let all = match value.get_mut(key).map(Value::take).unwrap_or(value) {
+        Value::Array(all) if all.len() <= MAX_ROWS => all,
+        Value::Object(map) if map.is_empty() => Vec::new(),
+        _ => {
+            notes.error(file, format!("expected a list of at most {MAX_ROWS} {key}"));
+            Vec::new()
+        }
+    };
+    let entry = |(number, value)| {
+        let place = format!("{file}, {key} entry {number}");
+        let map = match value {
+            Value::Object(map) => map,
+            // A list of ids.
+            id => Map::from_iter([("id".to_owned(), id)]),
+        };
+        Entry::new(file, place, map)
+    };
+    (1..).zip(all).map(entry).collect()
+}
+
+/// Reads an older list, which has a version line and columns in a fixed order, without quoting.
+pub(super) fn of_tsv(file: &str, text: &str, columns: &[&str], notes: &mut Notes) -> Vec<Entry> {
+    let is_version = |line: &str| {
+        let word = line.split_whitespace().next().unwrap_or_default();
+        ["file_version", "teams", "groups", "accounts"].contains(&&*word.to_lowercase())
+    };
+    let lines = (1..).zip(text.lines());
+    let lines = lines.filter(|(_, line)| !line.trim().is_empty());
+    let mut all = Vec::new();
+    for (number, line) in lines.skip_while(|(_, line)| is_version(line)) {
+        if all.len() == MAX_ROWS {
+            notes.error(file, format!("it has more than {MAX_ROWS} rows"));
+            break;
+        }
+        let place = format!("{file}, line {number}");
+        if !line.contains('\t') {
+            notes.error(&place, "the fields must be separated by tabs");
+        }
+        let cells = columns.iter().zip(line.split('\t'));
+        let map = cells.map(|(key, cell)| ((*key).to_owned(), cell.trim().into()));
+        all.push(Entry::new(file, place, map.collect()));
+    }
+    all
+}

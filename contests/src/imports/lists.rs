@@ -1,0 +1,253 @@
+//! Reads the problems, groups, organisations, teams and accounts of a contest package.
+
+use std::collections::HashMap;
+
+use judging::yaml;
+use serde_json::Value;
+
+use super::contest_yaml::as_in_json;
+use super::entries::Entry;
+use super::{AccountKind, ListedAccount, ListedProblem, ListedTeam, Notes};
+use crate::{MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
+
+/// The keys of the Contest API that describe something for which Gavel has no use.
+const USUAL: [&str; 24] = [
+    "id",
+    "icpc_id",
+    "uuid",
+    "name",
+    "label",
+    "type",
+    "sortorder",
+    "country",
+    "country_flag",
+    "country_subdivision",
+    "country_subdivision_flag",
+    "url",
+    "twitter_hashtag",
+    "twitter_account",
+    "logo",
+    "photo",
+    "video",
+    "members",
+    "person_id",
+    "test_data_count",
+    "package",
+    "statement",
+    "short_institution",
+    "location",
+];
+
+/// The groups and organisations to which teams refer, by id.
+#[derive(Default)]
+pub(super) struct Names {
+    /// The name, and whether the group is hidden.
+    groups: HashMap<String, (String, bool)>,
+    organizations: HashMap<String, String>,
+}
+
+impl Names {
+    pub(super) fn add_group(&mut self, mut entry: Entry, notes: &mut Notes) {
+        let id = required(&mut entry, &["id"], notes);
+        let name = entry.text(&["name"], notes).unwrap_or_else(|| id.clone());
+        let is_hidden = entry.flag("hidden", notes) == Some(true);
+        let is_hidden = (entry.flag("visible", notes) == Some(false)) || is_hidden;
+        self.groups.insert(id, (name, is_hidden));
+        entry.finish(&USUAL, notes);
+    }
+
+    pub(super) fn add_organization(&mut self, mut entry: Entry, notes: &mut Notes) {
+        let id = required(&mut entry, &["id"], notes);
+        let name = entry.text(&["formal_name", "name", "shortname"], notes);
+        self.organizations.insert(id.clone(), name.unwrap_or(id));
+        entry.finish(&USUAL, notes);
+    }
+}
+
+/// Whether this is an account type of the ICPC or of DOMjudge for which Gavel has no role.
+#[must_use]
+pub fn is_unsupported_account_type(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.starts_with("api_")
+        || [
+            "analyst",
+            "staff",
+            "balloon",
+            "clarification_rw",
+            "cds",
+            "judgehost",
+        ]
+        .contains(&&*name)
+}
+
+pub(super) fn problems(entries: Vec<Entry>, notes: &mut Notes) -> Vec<ListedProblem> {
+    if let Some(extra) = entries.get(MAX_PROBLEMS) {
+        notes.error(
+            &extra.place,
+            format!("a contest has at most {MAX_PROBLEMS} problems"),
+        );
+        return Vec::new();
+    }
+    let mut all = Vec::from_iter(entries.into_iter().map(|mut entry| {
+        let ordinal = entry.typed(&["ordinal"], "a whole number", notes, yaml::whole);
+        (ordinal, problem(entry, notes))
+    }));
+    if all.iter().all(|(ordinal, _)| ordinal.is_some()) {
+        all.sort_by_key(|(ordinal, _)| *ordinal);
+    }
+    all.into_iter().map(|(_, problem)| problem).collect()
+}
+
+fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
+    let label = entry.text(&["label", "letter"], notes);
+    let id = entry.text(&["id", "short_name", "shortname"], notes);
+    let id = id.or(label.clone()).unwrap_or_default();
+    if !is_problem_id(&id) {
+        notes.error(
+            &entry.place,
+            "id must be 1 to 100 letters, digits, '_', '.' or '-'",
+        );
+    }
+    let mut color = entry.text(&["color", "colour"], notes);
+    let in_color = color.take_if(|it| it.starts_with('#'));
+    let rgb = entry.text(&["rgb"], notes).or(in_color).map(|text| {
+        let digits = text.trim_start_matches('#');
+        match digits.len() {
+            3 => format!(
+                "#{}",
+                String::from_iter(digits.chars().flat_map(|it| [it; 2]))
+            ),
+            _ => format!("#{digits}"),
+        }
+    });
+    let whole = |value: &Value| u32::try_from(yaml::whole(value)?).ok();
+    let seconds = |value: &Value| yaml::number(value).filter(|it| (0.001..1e6).contains(it));
+    let limit = entry.typed(&["time_limit", "timelimit"], "seconds", notes, seconds);
+    let points = entry.typed(&["points"], "a whole number", notes, whole);
+    entry.finish(&USUAL, notes);
+    ListedProblem {
+        entry: ProblemEntry {
+            id,
+            label,
+            rgb,
+            color,
+            points,
+        },
+        time_limit_ms: limit.map(|seconds| (seconds * 1000.0).round() as u32),
+        package: None,
+    }
+}
+
+/// Reads a team. Also returns the id of its organisation.
+pub(super) fn team(
+    mut entry: Entry,
+    names: &Names,
+    notes: &mut Notes,
+) -> (ListedTeam, Option<String>) {
+    let (id, place) = (required(&mut entry, &["id"], notes), entry.place.clone());
+    let mut is_hidden = entry.flag("hidden", notes) == Some(true);
+    let mut groups = entry.texts(&["groups"], notes);
+    for id in entry
+        .texts(&["group_ids", "group_id"], notes)
+        .unwrap_or_default()
+    {
+        match names.groups.get(&id) {
+            Some((_, true)) => is_hidden = true,
+            Some((name, false)) => groups.get_or_insert_default().push(name.clone()),
+            None if names.groups.is_empty() => {
+                notes.warn("there is no list of groups, so the teams' group ids are ignored");
+            }
+            // The group may have been meant to hide the team.
+            None => notes.error(&place, format!("there is no group {id:?}")),
+        }
+    }
+    let organization_id = entry.text(&["organization_id"], notes);
+    let organization = entry
+        .text(&["organization", "affiliation"], notes)
+        .or_else(|| {
+            let id = organization_id.as_ref()?;
+            let name = names.organizations.get(id).cloned();
+            if name.is_none() {
+                notes.warn(format!(
+                    "there is no organization {id:?}, so its id is its name"
+                ));
+            }
+            name.or(Some(id.clone()))
+        });
+    // The Contest API has coordinates here, to which DOMjudge adds a description.
+    let location = entry.take(&["location", "room"]);
+    let location = location.and_then(|it| yaml::text(it.get("description").unwrap_or(&it)));
+    let statuses = "ranked, unranked, hidden or disqualified";
+    let status = entry.typed(&["status"], statuses, notes, as_in_json);
+    let body = TeamBody {
+        id: Some(id),
+        name: entry.text(&["display_name", "name"], notes),
+        status: status.or(is_hidden.then_some(TeamStatus::Hidden)),
+        organization,
+        groups,
+        location,
+        logo: None,
+    };
+    entry.finish(&USUAL, notes);
+    (ListedTeam { place, body }, organization_id)
+}
+
+/// Reads an account, unless its type is unsupported. `by_number` has the teams with numeric ids.
+pub(super) fn account(
+    mut entry: Entry,
+    by_number: &HashMap<u64, String>,
+    notes: &mut Notes,
+) -> Option<ListedAccount> {
+    let login = required(&mut entry, &["username", "id"], notes);
+    let (place, team) = (entry.place.clone(), entry.text(&["team_id", "team"], notes));
+    let password = entry.text(&["password"], notes);
+    let kind = entry
+        .text(&["type", "role"], notes)
+        .map(|it| it.to_lowercase());
+    entry.finish(&USUAL, notes);
+    let kind = match kind.as_deref().unwrap_or("team") {
+        "judge" | "jury" => AccountKind::Judge,
+        "admin" => AccountKind::Admin,
+        "team" => {
+            // The older format has the number of the team only in the name: `team-007`.
+            let number = login.trim_start_matches(|it: char| !it.is_ascii_digit());
+            let numbered = number.parse().ok().and_then(|it| by_number.get(&it));
+            let team = team.or(numbered.cloned());
+            if team.is_none() {
+                notes.error(
+                    &place,
+                    "team_id is missing, and the name has no team's number",
+                );
+            }
+            AccountKind::Team(team?)
+        }
+        other if is_unsupported_account_type(other) => {
+            notes.warn(format!(
+                "the account {login} is left out: Gavel has no type {other}"
+            ));
+            return None;
+        }
+        _ => {
+            notes.error(&place, "type must be team, judge, admin, analyst or staff");
+            return None;
+        }
+    };
+    Some(ListedAccount {
+        place,
+        login: Some(login),
+        password,
+        kind,
+    })
+}
+
+pub(super) fn is_problem_id(id: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
+    (1..=100).contains(&id.len()) && id.bytes().all(is_allowed) && !id.starts_with(['.', '-'])
+}
+
+fn required(entry: &mut Entry, keys: &[&str], notes: &mut Notes) -> String {
+    entry.text(keys, notes).unwrap_or_else(|| {
+        notes.error(&entry.place, format!("{} is missing", keys[0]));
+        String::new()
+    })
+}

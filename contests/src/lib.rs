@@ -1,0 +1,37 @@
+//! Contests: their settings, schedule, problems and teams.
+//!
+//! A contest is stored as [`records`]. It is changed by a request ([`ContestBody`], or an action of
+//! its [`Schedule`]) or by a new version of its file ([`ContestFile`]).
+
+#![forbid(unsafe_code)]
+
+mod body;
+mod contest;
+pub mod contest_api;
+pub mod decisions;
+pub mod feed_replay;
+mod feedback;
+mod files;
+pub mod imports;
+pub mod logos;
+mod reading;
+pub mod records;
+mod schedule;
+pub mod scoreboards;
+mod settings;
+pub mod sheets;
+mod teams;
+#[cfg(test)]
+mod tests;
+
+pub use self::body::{
+    ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_text,
+    parse_json,
+};
+pub use self::contest::{Contest, ContestProblem, Refusal};
+pub use self::feedback::Feedback;
+pub use self::files::{ContestFile, FileState, Sighting, named_problems};
+pub use self::reading::ContestErrors;
+pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
+pub use self::settings::{Medals, Scoring, Settings};
+pub use self::teams::{JURY_TEAM, MAX_TEAMS, Team, TeamStatus, Teams};

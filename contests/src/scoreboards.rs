@@ -1,0 +1,311 @@
+//! The scoreboard of a contest, updated incrementally.
+//!
+//! There are two boards. The jury's board shows everything. The public board leaves out hidden
+//! teams, and shows submissions received after the freeze as pending until the thaw.
+//! [`Scoreboard::changes`] returns the rows that changed since its last call.
+//!
+//! **Invariant**: In whatever order changes and edits arrive, the boards equal those computed from
+//! scratch from the same contest, submissions and final verdicts.
+//!
+//! These ICPC rules (CCS Requirements, "Scoring Data Generation") are easy to get wrong:
+//!
+//! - Time is counted in whole minutes, rounded down.
+//! - Submissions after the first accepted one are ignored.
+//! - CE and JE never add penalty time, and JE counts as pending.
+//! - If a rejudge accepts an earlier submission, the solve time moves back and later submissions
+//!   are ignored (DOMjudge issue 2883).
+
+mod attempts;
+mod board;
+#[cfg(test)]
+mod naive;
+mod outcome;
+mod ranking;
+mod resolving;
+mod rows;
+mod supplement;
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use judging::ids::{JudgementId, ProblemId, SubmissionId, TeamId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use self::board::Board;
+pub use self::outcome::Outcome;
+pub use self::resolving::{Resolution, ResolverStep};
+pub use self::rows::{Cell, GroupRank, Medal, Row};
+pub use self::supplement::Supplement;
+use crate::Contest;
+
+/// Both boards of a contest.
+#[derive(Clone, Debug)]
+pub struct Scoreboard {
+    history: History,
+    jury: Board,
+    public: Board,
+}
+
+/// Everything from which a scoreboard is computed. It includes the submissions that do not count,
+/// because an edit of the contest can make them count.
+#[derive(Clone, Debug)]
+pub struct History {
+    contest: Arc<Contest>,
+    entries: HashMap<SubmissionId, Arc<Entry>>,
+    /// The minutes that the jury added to the time of teams.
+    penalties: HashMap<TeamId, u64>,
+    is_thawed: bool,
+}
+
+/// A submission to the contest.
+#[derive(Clone, Debug)]
+struct Entry {
+    team: TeamId,
+    problem: ProblemId,
+    at: Timestamp,
+    /// The generation and outcome of the newest judgement.
+    judged: Option<(u32, Arc<Outcome>)>,
+}
+
+/// Selects the jury's or the public scoreboard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum View {
+    /// The jury's scoreboard, which shows all results.
+    Jury,
+    /// The public scoreboard, which hides results during the freeze.
+    Public,
+}
+
+/// An event that affects a scoreboard.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Change {
+    /// A submission was received.
+    Submitted {
+        /// The submission.
+        submission: SubmissionId,
+        /// The team that submitted it.
+        team: TeamId,
+        /// The problem.
+        problem: ProblemId,
+        /// When it was received.
+        at: Timestamp,
+    },
+    /// A judgement finished. It replaces the previous one, unless that has a higher generation.
+    Judged {
+        /// The judgement.
+        judgement: JudgementId,
+        /// Its verdict and score.
+        outcome: Outcome,
+    },
+    /// A submission was cancelled, and is removed as if it had never been received.
+    Withdrawn {
+        /// The submission.
+        submission: SubmissionId,
+    },
+    /// The penalty time that the jury has added to a team changed.
+    Penalised {
+        /// The team.
+        team: TeamId,
+        /// The sum of all added penalties.
+        minutes: u64,
+    },
+    /// The public scoreboard was unfrozen.
+    Thawed,
+}
+
+impl History {
+    /// Returns the scoreboard with only the submissions received before `until`.
+    #[must_use]
+    pub fn until(mut self, until: Timestamp) -> Scoreboard {
+        self.entries.retain(|_, entry| entry.at < until);
+        Scoreboard::of(self)
+    }
+
+    /// Returns the entries, oldest first. Applying them in this order takes linear time.
+    fn in_order(&self) -> Vec<(SubmissionId, &Entry)> {
+        let mut all = Vec::from_iter(self.entries.iter().map(|(id, entry)| (*id, &**entry)));
+        all.sort_unstable_by_key(|(id, entry)| (entry.at, *id));
+        all
+    }
+}
+
+impl Scoreboard {
+    /// An empty board: all teams share rank 1.
+    #[must_use]
+    pub fn new(contest: Arc<Contest>) -> Self {
+        Self::of(History {
+            contest,
+            entries: HashMap::new(),
+            penalties: HashMap::new(),
+            is_thawed: false,
+        })
+    }
+
+    /// Computes the boards from scratch.
+    #[must_use]
+    pub fn of(history: History) -> Self {
+        Self {
+            jury: Board::new(&history, View::Jury),
+            public: Board::new(&history, View::Public),
+            history,
+        }
+    }
+
+    /// The contest.
+    #[must_use]
+    pub fn contest(&self) -> &Arc<Contest> {
+        &self.history.contest
+    }
+
+    /// Returns what the boards are computed from.
+    #[must_use]
+    pub fn history(&self) -> &History {
+        &self.history
+    }
+
+    /// Returns whether the public board has been thawed.
+    #[must_use]
+    pub fn is_thawed(&self) -> bool {
+        self.history.is_thawed
+    }
+
+    /// Returns the problem of a submission to this contest.
+    #[must_use]
+    pub fn problem_of(&self, submission: SubmissionId) -> Option<&ProblemId> {
+        Some(&self.history.entries.get(&submission)?.problem)
+    }
+
+    /// Returns whether any team of the contest has submitted during it.
+    #[must_use]
+    pub fn has_submissions(&self) -> bool {
+        self.jury.has_submissions()
+    }
+
+    /// Returns the submissions that would count but have no verdict or a judge error, oldest first.
+    #[must_use]
+    pub fn unsettled(&self) -> Vec<SubmissionId> {
+        self.jury.unsettled()
+    }
+
+    /// Replaces the contest by an edited one. Returns true if the rows were recomputed, and the
+    /// indices of teams may have changed. Teams that are merely added get the next indices.
+    pub fn edit(&mut self, contest: Arc<Contest>, now: Timestamp) -> bool {
+        let old = std::mem::replace(&mut self.history.contest, Arc::clone(&contest));
+        let changes = contest.teams.changes_since(&old.teams);
+        let only_adds = changes.iter().all(|[before, _]| before.is_none())
+            && (&old.settings, &old.schedule) == (&contest.settings, &contest.schedule)
+            && (&old.tenant, &old.problems) == (&contest.tenant, &contest.problems);
+        if !only_adds {
+            self.history.is_thawed = contest.schedule.is_thawed(now);
+            self.jury = Board::new(&self.history, View::Jury);
+            self.public = Board::new(&self.history, View::Public);
+            return true;
+        }
+        for team in changes.into_iter().filter_map(|[_, team]| team) {
+            self.jury.add_team(team, &self.history);
+            self.public.add_team(team, &self.history);
+        }
+        false
+    }
+
+    /// Applies a change. Judgements of unknown submissions are ignored.
+    pub fn apply(&mut self, change: &Change) {
+        match change {
+            Change::Submitted {
+                submission,
+                team,
+                problem,
+                at,
+            } if !self.history.entries.contains_key(submission) => {
+                let entry = Entry {
+                    team: team.clone(),
+                    problem: problem.clone(),
+                    at: *at,
+                    judged: None,
+                };
+                self.put(*submission, entry);
+            }
+            Change::Submitted { .. } => {}
+            Change::Judged { judgement, outcome } => {
+                let entry = self.history.entries.get(&judgement.submission);
+                let newest = |entry: &Entry| entry.judged.as_ref().map_or(0, |it| it.0);
+                if let Some(entry) = entry.filter(|it| newest(it) <= judgement.generation) {
+                    let entry = Entry {
+                        judged: Some((judgement.generation, Arc::new(outcome.clone()))),
+                        ..Entry::clone(entry)
+                    };
+                    self.put(judgement.submission, entry);
+                }
+            }
+            Change::Withdrawn { submission } => {
+                if let Some(entry) = self.history.entries.remove(submission) {
+                    self.jury.update(*submission, &entry, &self.history);
+                    self.public.update(*submission, &entry, &self.history);
+                }
+            }
+            Change::Penalised { team, minutes } => {
+                self.history.penalties.insert(team.clone(), *minutes);
+                self.jury.penalise(team, &self.history);
+                self.public.penalise(team, &self.history);
+            }
+            Change::Thawed => {
+                self.history.is_thawed = true;
+                for (id, entry) in self.history.in_order() {
+                    self.public.update(id, entry, &self.history);
+                }
+            }
+        }
+    }
+
+    /// Returns a number that grows whenever a row of a board changes, apart from its ranks.
+    #[must_use]
+    pub fn revision(&self, view: View) -> u64 {
+        self.board(view).revision()
+    }
+
+    /// Returns whether any row of a board has changed since the last call to
+    /// [`Scoreboard::changes`].
+    #[must_use]
+    pub fn has_changed(&self, view: View) -> bool {
+        self.board(view).has_changed()
+    }
+
+    /// Returns the rows whose content or rank changed since the last call, best first, with the
+    /// indices of their teams. Unlike applying a change, this takes time linear in the number of
+    /// teams.
+    pub fn changes(&mut self, view: View) -> Vec<(usize, Row)> {
+        match view {
+            View::Jury => self.jury.changes(&self.history.contest),
+            View::Public => self.public.changes(&self.history.contest),
+        }
+    }
+
+    /// Returns all rows of a board, best first. Tied teams are sorted by name.
+    #[must_use]
+    pub fn rows(&self, view: View) -> Vec<Row> {
+        self.board(view).rows(&self.history.contest)
+    }
+
+    /// Returns the indices of the teams, in the order of [`Scoreboard::rows`].
+    #[must_use]
+    pub fn order(&self, view: View) -> &[usize] {
+        self.board(view).order()
+    }
+
+    fn board(&self, view: View) -> &Board {
+        match view {
+            View::Jury => &self.jury,
+            View::Public => &self.public,
+        }
+    }
+
+    fn put(&mut self, id: SubmissionId, entry: Entry) {
+        let entry = Arc::new(entry);
+        self.history.entries.insert(id, Arc::clone(&entry));
+        self.jury.update(id, &entry, &self.history);
+        self.public.update(id, &entry, &self.history);
+    }
+}

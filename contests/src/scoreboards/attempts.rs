@@ -1,0 +1,218 @@
+//! The submissions of one team to one problem, and what they are worth under each set of rules.
+//!
+//! A change takes logarithmic time, plus the time to pass the submissions between the old and the
+//! new deciding one. The total cost is therefore near linear even if one team makes all
+//! submissions.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::sync::Arc;
+
+use judging::ids::{SubmissionId, Timestamp};
+use judging::verdicts::Verdict;
+
+use super::Outcome;
+use crate::Scoring;
+
+/// Orders submissions: by time received, then by id.
+pub(super) type Moment = (Timestamp, SubmissionId);
+/// A score in millionths, so that sums are exact and equal scores tie.
+pub(super) type Points = i128;
+/// The outcome of a submission, or `None` if it is pending, hidden or a judge error.
+pub(super) type Attempt = Option<Arc<Outcome>>;
+/// Submissions with the highest points first, and the earliest among equals.
+type Best = BTreeSet<(Reverse<Points>, Moment)>;
+
+/// How one problem is scored.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rule {
+    pub(super) scoring: Scoring,
+    /// The points for an accepted submission without a score.
+    pub(super) points: u32,
+}
+
+/// What the attempts are worth.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Worth {
+    pub(super) judged: u32,
+    pub(super) penalised: u32,
+    pub(super) pending: u32,
+    pub(super) solved: bool,
+    pub(super) points: Points,
+    /// When the points were reached.
+    pub(super) at: Option<Timestamp>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Attempts {
+    all: BTreeMap<Moment, Attempt>,
+    /// The submissions with points.
+    best: Best,
+    /// Only for [`Scoring::IoiLast`]: the judged submissions that compile.
+    compiled: BTreeSet<Moment>,
+    /// Only for [`Scoring::Ioi`].
+    subtasks: BTreeMap<String, Best>,
+    total: Counts,
+    /// The first of `best`.
+    deciding: Option<Moment>,
+    /// The counts of the submissions after `deciding`.
+    later: Counts,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Counts {
+    judged: u32,
+    compiled: u32,
+    pending: u32,
+}
+
+/// Subtasks are counted in finer units than [`Points`], so that three thirds add up to the whole.
+const SUBTASK_UNITS: Points = 10_000;
+
+pub(super) fn to_points(score: f64) -> Points {
+    // The bound keeps the sum over all problems and subtasks far from an overflow.
+    (score.clamp(0.0, 1e24) * 1e6).round() as Points
+}
+
+pub(super) fn to_score(points: Points) -> f64 {
+    points as f64 / 1e6
+}
+
+impl Rule {
+    /// Returns the points of a submission. Under ICPC rules every success has the same.
+    fn points(self, outcome: &Outcome) -> Points {
+        match (outcome.verdict, self.scoring) {
+            (Verdict::Ac, Scoring::Icpc) => {
+                Outcome::is_enough(outcome.score, outcome.required_score()).into()
+            }
+            (Verdict::Ac, _) => to_points(outcome.score.unwrap_or(self.points.into())),
+            _ => 0,
+        }
+    }
+
+    /// Whether a submission solves the problem by itself.
+    pub(super) fn solves(self, outcome: &Outcome) -> bool {
+        self.is_full(self.points(outcome), outcome)
+    }
+
+    fn is_full(self, points: Points, outcome: &Outcome) -> bool {
+        let most = outcome.max_score.filter(|_| self.scoring != Scoring::Icpc);
+        points > 0 && most.is_none_or(|most| points >= to_points(most))
+    }
+}
+
+impl Counts {
+    fn add(&mut self, attempt: &Attempt, by: i32) {
+        let count = |count: &mut u32| *count = count.saturating_add_signed(by);
+        match attempt {
+            None => count(&mut self.pending),
+            Some(outcome) => {
+                count(&mut self.judged);
+                if outcome.verdict != Verdict::Ce {
+                    count(&mut self.compiled);
+                }
+            }
+        }
+    }
+}
+
+impl Attempts {
+    /// Adds or replaces a submission, or removes it if `attempt` is `None`.
+    pub(super) fn set(&mut self, rule: Rule, moment: Moment, attempt: Option<Attempt>) {
+        if let Some(old) = self.all.remove(&moment) {
+            self.index(rule, moment, &old, false);
+        }
+        if let Some(new) = attempt {
+            self.index(rule, moment, &new, true);
+            self.all.insert(moment, new);
+        }
+        let deciding = self.best.first().map(|(_, moment)| *moment);
+        // Without a deciding submission, none is later.
+        let (range, by) = match (std::mem::replace(&mut self.deciding, deciding), deciding) {
+            (old, new) if old == new => return,
+            (Some(old), Some(new)) if old < new => ((Excluded(old), Included(new)), -1),
+            (Some(old), Some(new)) => ((Excluded(new), Included(old)), 1),
+            (None, Some(new)) => ((Excluded(new), Unbounded), 1),
+            (_, None) => return self.later = Counts::default(),
+        };
+        for (_, attempt) in self.all.range(range) {
+            self.later.add(attempt, by);
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    pub(super) fn pending(&self) -> impl Iterator<Item = Moment> {
+        let pending = self.all.iter().filter(|(_, attempt)| attempt.is_none());
+        pending.map(|(moment, _)| *moment)
+    }
+
+    pub(super) fn worth(&self, rule: Rule) -> Worth {
+        let counted = match rule.scoring {
+            Scoring::IoiLast => self.compiled.last().copied(),
+            _ => self.deciding,
+        };
+        let outcome = counted.and_then(|moment| self.all.get(&moment)?.as_ref());
+        let mut points = outcome.map_or(0, |it| rule.points(it));
+        let mut at = counted.map(|moment| moment.0);
+        let parts = self.subtasks.values().filter_map(Best::first);
+        let sum: Points = parts.clone().map(|(points, _)| points.0).sum();
+        let sum = (sum + SUBTASK_UNITS / 2) / SUBTASK_UNITS;
+        if sum > points {
+            (points, at) = (sum, parts.map(|(_, moment)| moment.0).max());
+        }
+        let ignored = match rule.scoring {
+            Scoring::Icpc => self.later,
+            _ => Counts::default(),
+        };
+        let penalised = match rule.scoring {
+            Scoring::Icpc | Scoring::Atcoder => {
+                self.total.compiled - self.later.compiled - u32::from(self.deciding.is_some())
+            }
+            Scoring::Ioi | Scoring::IoiBest | Scoring::IoiLast => 0,
+        };
+        Worth {
+            judged: self.total.judged - ignored.judged,
+            pending: self.total.pending - ignored.pending,
+            penalised,
+            solved: outcome.is_some_and(|it| rule.is_full(points, it)),
+            at: at.filter(|_| points > 0),
+            points,
+        }
+    }
+
+    fn index(&mut self, rule: Rule, moment: Moment, attempt: &Attempt, is_added: bool) {
+        let by = if is_added { 1 } else { -1 };
+        self.total.add(attempt, by);
+        if self.deciding.is_some_and(|deciding| moment > deciding) {
+            self.later.add(attempt, by);
+        }
+        let Some(outcome) = attempt else { return };
+        let points = rule.points(outcome);
+        if rule.scoring == Scoring::IoiLast && outcome.verdict != Verdict::Ce {
+            toggle(&mut self.compiled, moment, is_added);
+        }
+        if points == 0 {
+            return;
+        }
+        toggle(&mut self.best, (Reverse(points), moment), is_added);
+        if rule.scoring == Scoring::Ioi {
+            for (name, score) in outcome.subtasks.iter().filter(|(_, score)| *score > 0.0) {
+                let best = self.subtasks.entry(name.clone()).or_default();
+                let units = (score.min(1e22) * 1e6 * SUBTASK_UNITS as f64).round() as Points;
+                toggle(best, (Reverse(units), moment), is_added);
+            }
+        }
+    }
+}
+
+fn toggle<T: Ord>(set: &mut BTreeSet<T>, item: T, is_added: bool) {
+    if is_added {
+        set.insert(item);
+    } else {
+        set.remove(&item);
+    }
+}

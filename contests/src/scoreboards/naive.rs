@@ -1,0 +1,344 @@
+//! Compares the incremental scoreboard with a naive one, for random histories of submissions,
+//! rejudges, cancellations and edits under each set of rules.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use judging::verdicts::Verdict;
+use proptest::prelude::*;
+use uuid::Uuid;
+
+use super::tests::{MINUTE, contest, ended, scored, submitted};
+use super::*;
+use crate::{Action, Medals, Scoring, Team, TeamStatus};
+
+const TEAMS: [&str; 4] = ["x", "a", "n", "late"];
+const PROBLEMS: [&str; 2] = ["p", "q"];
+const RULES: [Scoring; 5] = [
+    Scoring::Icpc,
+    Scoring::Ioi,
+    Scoring::IoiBest,
+    Scoring::IoiLast,
+    Scoring::Atcoder,
+];
+const STATUSES: [TeamStatus; 3] = [TeamStatus::Ranked, TeamStatus::Unranked, TeamStatus::Hidden];
+
+#[derive(Clone, Debug)]
+enum Step {
+    /// A team, a problem and a time in units of 20 seconds.
+    Submit(usize, usize, i64),
+    Judge(prop::sample::Index, Outcome),
+    Withdraw(prop::sample::Index),
+    /// Pauses for this many minutes, 30 minutes after the previous pause.
+    Pause(i64),
+    Extend(u64),
+    /// Adds a team or sets its status. `None` removes it.
+    Team(usize, Option<usize>),
+    RemoveProblem,
+    Penalise(usize, u64),
+    Thaw,
+}
+
+#[derive(Clone, Debug)]
+struct Try {
+    team: &'static str,
+    problem: &'static str,
+    at: i64,
+    outcome: Option<Outcome>,
+}
+
+/// What the naive computation knows.
+struct World {
+    contest: Contest,
+    tries: BTreeMap<u128, Try>,
+    penalties: HashMap<&'static str, u64>,
+    is_thawed: bool,
+    clock: i64,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    use Verdict::{Ac, Ce, Je, Wa};
+    let subtasks = (prop::sample::select(&[0, 10, 30][..]), any::<bool>());
+    let outcome = prop_oneof![
+        prop::sample::select(&[Ac, Wa, Wa, Ce, Je][..]).prop_map(Outcome::from),
+        subtasks.prop_map(|(first, second)| scored(&[first, 70 * u8::from(second)])),
+    ];
+    prop_oneof![
+        10 => (0..4usize, 0..2usize, -3..1000i64).prop_map(|(t, p, at)| Step::Submit(t, p, at)),
+        14 => (any::<prop::sample::Index>(), outcome).prop_map(|(n, it)| Step::Judge(n, it)),
+        1 => any::<prop::sample::Index>().prop_map(Step::Withdraw),
+        1 => (1..20i64).prop_map(Step::Pause),
+        1 => (1..20u64).prop_map(Step::Extend),
+        2 => (0..4usize, prop::option::of(0..3usize)).prop_map(|(t, it)| Step::Team(t, it)),
+        1 => (0..4usize, 0..50u64).prop_map(|(team, minutes)| Step::Penalise(team, minutes)),
+        1 => prop_oneof![1 => Just(Step::RemoveProblem), 3 => Just(Step::Thaw)],
+    ]
+}
+
+impl World {
+    /// Applies a step to both computations. Returns whether the rows were recomputed.
+    fn play(&mut self, number: u128, step: Step, board: &mut Scoreboard) -> bool {
+        let ids = Vec::from_iter(self.tries.keys().copied());
+        let change = match step {
+            Step::Submit(team, problem, at) => {
+                let (team, problem, at) = (TEAMS[team], PROBLEMS[problem], at * 20_000);
+                let new = Try {
+                    team,
+                    problem,
+                    at,
+                    outcome: None,
+                };
+                self.tries.insert(number, new);
+                submitted(number, team, problem, at)
+            }
+            Step::Judge(..) | Step::Withdraw(_) if ids.is_empty() => return false,
+            Step::Judge(which, outcome) => {
+                self.tries.get_mut(which.get(&ids)).unwrap().outcome = Some(outcome.clone());
+                ended(*which.get(&ids), number as u32, outcome)
+            }
+            Step::Withdraw(which) => {
+                self.tries.remove(which.get(&ids));
+                let submission = SubmissionId(Uuid::from_u128(*which.get(&ids)));
+                Change::Withdrawn { submission }
+            }
+            Step::Penalise(team, minutes) => {
+                self.penalties.insert(TEAMS[team], minutes);
+                let team = TEAMS[team].into();
+                Change::Penalised { team, minutes }
+            }
+            Step::Thaw => {
+                self.is_thawed = true;
+                Change::Thawed
+            }
+            edit => {
+                self.edit(edit);
+                let is_new = board.edit(Arc::new(self.contest.clone()), Timestamp(0));
+                self.is_thawed &= !is_new;
+                return is_new;
+            }
+        };
+        board.apply(&change);
+        false
+    }
+
+    fn edit(&mut self, step: Step) {
+        let schedule = &mut self.contest.schedule;
+        match step {
+            Step::Pause(minutes) if self.clock < 200 => {
+                for (action, wait) in [(Action::Pause, 30), (Action::Resume, minutes)] {
+                    self.clock += wait;
+                    let now = Timestamp(self.clock * MINUTE);
+                    schedule.act(action, now).unwrap();
+                }
+            }
+            Step::Extend(minutes) => {
+                let by = Action::Extend(Duration::from_secs(minutes * 60));
+                schedule.act(by, Timestamp(self.clock * MINUTE)).unwrap();
+            }
+            Step::Team(team, None) => drop(self.contest.teams.remove(&TEAMS[team].into())),
+            Step::Team(team, Some(status)) => self.contest.teams.put(Team {
+                status: STATUSES[status],
+                groups: vec![format!("g{}", team % 2)],
+                ..Team::new(TEAMS[team].into(), 0)
+            }),
+            Step::RemoveProblem => self.contest.problems.truncate(1),
+            _ => {}
+        }
+    }
+
+    /// Counts the seconds before `at` that are in no pause.
+    fn seconds(&self, at: i64) -> u64 {
+        let schedule = &self.contest.schedule;
+        let ticks = (0..at / 20_000).filter(|tick| !schedule.is_paused(Timestamp(tick * 20_000)));
+        ticks.count() as u64 * 20
+    }
+
+    /// Returns the tries that count, oldest first, with the outcomes that a view shows.
+    fn visible(&self, view: View, problem: &str) -> Vec<Try> {
+        let schedule = &self.contest.schedule;
+        let counts = |it: &&Try| it.problem == problem && (0..schedule.end.0).contains(&it.at);
+        let mut tries: Vec<_> = self.tries.values().filter(counts).cloned().collect();
+        tries.sort_by_key(|it| it.at);
+        for it in &mut tries {
+            let is_late = schedule.freeze.is_some_and(|freeze| it.at >= freeze.0);
+            let is_hidden = view == View::Public && is_late && !self.is_thawed;
+            it.outcome
+                .take_if(|it| is_hidden || it.verdict == Verdict::Je);
+        }
+        tries
+    }
+
+    fn points(&self, it: &Try) -> f64 {
+        let usual = if it.problem == "q" { 40.0 } else { 100.0 };
+        let accepted = it.outcome.as_ref().filter(|it| it.verdict == Verdict::Ac);
+        let points = accepted.map_or(0.0, |it| it.score.unwrap_or(usual));
+        match self.contest.settings.scoring {
+            Scoring::Icpc => points.min(1.0),
+            _ => points,
+        }
+    }
+
+    fn is_full(&self, points: f64, it: &Try) -> bool {
+        let has_scores = it.outcome.as_ref().is_some_and(|it| it.score.is_some());
+        let is_icpc = self.contest.settings.scoring == Scoring::Icpc;
+        points > 0.0 && (is_icpc || !has_scores || points >= 100.0)
+    }
+
+    /// Returns a cell, its points and the second in which they were reached.
+    fn cell(&self, view: View, team: &str, shown: &Cell) -> (Cell, f64, Option<u64>) {
+        let scoring = self.contest.settings.scoring;
+        let all = self.visible(view, shown.problem_id.as_str());
+        let own: Vec<_> = all.iter().filter(|it| it.team == team).collect();
+        let compiles = |it: &Try| {
+            it.outcome
+                .as_ref()
+                .is_some_and(|it| it.verdict != Verdict::Ce)
+        };
+        let most = own.iter().map(|it| self.points(it)).fold(0.0, f64::max);
+        let best = own
+            .iter()
+            .position(|it| most > 0.0 && self.points(it) == most);
+        let counted = match scoring {
+            Scoring::IoiLast => own.iter().rposition(|it| compiles(it)),
+            _ => best,
+        };
+        let mut points = counted.map_or(0.0, |it| self.points(own[it]));
+        let mut at = counted.map(|it| own[it].at);
+        let of_subtask = |number: usize| {
+            let score = |it: &&Try| Some((it.outcome.as_ref()?.subtasks.get(number)?.1, it.at));
+            let scores = own.iter().filter_map(score).filter(|it| it.0 > 0.0);
+            scores.reduce(|best, next| if next.0 > best.0 { next } else { best })
+        };
+        let parts: Vec<_> = (0..2).filter_map(of_subtask).collect();
+        let sum: f64 = parts.iter().map(|it| it.0).sum();
+        if scoring == Scoring::Ioi && sum > points {
+            (points, at) = (sum, parts.iter().map(|it| it.1).max());
+        }
+        let seconds = at.filter(|_| points > 0.0).map(|at| self.seconds(at));
+        let listed = match best.filter(|_| scoring == Scoring::Icpc) {
+            Some(best) => &own[..=best],
+            None => &own[..],
+        };
+        let judged = listed.iter().filter(|it| it.outcome.is_some()).count();
+        let before = own[..best.unwrap_or(own.len())].iter();
+        let has_penalty = matches!(scoring, Scoring::Icpc | Scoring::Atcoder);
+        let first = all.iter().find(|it| {
+            let team = self.contest.teams.get(&it.team.into());
+            team.is_some_and(|team| team.status.is_ranked())
+                && (it.outcome.is_none() || self.is_full(self.points(it), it))
+        });
+        let cell = Cell {
+            num_judged: judged as u32,
+            num_penalised: before.filter(|it| has_penalty && compiles(it)).count() as u32,
+            num_pending: (listed.len() - judged) as u32,
+            solved: counted.is_some_and(|it| self.is_full(points, own[it])),
+            time: seconds.map(|it| it / 60),
+            score: (scoring != Scoring::Icpc && judged > 0).then_some(points),
+            first_to_solve: first.is_some_and(|it| it.team == team && it.outcome.is_some()),
+            ..shown.clone()
+        };
+        (cell, points, seconds)
+    }
+
+    /// Checks the cells and totals of a row, and returns its sort key.
+    fn check_row(&self, view: View, row: &Row) -> (bool, i64, u64, u64) {
+        let (team, settings) = (row.team_id.as_str(), &self.contest.settings);
+        let cells: Vec<_> = row
+            .problems
+            .iter()
+            .map(|it| self.cell(view, team, it))
+            .collect();
+        assert!(
+            row.problems.iter().eq(cells.iter().map(|it| &it.0)),
+            "{row:#?} {cells:#?}"
+        );
+        assert_eq!(cells.len(), self.contest.problems.len());
+        let points: f64 = cells.iter().map(|it| it.1).sum();
+        let times: Vec<u64> = cells.iter().filter_map(|it| it.2).collect();
+        let rejected = cells.iter().filter(|it| it.2.is_some());
+        let rejected: u32 = rejected.map(|it| it.0.num_penalised).sum();
+        let penalty = u64::from(rejected * settings.penalty());
+        let penalty = penalty + self.penalties.get(team).unwrap_or(&0);
+        let last = times.iter().copied().max().unwrap_or(0);
+        let minutes: u64 = times.iter().map(|it| it / 60).sum();
+        let (seconds, tiebreak) = match settings.scoring {
+            Scoring::Icpc => ((minutes + penalty) * 60, last / 60),
+            Scoring::Atcoder => (last + penalty * 60, 0),
+            _ => (0, 0),
+        };
+        let solved = cells.iter().filter(|it| it.0.solved).count() as u32;
+        assert_eq!((row.num_solved, row.total_time), (solved, seconds / 60));
+        assert_eq!(
+            row.score,
+            (settings.scoring != Scoring::Icpc).then_some(points)
+        );
+        (!row.status.is_ranked(), -points as i64, seconds, tiebreak)
+    }
+
+    fn check(&self, view: View, rows: &[Row]) {
+        let teams = self.contest.teams.iter();
+        let shown = teams.filter(|it| view == View::Jury || it.status != TeamStatus::Hidden);
+        assert_eq!(rows.len(), shown.count());
+        let keys: Vec<_> = rows.iter().map(|row| self.check_row(view, row)).collect();
+        assert!(keys.is_sorted());
+        for (row, key) in rows.iter().zip(&keys) {
+            let better = || rows.iter().zip(&keys).filter(|(_, other)| *other < key);
+            assert_eq!(row.rank as usize, better().count() + 1);
+            for group in &row.groups {
+                let is_member = |row: &Row| row.groups.iter().any(|it| it.name == group.name);
+                let better = better().filter(|(other, _)| is_member(other));
+                assert_eq!(group.rank as usize, better.count() + 1);
+            }
+            let medal = [Medal::Gold, Medal::Bronze].get(row.rank as usize - 1);
+            assert_eq!(row.medal.as_ref(), medal.filter(|_| !key.0 && key.1 < 0));
+        }
+    }
+}
+
+fn check(scoring: Scoring, steps: Vec<Step>) {
+    let mut contest = contest();
+    contest.settings.scoring = scoring;
+    contest.settings.medals = Medals {
+        gold: 1,
+        silver: 0,
+        bronze: 1,
+    };
+    let mut board = Scoreboard::new(Arc::new(contest.clone()));
+    let mut world = World {
+        contest,
+        tries: BTreeMap::new(),
+        penalties: HashMap::new(),
+        is_thawed: false,
+        clock: 0,
+    };
+    // A client that applies the reported changes must have all rows.
+    let mut mirrors = [View::Jury, View::Public].map(|view| (view, BTreeMap::new()));
+    for (number, step) in (1..).zip(steps) {
+        let is_new = world.play(number, step, &mut board);
+        for (view, mirror) in &mut mirrors {
+            if is_new {
+                mirror.clear();
+            }
+            mirror.extend(board.changes(*view));
+            let (rows, order) = (board.rows(*view), board.order(*view));
+            assert!(order.iter().map(|team| &mirror[team]).eq(&rows));
+            if number % 8 == 0 {
+                world.check(*view, &rows);
+            }
+        }
+    }
+    for view in [View::Jury, View::Public] {
+        world.check(view, &board.rows(view));
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(100))]
+
+    #[test]
+    fn any_history_gives_the_board_of_the_rules(steps in prop::collection::vec(step(), 0..70)) {
+        for scoring in RULES {
+            check(scoring, steps.clone());
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! The rows and cells of a scoreboard, as clients receive them.
+
+use judging::ids::{ProblemId, TeamId};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::TeamStatus;
+
+/// One team's row on a scoreboard.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Row {
+    /// The rank, starting at 1. Tied teams share a rank, and the following ranks are skipped. Teams
+    /// with a `status` come after all ranked ones.
+    pub rank: u32,
+    /// The id of the team.
+    #[schema(value_type = String)]
+    pub team_id: TeamId,
+    /// The name of the team.
+    pub team_name: String,
+    /// The team's university or other organisation.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub organization: Option<String>,
+    /// Identifies the team's logo, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub logo: Option<String>,
+    /// Absent for ranked teams.
+    #[serde(skip_serializing_if = "TeamStatus::is_ranked", default)]
+    pub status: TeamStatus,
+    /// The team's rank in each of its groups.
+    #[serde(skip_serializing_if = "Vec::is_empty", default)]
+    pub groups: Vec<GroupRank>,
+    /// The medal for this rank. A team without any result gets none.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub medal: Option<Medal>,
+    /// The number of problems solved.
+    pub num_solved: u32,
+    /// The total penalty time in minutes. It is 0 under IOI rules.
+    pub total_time: u64,
+    /// The same in seconds, under AtCoder rules.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub total_seconds: Option<u64>,
+    /// The sum of the points. Absent under ICPC rules.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub score: Option<f64>,
+    /// One cell per problem, in contest order.
+    pub problems: Vec<Cell>,
+}
+
+/// A team's rank among the teams of one group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupRank {
+    /// The name of the group.
+    pub name: String,
+    /// The rank, starting at 1.
+    pub rank: u32,
+}
+
+/// A medal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Medal {
+    /// For the best ranks.
+    Gold,
+    /// For the next ranks.
+    Silver,
+    /// For the ranks after those.
+    Bronze,
+}
+
+/// A team's result on one problem.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Cell {
+    /// The id of the problem.
+    #[schema(value_type = String)]
+    pub problem_id: ProblemId,
+    /// The label of the problem.
+    pub label: String,
+    /// The number of judged submissions, including compile errors. Under ICPC rules, those after
+    /// the first accepted one are not counted.
+    pub num_judged: u32,
+    /// The number of judged submissions that add penalty time.
+    pub num_penalised: u32,
+    /// The number of submissions that are not yet judged or are hidden by the freeze. Under ICPC
+    /// rules, those after an accepted one are not counted.
+    pub num_pending: u32,
+    /// Whether the team solved the problem. Under rules with points, that takes the full score.
+    pub solved: bool,
+    /// The contest minute in which the team solved the problem or reached its points.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub time: Option<u64>,
+    /// The points. Absent under ICPC rules, and until a submission has been judged.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub score: Option<f64>,
+    /// Whether this team solved the problem first, and no earlier submission is still pending.
+    pub first_to_solve: bool,
+}

@@ -1,0 +1,46 @@
+//! The inputs of a scoreboard for which the Contest API has no properties.
+
+use std::collections::BTreeMap;
+
+use judging::ids::TeamId;
+use serde::{Deserialize, Serialize};
+
+use super::History;
+use crate::Scoring;
+
+/// The data of the extra event in an exported feed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Supplement {
+    /// The rules.
+    pub scoring: Scoring,
+    /// The minutes for a rejected submission.
+    pub penalty_time: u32,
+    /// The minutes that the jury added to each team.
+    pub penalty_minutes: BTreeMap<TeamId, u64>,
+    /// The names and scores of the subtasks, by the id of the submission.
+    pub subtasks: BTreeMap<String, Vec<(String, f64)>>,
+}
+
+impl Supplement {
+    /// The type of the event.
+    pub const EVENT_TYPE: &str = "gavel-scoring";
+}
+
+impl History {
+    /// Returns what is needed besides the event feed to compute this scoreboard.
+    #[must_use]
+    pub fn supplement(&self) -> Supplement {
+        let settings = &self.contest.settings;
+        let subtasks = self.entries.iter().filter_map(|(id, entry)| {
+            let all = &entry.judged.as_ref()?.1.subtasks;
+            let matters = settings.scoring == Scoring::Ioi && !all.is_empty();
+            matters.then(|| (id.to_string(), all.clone()))
+        });
+        Supplement {
+            scoring: settings.scoring,
+            penalty_time: settings.penalty(),
+            penalty_minutes: self.penalties.clone().into_iter().collect(),
+            subtasks: subtasks.collect(),
+        }
+    }
+}

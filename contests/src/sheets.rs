@@ -1,0 +1,347 @@
+//! Reads CSV and TSV files as spreadsheet programs save them, and finds their header.
+//!
+//! **Invariant**: an error never quotes the file, which may contain passwords.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use judging::text;
+use judging::text::strip_bom;
+
+/// The largest file.
+pub const MAX_BYTES: usize = 4 << 20;
+/// The most rows below the header.
+pub const MAX_ROWS: usize = 10_000;
+const MAX_COLUMNS: usize = 200;
+/// The header must be among this many rows that are not blank.
+const TOP_ROWS: usize = 30;
+const SEPARATORS: [char; 3] = [',', ';', '\t'];
+/// The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1.
+const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+/// A spreadsheet program evaluates a cell that starts with one of these.
+const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
+
+/// The table in a file.
+#[derive(Debug)]
+pub struct Sheet {
+    /// The names of the columns, as [`heading`] returns them.
+    pub headings: Vec<String>,
+    /// The rows below the header that are not blank.
+    pub rows: Vec<Row>,
+    /// What the user should check.
+    pub warnings: Vec<String>,
+}
+
+/// A row of trimmed cells.
+#[derive(Debug)]
+pub struct Row {
+    /// The number that a spreadsheet program shows, starting at 1.
+    pub number: usize,
+    /// The cells, up to the last one that is not empty.
+    pub cells: Vec<String>,
+    /// The number of cells, including empty ones at the end.
+    width: usize,
+}
+
+/// Why a file is not a usable table.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SheetError {
+    /// It exceeds a limit.
+    #[error("it has more than {0} {1}")]
+    TooMuch(usize, &'static str),
+    /// It is a workbook or another binary file.
+    #[error("it is not text; in the spreadsheet program, save it as CSV")]
+    NotText,
+    /// It declares an encoding that it does not have.
+    #[error("it {0}")]
+    Encoding(text::InvalidEncoding),
+    /// No row near the top has a known column name.
+    #[error("it has no header")]
+    NoHeader,
+    /// A quoted cell has no end.
+    #[error("in row {0}, a quote is not closed")]
+    OpenQuote(usize),
+    /// A row is wider than the header.
+    #[error("row {0} has more cells than the header; put quotes around a cell with a separator")]
+    TooWide(usize),
+    /// A known column name is repeated.
+    #[error("the column name {0:?} appears twice")]
+    Twice(String),
+}
+
+impl Sheet {
+    /// Reads a file. `weight` rates a [`heading`], and is 0 for an unknown one. The header is the
+    /// first row with the highest sum.
+    ///
+    /// # Errors
+    /// [`SheetError`].
+    pub fn read(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+        if bytes.len() > MAX_BYTES {
+            return Err(SheetError::TooMuch(MAX_BYTES, "bytes"));
+        }
+        let (text, warning) = decode(bytes)?;
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        let (text, separators) = declared_separator(&text);
+        let candidates = separators.into_iter().filter_map(|separator| {
+            let top = rows(text, separator).map_while(Result::ok).take(TOP_ROWS);
+            let rated = top.map(|row| (rating(&row, &weight), Reverse(row.number), row.width));
+            let (rating, number, width) = rated.max().filter(|it| it.0 > 0)?;
+            // A header with one column fits every separator, so the rows decide.
+            let mut all = rows(text, separator).filter_map(Result::ok);
+            let fits = all.all(|row| row.number < number.0 || row.cells.len() <= width);
+            Some((rating, fits, number, Reverse(separator)))
+        });
+        let (_, _, Reverse(number), Reverse(separator)) =
+            candidates.max().ok_or(SheetError::NoHeader)?;
+        let all = rows(text, separator).take(TOP_ROWS + MAX_ROWS + 1);
+        let mut all = all.collect::<Result<Vec<_>, _>>()?.into_iter();
+        let header = all.find(|row| row.number == number);
+        let header = header.ok_or(SheetError::NoHeader)?;
+        // Printed lists repeat their header on each page.
+        let is_header = |row: &Row| row.cells.len() > 1 && row.cells == header.cells;
+        let sheet = Self {
+            headings: header.cells.iter().map(|it| heading(it)).collect(),
+            rows: all.filter(|row| !is_header(row)).collect(),
+            warnings: warning.into_iter().collect(),
+        };
+        sheet.check(header.width, &weight)?;
+        Ok(sheet)
+    }
+
+    /// Returns the index of the column with this heading.
+    #[must_use]
+    pub fn column(&self, heading: &str) -> Option<usize> {
+        self.headings.iter().position(|it| it == heading)
+    }
+
+    fn check(&self, width: usize, weight: impl Fn(&str) -> u32) -> Result<(), SheetError> {
+        if self.rows.len() > MAX_ROWS {
+            return Err(SheetError::TooMuch(MAX_ROWS, "rows"));
+        }
+        if let Some(row) = self.rows.iter().find(|row| row.cells.len() > width) {
+            return Err(SheetError::TooWide(row.number));
+        }
+        let mut seen = BTreeSet::new();
+        let mut known = self.headings.iter().filter(|it| weight(it) > 0);
+        match known.find(|it| !seen.insert(*it)) {
+            Some(twice) => Err(SheetError::Twice(twice.clone())),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Row {
+    /// Returns a cell, unless it is empty.
+    #[must_use]
+    pub fn cell(&self, column: usize) -> Option<&str> {
+        let cell = self.cells.get(column).map(String::as_str);
+        cell.filter(|it| !it.is_empty())
+    }
+}
+
+/// Returns a column name in lower case, without spaces, punctuation and a remark in brackets.
+#[must_use]
+pub fn heading(cell: &str) -> String {
+    let name = cell.split_once('(').filter(|it| it.1.ends_with(')'));
+    let letters = name.map_or(cell, |it| it.0).chars();
+    let counts = |it: &char| it.is_alphanumeric() || SEPARATORS.contains(it);
+    letters
+        .filter(counts)
+        .flat_map(char::to_lowercase)
+        .collect()
+}
+
+/// Returns a cell that spreadsheet programs show as text, and never evaluate.
+#[must_use]
+pub fn as_text(cell: &str) -> Cow<'_, str> {
+    match cell.starts_with(FORMULA_STARTS) {
+        true => format!("'{cell}").into(),
+        false => cell.into(),
+    }
+}
+
+fn rating(row: &Row, weight: impl Fn(&str) -> u32) -> u32 {
+    let headings = BTreeSet::from_iter(row.cells.iter().map(|it| heading(it)));
+    headings.iter().map(|it| weight(it)).sum()
+}
+
+/// Decodes a file. The second result is a warning if the encoding is a guess.
+fn decode(bytes: &[u8]) -> Result<(String, Option<String>), SheetError> {
+    let mark: &[u8] = match bytes {
+        [0, 1..=0x7f, ..] => b"\xfe\xff",
+        [1..=0x7f, 0, ..] => b"\xff\xfe",
+        _ => b"",
+    };
+    let is_declared = strip_bom(bytes) != bytes || matches!(bytes, [0xfe | 0xff, 0xfe | 0xff, ..]);
+    let (text, warning) = match text::decode(&[mark, bytes].concat()) {
+        Ok((text, _)) => (text, None),
+        Err(error) if is_declared => return Err(SheetError::Encoding(error)),
+        Err(error) => {
+            let letter = |byte: &u8| match byte.checked_sub(0x80) {
+                Some(at @ ..0x20) => WINDOWS_1252.chars().nth(at.into()),
+                _ => Some(char::from(*byte)),
+            };
+            let warning = format!(
+                "the file is not UTF-8, so it is read as Windows-1252; if the letters in line {} \
+                 come out wrong, save it as CSV UTF-8",
+                error.line
+            );
+            (bytes.iter().filter_map(letter).collect(), Some(warning))
+        }
+    };
+    match text.contains('\0') {
+        true => Err(SheetError::NotText),
+        // DOS ends a file with Ctrl-Z, and joined files have several byte-order marks.
+        false => Ok((text.replace(['\u{1a}', '\u{feff}'], ""), warning)),
+    }
+}
+
+/// Excel may declare its separator on the first line, which is then no row.
+fn declared_separator(text: &str) -> (&str, Vec<char>) {
+    let (first, rest) = text.split_once('\n').unwrap_or_default();
+    let declared = first.trim_matches('"').strip_prefix("sep=");
+    match declared.and_then(|it| it.chars().next()) {
+        Some(separator) => (rest, vec![separator]),
+        None => (text, SEPARATORS.to_vec()),
+    }
+}
+
+/// Returns the rows that are not blank. An error is the last item.
+fn rows(mut text: &str, separator: char) -> impl Iterator<Item = Result<Row, SheetError>> {
+    let all = (1..).map_while(move |number| {
+        let rest = Some(std::mem::take(&mut text)).filter(|it| !it.is_empty())?;
+        Some(row(rest, separator, number).map(|(row, rest)| {
+            text = rest;
+            row
+        }))
+    });
+    all.filter(|row| !row.as_ref().is_ok_and(|it| it.cells.is_empty()))
+}
+
+/// Reads the first row of `text`, and returns it with the rest.
+fn row(mut text: &str, separator: char, number: usize) -> Result<(Row, &str), SheetError> {
+    let (mut cells, mut width) = (Vec::new(), 0);
+    loop {
+        let (cell, rest) = cell(text, separator).ok_or(SheetError::OpenQuote(number))?;
+        let cell = unguarded(cell.trim_matches(|it: char| it.is_whitespace() || it == '\u{200b}'));
+        if !cell.is_empty() {
+            if width >= MAX_COLUMNS {
+                return Err(SheetError::TooMuch(MAX_COLUMNS, "columns"));
+            }
+            cells.resize(width, String::new());
+            cells.push(cell.to_owned());
+        }
+        width += 1;
+        let Some(rest) = rest.strip_prefix(separator) else {
+            let row = Row {
+                number,
+                cells,
+                width,
+            };
+            return Ok((row, rest.strip_prefix('\n').unwrap_or(rest)));
+        };
+        text = rest;
+    }
+}
+
+/// Reads the first cell of `text`, and returns it with the rest, which starts at its terminator.
+/// Google Sheets does not quote TSV, so quotes that do not enclose a cell are part of it.
+fn cell(text: &str, separator: char) -> Option<(Cow<'_, str>, &str)> {
+    let (bare, rest) = text.split_at(text.find([separator, '\n']).unwrap_or(text.len()));
+    let Some(inside) = text.trim_start_matches(' ').strip_prefix('"') else {
+        return Some((bare.into(), rest));
+    };
+    let mut from = 0;
+    while let Some(end) = inside[from..].find('"').map(|at| from + at) {
+        if inside[end + 1..].starts_with('"') {
+            from = end + 2;
+            continue;
+        }
+        let after = inside[end + 1..].trim_start_matches(' ');
+        if after.is_empty() || after.starts_with([separator, '\n']) {
+            return Some((inside[..end].replace("\"\"", "\"").into(), after));
+        }
+        break;
+    }
+    (separator == '\t' || bare.matches('"').count() > 1).then_some((bare.into(), rest))
+}
+
+/// Undoes the two ways to keep a cell text: `="0012"`, and that of [`as_text`].
+fn unguarded(cell: &str) -> &str {
+    let formula = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"'));
+    let marked = cell.strip_prefix('\'');
+    let marked = marked.filter(|it| it.starts_with(FORMULA_STARTS));
+    formula.or(marked).unwrap_or(cell)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn read(bytes: &[u8]) -> Result<Sheet, SheetError> {
+        Sheet::read(bytes, |it| ["team", "room"].contains(&it).into())
+    }
+
+    fn check(file: impl AsRef<[u8]>, expected: Result<&str, SheetError>) {
+        let rows = read(file.as_ref()).map(|sheet| {
+            let rows = sheet.rows.iter().map(|row| row.cells.join("|"));
+            Vec::from_iter(rows).join(" / ")
+        });
+        let shown = String::from_utf8_lossy(file.as_ref());
+        assert_eq!(rows, expected.map(str::to_owned), "{shown:?}");
+    }
+
+    #[test]
+    fn a_table_is_found_however_it_was_saved() {
+        for file in [
+            "Team,Room\n\"Bär, €\",1\n",
+            "\u{feff}Cup 2027, final list;\r\n;\r\nTEAM (required);Room:\r\nBär, €;1\r\n;\r\n",
+            "sep=|\nTeam|Room\nBär, €|1",
+            "\r\rTeam\tRoom\t\r Bär, € \t=\"1\"\t\rTeam\tRoom\r",
+            "Team, Room\n \"Bär, €\" , 1\n",
+        ] {
+            check(file, Ok("Bär, €|1"));
+            let units = file.trim_start_matches('\u{feff}').encode_utf16();
+            let utf16 = Vec::from_iter(units.flat_map(u16::to_le_bytes));
+            check([b"\xff\xfe", &utf16[..]].concat(), Ok("Bär, €|1"));
+            check(utf16, Ok("Bär, €|1"));
+        }
+        check(b"Team;Room\nB\xe4r, \x80;1\n", Ok("Bär, €|1"));
+        assert_eq!(read(b"Team\nB\xe4r\n").unwrap().warnings.len(), 1);
+        check("Team\nOne, Two\nteam\n", Ok("One, Two / team"));
+        check(
+            "Team\tRoom\n\"A\" Team\t1\n\"B\t2\n",
+            Ok("\"A\" Team|1 / \"B|2"),
+        );
+    }
+
+    #[test]
+    fn a_damaged_table_is_refused() {
+        check("Team,Room\na,\"1\nb,2\n", Err(SheetError::OpenQuote(2)));
+        check("Team,Room\n\na,b,1\n", Err(SheetError::TooWide(3)));
+        check("Team,team\na,b\n", Err(SheetError::Twice("team".into())));
+        check("Otters\nNewts\n", Err(SheetError::NoHeader));
+        check("", Err(SheetError::NoHeader));
+        check(b"PK\x03\x04\x14\0\xff", Err(SheetError::NotText));
+        let long = format!("Team\n{}", "a\n".repeat(MAX_ROWS + 1));
+        check(long, Err(SheetError::TooMuch(MAX_ROWS, "rows")));
+    }
+
+    proptest! {
+        #[test]
+        fn a_written_cell_comes_back(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
+            let file = format!("Team,Room\n\"{}\",1\n", as_text(&cell).replace('"', "\"\""));
+            let sheet = read(file.as_bytes()).unwrap();
+            prop_assert_eq!(&sheet.rows[0].cells, &[cell, "1".to_owned()]);
+        }
+
+        #[test]
+        fn no_file_causes_a_panic(start in "(Team)?[a\",;\t\n\r ä='\u{0}]{0,30}", rest: Vec<u8>) {
+            let _ = read(start.as_bytes());
+            let _ = read(&[start.as_bytes(), &rest].concat());
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Converts problems from the formats of other systems into ordinary packages.
+//!
+//! An importer reads a [`source::Source`] into a [`model::Problem`]. The writer turns that into a
+//! package and a [`BuildPlan`] for the tests that are missing. The caller runs the plan in
+//! sandboxes, calls [`finish`], and loads the package like any other.
+//!
+//! **Invariants**: No program is run here. The package depends only on the contents of the problem
+//! and on the [`Options`]. A rule that affects verdicts is either kept or refused by name.
+
+#![forbid(unsafe_code)]
+
+mod cms;
+mod conversion;
+mod detection;
+mod dmoj;
+mod finishing;
+mod hydro;
+pub mod model;
+mod nodes;
+mod olympiad;
+pub mod plan;
+mod polygon;
+pub mod source;
+#[cfg(test)]
+mod testing;
+#[cfg(test)]
+mod tests;
+mod tps;
+mod writer;
+
+pub use self::conversion::{Converted, Options, WORK_DIR, convert};
+pub use self::detection::{FPS_REFUSAL, SourceFormat, detect, find, is_fps};
+pub use self::finishing::finish;

@@ -1,0 +1,295 @@
+//! Gives importers access to the files of a problem, and collects their warnings.
+//!
+//! **Invariants**: Paths are untrusted. They may use `\` and `..`, but neither a path nor a link
+//! leads out of the problem. Text has no byte-order mark and has Unix line endings.
+
+mod archive;
+mod content;
+
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+
+use judging::packages::archives::foreign::is_dispensable;
+use judging::packages::tree::{Dir, Entry, Tree};
+use judging::packages::{Leniency, PackageError, PackageWarning};
+use judging::{text, yaml};
+use serde_json::{Map, Value};
+
+pub use self::archive::Archive;
+pub use self::content::Content;
+use super::model::{MAX_TESTS, NamedFile, Program};
+
+/// The maximum size of a text that an importer parses.
+const MAX_TEXT_BYTES: u64 = 4 << 20;
+/// The maximum size of all texts that an importer reads, counting a file each time.
+const MAX_TOTAL_TEXT_BYTES: u64 = 256 << 20;
+/// The maximum length of a path, and of a message, which may quote the problem.
+const MAX_CHARS: usize = 1024;
+/// The maximum number of warnings.
+const MAX_WARNINGS: usize = 200;
+
+/// The directory of a problem. Paths are relative to it, and `""` is the directory itself.
+#[derive(Debug)]
+pub struct Source {
+    tree: Tree,
+    warnings: Cell<usize>,
+    text_bytes: Cell<u64>,
+}
+
+impl Source {
+    /// Opens `dir`. Links may point into the resolved directories `linked`.
+    pub fn open(dir: &Path, linked: &[PathBuf]) -> Result<Self, PackageError> {
+        let leniency = Leniency {
+            all_names: true,
+            linked: linked.to_vec(),
+        };
+        Ok(Self {
+            tree: Tree::open(dir, &leniency)?,
+            warnings: Cell::new(0),
+            text_bytes: Cell::new(0),
+        })
+    }
+
+    /// Returns the base name of the directory.
+    pub fn name(&self) -> &str {
+        &self.tree.name
+    }
+
+    /// Returns whether `path` is a file. A path that cannot be examined counts as one, so that
+    /// reading it reports the cause.
+    pub fn is_file(&self, path: &str) -> bool {
+        !matches!(self.find(path), Ok(None))
+    }
+
+    /// Returns whether `path` is a directory, or cannot be examined.
+    pub fn is_dir(&self, path: &str) -> bool {
+        matches!(self.entry(path), Ok(Some(Entry::Dir(..))) | Err(_))
+    }
+
+    /// Returns the file `path` if it exists.
+    pub fn find(&self, path: &str) -> Result<Option<Content>, PackageError> {
+        Ok(match self.entry(path)? {
+            Some(Entry::File(_, file)) => Some(Content::of_file(file)),
+            _ => None,
+        })
+    }
+
+    /// Returns the file `path`, which must exist.
+    pub fn file(&self, path: &str) -> Result<Content, PackageError> {
+        let found = self.find(path)?;
+        found.ok_or_else(|| self.error(path, "the file is missing"))
+    }
+
+    /// Returns the file `path` under its base name.
+    pub fn named(&self, path: &str) -> Result<NamedFile, PackageError> {
+        Ok(NamedFile::new(base_name(path), self.file(path)?))
+    }
+
+    /// Returns the file `path` as a program.
+    pub fn program(&self, path: &str) -> Result<Program, PackageError> {
+        Ok(Program::new(base_name(path), self.file(path)?))
+    }
+
+    /// Returns the files directly in `dir`, sorted by name, without hidden ones. A missing
+    /// directory has none.
+    pub fn files(&self, dir: &str) -> Result<Vec<NamedFile>, PackageError> {
+        let files = self.list(dir)?.into_iter().filter_map(|entry| match entry {
+            Entry::File(name, file) => Some(NamedFile::new(name, Content::of_file(file))),
+            Entry::Dir(..) => None,
+        });
+        Ok(files.collect())
+    }
+
+    /// Returns the sorted names of the directories directly in `dir`.
+    pub fn dirs(&self, dir: &str) -> Result<Vec<String>, PackageError> {
+        let dirs = self.list(dir)?.into_iter().filter_map(|entry| match entry {
+            Entry::Dir(name, _) => Some(name),
+            Entry::File(..) => None,
+        });
+        Ok(dirs.collect())
+    }
+
+    /// Returns all files below `dir`, sorted and named by their paths relative to it.
+    pub fn files_below(&self, dir: &str) -> Result<Vec<NamedFile>, PackageError> {
+        let mut files = Vec::new();
+        let mut pending = vec![(String::new(), self.list(dir)?)];
+        while let Some((above, entries)) = pending.pop() {
+            for entry in entries {
+                let name = format!("{above}{}", entry.name());
+                match entry {
+                    Entry::File(_, it) => files.push(NamedFile::new(name, Content::of_file(it))),
+                    Entry::Dir(_, it) => pending.push((name + "/", self.entries(&it)?)),
+                }
+            }
+        }
+        files.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(files)
+    }
+
+    /// Reads the text file `path`, which may have 4 MiB.
+    pub fn text(&self, path: &str) -> Result<String, PackageError> {
+        self.text_of(&self.file(path)?)
+    }
+
+    /// Reads `content` as text. Bytes that are neither UTF-8 nor UTF-16 are replaced.
+    pub fn text_of(&self, content: &Content) -> Result<String, PackageError> {
+        let path = Path::new(content.path());
+        let bytes = content.start(MAX_TEXT_BYTES + 1);
+        let bytes = bytes.map_err(|cause| self.tree.failed("read", path, cause))?;
+        if bytes.len() as u64 > MAX_TEXT_BYTES {
+            return Err(self.tree.too_many(path, "bytes", MAX_TEXT_BYTES));
+        }
+        self.text_bytes.update(|total| total + bytes.len() as u64);
+        if self.text_bytes.get() > MAX_TOTAL_TEXT_BYTES {
+            return Err(self.too_many("", "bytes of settings and sources", MAX_TOTAL_TEXT_BYTES));
+        }
+        let lossy = |_| String::from_utf8_lossy(text::strip_bom(&bytes)).into_owned();
+        let text = text::decode(&bytes).map_or_else(lossy, |(text, _)| text);
+        Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+    }
+
+    /// Reads a YAML map. Convert its scalars with the functions of [`judging::yaml`].
+    pub fn yaml(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
+        yaml::parse_untrusted(&self.text(path)?).map_err(|reason| PackageError::Yaml {
+            path: self.shown(path),
+            reason,
+        })
+    }
+
+    /// Reads a JSON object.
+    pub fn json(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
+        serde_json::from_str(&self.text(path)?)
+            .map_err(|cause| self.error(path, format!("is not a valid JSON object: {cause}")))
+    }
+
+    /// Opens the zip archive `path`.
+    pub fn archive(&self, path: &str) -> Result<Archive, PackageError> {
+        match self.entry(path)? {
+            Some(Entry::File(_, file)) => Archive::open(&file).map_err(|why| self.error(path, why)),
+            _ => Err(self.error(path, "the archive is missing")),
+        }
+    }
+
+    /// Returns the error for a fault in the file `path`.
+    pub fn error(&self, path: &str, message: impl Into<String>) -> PackageError {
+        PackageError::Rule {
+            path: self.shown(path),
+            rule: printable(&message.into()),
+        }
+    }
+
+    /// Returns the error `PATH: cannot be imported: REASON` for what cannot be judged exactly.
+    pub fn unsupported(&self, path: &str, reason: impl Into<String>) -> PackageError {
+        PackageError::Unsupported {
+            path: self.shown(path),
+            reason: printable(&reason.into()),
+        }
+    }
+
+    /// Returns the error `PATH has more than LIMIT WHAT`.
+    pub fn too_many(&self, path: &str, what: &'static str, limit: u64) -> PackageError {
+        let path = self.shown(path);
+        PackageError::TooMany { path, what, limit }
+    }
+
+    /// Fails if the file `path` asks for more than [`MAX_TESTS`] tests.
+    pub fn check_test_count(&self, path: &str, count: usize) -> Result<(), PackageError> {
+        if count > MAX_TESTS {
+            return Err(self.too_many(path, "tests", MAX_TESTS as u64));
+        }
+        Ok(())
+    }
+
+    /// Reports an omission that changes no verdict.
+    pub fn warn(&self, path: &str, message: impl Into<String>) {
+        self.warnings.update(|count| count + 1);
+        if self.warnings.get() <= MAX_WARNINGS {
+            let message = printable(&message.into());
+            self.tree.warn(printable(path).as_ref(), message);
+        } else {
+            self.tree.warn("".as_ref(), "further warnings are omitted");
+        }
+    }
+
+    /// Returns the warnings.
+    pub fn into_warnings(self) -> Vec<PackageWarning> {
+        self.tree.into_findings().0
+    }
+
+    /// Returns a path as messages show it.
+    pub(crate) fn shown(&self, path: &str) -> PathBuf {
+        match path {
+            "" => self.name().into(),
+            _ => self.tree.shown(printable(path).as_ref()),
+        }
+    }
+
+    fn list(&self, dir: &str) -> Result<Vec<Entry>, PackageError> {
+        match self.entry(dir)? {
+            Some(Entry::Dir(_, dir)) => self.entries(&dir),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    fn entries(&self, dir: &Dir) -> Result<Vec<Entry>, PackageError> {
+        let mut names = self.tree.names(dir)?;
+        let litter = ["__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini"];
+        names.retain(|name| !litter.contains(&name.as_str()));
+        let mut entries = Vec::new();
+        for name in names {
+            let path = dir.path.join(&name).to_string_lossy().into_owned();
+            match self.tree.find(dir, &name) {
+                Err(PackageError::EscapingLink { .. }) if is_dispensable(&path) => {
+                    self.warn(&path, "is a link out of the problem and is left out");
+                }
+                found => entries.extend(found?),
+            }
+        }
+        Ok(entries)
+    }
+
+    fn entry(&self, path: &str) -> Result<Option<Entry>, PackageError> {
+        let invalid = |why| self.error("", format!("the path \"{path:.200}\" {why}"));
+        let mut found = Some(Entry::Dir(String::new(), self.tree.top()));
+        for part in parts(path).map_err(invalid)? {
+            let Some(Entry::Dir(_, dir)) = &found else {
+                return Ok(None);
+            };
+            found = self.tree.find(dir, part)?;
+        }
+        Ok(found)
+    }
+}
+
+/// Returns the last part of a path.
+#[must_use]
+pub fn base_name(path: &str) -> &str {
+    path.rsplit(['/', '\\']).next().unwrap_or(path)
+}
+
+/// Splits a relative path and resolves `.` and `..` in it.
+fn parts(path: &str) -> Result<Vec<&str>, &'static str> {
+    const ESCAPES: &str = "leads out of the package";
+    if path.len() > MAX_CHARS || path.contains('\0') {
+        return Err("is too long or contains a NUL byte");
+    }
+    if matches!(path.as_bytes(), [b'/' | b'\\', ..] | [_, b':', ..]) {
+        return Err(ESCAPES);
+    }
+    let mut parts = Vec::new();
+    for part in path.split(['/', '\\']) {
+        match part {
+            "" | "." => {}
+            ".." => _ = parts.pop().ok_or(ESCAPES)?,
+            _ => parts.push(part),
+        }
+    }
+    Ok(parts)
+}
+
+/// Shortens a message and removes the control characters that a terminal would obey.
+fn printable(text: &str) -> String {
+    let letters = text.chars().take(MAX_CHARS);
+    let visible = |letter: char| if letter.is_control() { ' ' } else { letter };
+    letters.map(visible).collect()
+}

@@ -1,0 +1,226 @@
+//! Writes the files of a package.
+//!
+//! **Invariants**: Every path is valid in a package, so none leaves it or is ignored later. A file
+//! that is used many times is stored once, but counts each time, because hashing and transferring
+//! the package read it each time.
+
+use std::collections::{BTreeMap, HashMap};
+use std::fs;
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use judging::packages::archives::Bounds;
+use judging::packages::plain::copying::{copy_text, create, create_parent};
+use judging::packages::{FILE_NAME_RULE, PackageError, is_file_name};
+use serde_json::{Map, Value};
+
+use super::yaml;
+use crate::model::{Content, DataKind, Program};
+use crate::source::Source;
+
+/// How often the files of a problem may be repeated on average, beyond [`Bounds::free_bytes`].
+const MAX_REPEATS: u64 = 16;
+/// The maximum number of parts of a path.
+const MAX_DEPTH: usize = 24;
+
+/// A package that is being written.
+pub(crate) struct Output<'a> {
+    source: &'a Source,
+    target: &'a Path,
+    max_bytes: u64,
+    stored_bytes: u64,
+    repeated_bytes: u64,
+    files: usize,
+    /// The first copy of each file, for each way of normalising it.
+    written: HashMap<(PathBuf, Option<DataKind>), PathBuf>,
+    settings: BTreeMap<String, Map<String, Value>>,
+    types: Vec<&'static str>,
+}
+
+impl<'a> Output<'a> {
+    pub(crate) fn new(source: &'a Source, target: &'a Path, max_bytes: u64) -> Self {
+        Self {
+            source,
+            target,
+            max_bytes,
+            stored_bytes: 0,
+            repeated_bytes: 0,
+            files: 0,
+            written: HashMap::new(),
+            settings: BTreeMap::new(),
+            types: Vec::new(),
+        }
+    }
+
+    /// Writes a generated file.
+    pub(crate) fn text(&mut self, path: &str, text: &str) -> Result<(), PackageError> {
+        self.data(path, &Content::bytes(text), DataKind::Binary)
+    }
+
+    /// Copies a source, image or attachment. It is normalised if it is text.
+    pub(crate) fn copy(&mut self, path: &str, content: &Content) -> Result<(), PackageError> {
+        self.transfer(path, content, None)
+    }
+
+    /// Copies an input or an answer.
+    pub(crate) fn data(
+        &mut self,
+        path: &str,
+        content: &Content,
+        kind: DataKind,
+    ) -> Result<(), PackageError> {
+        self.transfer(path, content, Some(kind))
+    }
+
+    /// Copies the files of a program into `dir`.
+    pub(crate) fn program(&mut self, dir: &str, program: &Program) -> Result<(), PackageError> {
+        let mut files = program.files.iter();
+        files.try_for_each(|file| self.copy(&format!("{dir}/{}", file.name), &file.content))
+    }
+
+    /// Sets a key of the YAML file `path`. A map is merged into the map that the key has.
+    pub(crate) fn set(&mut self, path: &str, key: &str, value: Value) {
+        let settings = self.settings.entry(path.to_owned()).or_default();
+        match (settings.entry(key).or_insert(Value::Null), value) {
+            (Value::Object(old), Value::Object(new)) => old.extend(new),
+            (old, new) => *old = new,
+        }
+    }
+
+    /// Adds a word to the `type` of the problem.
+    pub(crate) fn add_type(&mut self, word: &'static str) {
+        if !self.types.contains(&word) {
+            self.types.push(word);
+            self.set("problem.yaml", "type", self.types.clone().into());
+        }
+    }
+
+    /// Returns the error for a fault of the problem as a whole.
+    pub(crate) fn error(&self, message: impl Into<String>) -> PackageError {
+        self.source.error("", message)
+    }
+
+    /// Reports an omission that changes no verdict.
+    pub(crate) fn warn(&self, message: impl Into<String>) {
+        self.source.warn("", message);
+    }
+
+    /// Writes the YAML files.
+    pub(crate) fn close(mut self) -> Result<(), PackageError> {
+        let mut files = std::mem::take(&mut self.settings).into_iter();
+        files.try_for_each(|(path, settings)| self.text(&path, &yaml::document(&settings)))
+    }
+
+    fn transfer(
+        &mut self,
+        path: &str,
+        content: &Content,
+        kind: Option<DataKind>,
+    ) -> Result<(), PackageError> {
+        if !is_path(path) {
+            let rule = format!("cannot be stored as \"{path}\"; it needs {FILE_NAME_RULE}");
+            return Err(self.source.error(content.path(), rule));
+        }
+        let target = self.target.join(path);
+        let key = content.identity().map(|identity| (identity, kind));
+        let first = key.as_ref().and_then(|key| self.written.get(key)).cloned();
+        self.count(content.size(), first.is_some())?;
+        let written = match first {
+            Some(first) => create_parent(&target).and_then(|()| fs::hard_link(first, &target)),
+            None => store(content, &target, kind),
+        };
+        self.written.extend(key.map(|key| (key, target)));
+        written.map_err(|source| match source.kind() {
+            io::ErrorKind::AlreadyExists => self.error(format!("two files would become {path}")),
+            _ => PackageError::Read {
+                step: "convert",
+                path: self.source.shown(content.path()),
+                source,
+            },
+        })
+    }
+
+    fn count(&mut self, bytes: u64, is_repeated: bool) -> Result<(), PackageError> {
+        let bounds = Bounds::default();
+        let total = match is_repeated {
+            true => &mut self.repeated_bytes,
+            false => &mut self.stored_bytes,
+        };
+        *total = total.saturating_add(bytes);
+        self.files += 1;
+        let all = self.stored_bytes.saturating_add(self.repeated_bytes);
+        let repeats = self.stored_bytes.saturating_mul(MAX_REPEATS);
+        let repeats = repeats.saturating_add(bounds.free_bytes);
+        for (what, count, limit) in [
+            ("files", self.files as u64, bounds.entries as u64),
+            ("bytes after conversion", all, self.max_bytes),
+            ("bytes in repeated files", self.repeated_bytes, repeats),
+        ] {
+            if count > limit {
+                return Err(self.source.too_many("", what, limit));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether a package may have a file with this relative path.
+pub(crate) fn is_path(path: &str) -> bool {
+    path.split('/').count() <= MAX_DEPTH && path.split('/').all(is_file_name)
+}
+
+fn store(content: &Content, target: &Path, kind: Option<DataKind>) -> io::Result<()> {
+    // Archives from Windows have no execute bits, so the name decides.
+    let is_script = target.ends_with("build") || target.ends_with("run");
+    let mut to = BufWriter::new(create(target, is_script)?);
+    content.read_with(|from| match kind {
+        Some(kind) => kind.copy(from, &mut to),
+        None => copy_text(from, &mut to, is_binary),
+    })?;
+    to.flush()
+}
+
+impl DataKind {
+    /// Copies an input or an answer, and normalises it.
+    ///
+    /// # Errors
+    /// If reading or writing fails.
+    pub fn copy(self, from: &mut dyn io::Read, to: &mut impl Write) -> io::Result<()> {
+        let mut to = LastByte {
+            inner: to,
+            last: b'\n',
+        };
+        match self {
+            Self::Binary => io::copy(from, &mut to).map(drop),
+            Self::Text => copy_text(from, &mut to, |start| start.contains(&0)),
+            Self::Lines => copy_text(from, &mut to, |_| false),
+        }?;
+        if self == Self::Lines && to.last != b'\n' {
+            to.write_all(b"\n")?;
+        }
+        Ok(())
+    }
+}
+
+/// PDF and PostScript may begin like text, but contain offsets and binary data.
+fn is_binary(start: &[u8]) -> bool {
+    start.starts_with(b"%PDF") || start.starts_with(b"%!") || start.iter().any(|byte| *byte < 7)
+}
+
+/// A writer that remembers the last byte.
+struct LastByte<W> {
+    inner: W,
+    last: u8,
+}
+
+impl<W: Write> Write for LastByte<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let count = self.inner.write(bytes)?;
+        self.last = bytes[..count].last().copied().unwrap_or(self.last);
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.inner.flush()
+    }
+}

@@ -1,0 +1,179 @@
+//! The identity, rights and limits of a caller, built once per request, session or message.
+
+use std::net::IpAddr;
+
+use actors::admission::{Client, Rule};
+use judging::ids::{TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The identity behind a request.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Caller {
+    /// The tenant, which determines visibility and fair scheduling. See [`judging::tenants`].
+    pub tenant: TenantId,
+    /// The user within the tenant.
+    pub user: UserId,
+    pub rights: Rights,
+    /// The subset of its rights that the caller may use.
+    pub scopes: Vec<Scope>,
+    /// The client's IP address.
+    pub address: Option<IpAddr>,
+    /// The admission limits that apply to the caller.
+    pub limits: Client,
+    /// Set if the caller's tenant has adopted the submissions without a tenant from before this
+    /// time.
+    pub(crate) inherits: Option<Timestamp>,
+    /// When the credentials expire.
+    pub expires_at: Option<Timestamp>,
+}
+
+/// A role, with its team and judge assignments.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Rights {
+    pub role: Role,
+    /// The team id in the tenant's contests.
+    pub team: Option<String>,
+    /// The contests in which the user is a judge.
+    pub judge_of: Vec<String>,
+}
+
+/// The role of a user or an API key.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    ToSchema,
+    clap::ValueEnum,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// An anonymous client
+    #[default]
+    #[value(skip)]
+    Public,
+    /// Can submit and see their own submissions
+    User,
+    /// A user who takes part in contests
+    Team,
+    /// Can see everything in the contests that they judge
+    Judge,
+    /// Can submit for the tenant's users and see all of the tenant's submissions
+    Service,
+    /// Has full access to the tenant
+    Admin,
+    /// Has full access to the server
+    Operator,
+}
+
+/// A subset of a role's rights.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Scope {
+    /// Read and subscribe
+    Read,
+    /// Submit, and cancel own submissions
+    Submit,
+    /// Change and verify problems
+    Upload,
+    /// Cancel other users' submissions
+    Judge,
+    /// Manage tenants, accounts and keys
+    Admin,
+}
+
+impl Scope {
+    pub const ALL: [Self; 5] = [
+        Self::Read,
+        Self::Submit,
+        Self::Upload,
+        Self::Judge,
+        Self::Admin,
+    ];
+}
+
+impl Role {
+    /// Returns the default role of a user with these team and judge assignments.
+    pub(crate) fn of_person(team: Option<&str>, judge_of: &[String]) -> Self {
+        match (team, judge_of) {
+            (_, [_, ..]) => Self::Judge,
+            (Some(_), []) => Self::Team,
+            (None, []) => Self::User,
+        }
+    }
+
+    /// Returns the scopes that a key with this role can be given.
+    pub fn grantable_scopes(self) -> &'static [Scope] {
+        match self {
+            Self::Service => &[Scope::Read, Scope::Submit, Scope::Upload, Scope::Judge],
+            _ => self.scopes(),
+        }
+    }
+
+    /// Returns the scopes that this role has by default.
+    pub fn scopes(self) -> &'static [Scope] {
+        match self {
+            Self::Public => &[Scope::Read],
+            Self::User | Self::Team => &[Scope::Read, Scope::Submit],
+            Self::Judge | Self::Service => &[Scope::Read, Scope::Submit, Scope::Judge],
+            Self::Admin | Self::Operator => &Scope::ALL,
+        }
+    }
+}
+
+impl From<Role> for Rights {
+    fn from(role: Role) -> Self {
+        Self {
+            role,
+            ..Self::default()
+        }
+    }
+}
+
+impl Caller {
+    /// Whether both are the same user with the same permissions.
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        (&self.tenant, &self.user, self.inherits) == (&other.tenant, &other.user, other.inherits)
+            && (&self.rights, &self.scopes) == (&other.rights, &other.scopes)
+    }
+
+    /// Creates a caller with all scopes of its role and no rate limit or quota. Only its transport
+    /// and load shedding limit it.
+    pub(crate) fn new(tenant: TenantId, user: UserId, rights: Rights) -> Self {
+        Self {
+            tenant,
+            user,
+            scopes: rights.role.scopes().to_vec(),
+            rights,
+            address: None,
+            limits: Client {
+                bucket: Rule::Off,
+                quota: Rule::Off,
+                ..Client::default()
+            },
+            inherits: None,
+            expires_at: None,
+        }
+    }
+
+    /// Creates the operator caller for a local command.
+    pub fn command(name: &str) -> Self {
+        Self::new(name.into(), name.into(), Role::Operator.into())
+    }
+
+    /// Exempts the caller from the per-user rate limit, like a service. Its key's own limit still
+    /// applies.
+    pub fn count_as_service(&mut self) {
+        if self.limits.bucket == Rule::Default {
+            self.limits.bucket = Rule::Off;
+        }
+    }
+}

@@ -1,0 +1,240 @@
+//! Authorisation rules. They are pure functions of their arguments.
+
+use contests::{Contest, Feedback, Phase};
+use judging::audiences::Audience;
+use judging::ids::{TeamId, Timestamp};
+use judging::submissions::{Priority, Submission};
+use judging::tenants::OPERATOR;
+use store::Filter;
+
+use crate::views::sees;
+use crate::{Caller, Refusal, Rights, Role, Scope};
+
+/// How much of a submission a caller sees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Visibility {
+    pub(crate) audience: Audience,
+    /// The submission arrived after the scoreboard freeze, so it appears queued until the thaw.
+    pub(crate) frozen: bool,
+    /// What the caller learns about secret testcases.
+    pub(crate) feedback: Feedback,
+}
+
+impl Visibility {
+    /// Whether the submission may appear in a filtered list. It may not if the filter would reveal
+    /// a hidden field.
+    pub(crate) fn may_filter(self, filter: &Filter) -> bool {
+        let tells_result = self.frozen && (filter.verdict.is_some() || filter.phase.is_some());
+        !tells_result && (filter.user.is_none() || sees(self.audience, "", "user"))
+    }
+}
+
+impl Caller {
+    /// Whether the caller is an operator of this server.
+    pub fn is_operator(&self) -> bool {
+        self.rights.role == Role::Operator
+    }
+
+    /// Fails unless the caller has `scope`.
+    pub fn needs(&self, scope: Scope) -> Result<(), Refusal> {
+        if self.scopes.contains(&scope) {
+            return Ok(());
+        }
+        let name = format!("{scope:?}").to_lowercase();
+        Err(self.may_not(&format!("do this: it needs the scope {name}")))
+    }
+
+    /// Fails unless the caller is an operator and has `scope`.
+    pub fn operates(&self, scope: Scope) -> Result<(), Refusal> {
+        if !self.is_operator() {
+            return Err(self.may_not("do this: it is for operators"));
+        }
+        self.needs(scope)
+    }
+
+    /// Whether the caller belongs to `tenant` or is an operator.
+    pub(crate) fn is_of(&self, tenant: &str) -> bool {
+        self.is_operator() || self.tenant.name() == Some(tenant)
+    }
+
+    /// Whether the contest is visible to the caller.
+    pub(crate) fn watches(&self, contest: &Contest) -> bool {
+        contest.settings.public || self.is_of(&contest.tenant)
+    }
+
+    /// Whether the caller has staff access to the contest.
+    pub(crate) fn is_staff_of(&self, contest: &Contest) -> bool {
+        let Rights { role, judge_of, .. } = &self.rights;
+        let judges = *role == Role::Judge && judge_of.contains(&contest.id.0);
+        self.is_of(&contest.tenant) && (judges || *role >= Role::Service)
+    }
+
+    /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it
+    /// could before accounts existed.
+    pub(crate) fn is_stray(&self) -> bool {
+        self.rights.role == Role::Service && self.tenant.name().is_none()
+    }
+
+    /// Returns the caller's team if it takes part in a contest, or would by submitting.
+    pub(crate) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
+        // Another tenant may use the same id for a different team.
+        let team = self
+            .rights
+            .team
+            .as_deref()
+            .filter(|_| self.is_of(&contest.tenant));
+        let takes_part =
+            |it: &TeamId| contest.teams.get(it).is_some() || contest.would_register(it);
+        team.map(TeamId::from).filter(takes_part)
+    }
+
+    /// Checks that the caller may submit for `team`.
+    pub(crate) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
+        if self.is_stray() && contest.tenant == OPERATOR {
+            return Ok(());
+        }
+        if !self.is_of(&contest.tenant) {
+            return Err(self.may_not("submit to a contest of another tenant"));
+        }
+        if self.rights.role < Role::Service && !self.is_team(team) {
+            return Err(self.may_not("submit for this team"));
+        }
+        Ok(())
+    }
+
+    /// Returns the effective priority, given the requested one.
+    pub(crate) fn priority(&self, asked: Option<Priority>, in_contest: bool) -> Priority {
+        let usual = Priority::usual(in_contest);
+        let asked = asked.filter(|asked| *asked < usual || self.rights.role >= Role::Service);
+        asked.unwrap_or(usual)
+    }
+
+    /// Restricts a list filter to what the caller may see. A user's list includes other users'
+    /// submissions only when it is filtered by contest or team.
+    pub(crate) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
+        match self.rights.role {
+            Role::Operator => return Ok(()),
+            _ if filter.tenant.is_some() => return Err(self.may_not("filter by tenant")),
+            Role::Public if filter.contest.is_some() => return Ok(()),
+            Role::Public => return Err(self.may_not("list submissions without a contest")),
+            Role::User | Role::Team if filter.contest.is_none() && filter.team.is_none() => {
+                filter.user.get_or_insert_with(|| self.user.clone());
+            }
+            Role::Judge if filter.contest.is_none() => {
+                filter.user_or_contest = Some(self.user.clone());
+            }
+            _ => {}
+        }
+        filter.tenant_or_none = self.inherits.map(|_| self.tenant.clone());
+        filter.tenant = self.inherits.is_none().then(|| self.tenant.clone());
+        Ok(())
+    }
+
+    fn is_team(&self, team: &TeamId) -> bool {
+        self.rights.team.as_ref() == Some(&team.0)
+    }
+
+    /// Builds the error for an action that the caller is not allowed to perform.
+    pub(crate) fn may_not(&self, what: &str) -> Refusal {
+        match self.rights.role {
+            Role::Public => {
+                Refusal::Unauthorized("sign in, or send an API key: Authorization: Bearer KEY")
+            }
+            _ => Refusal::Forbidden(format!("{} may not {what}", self.user)),
+        }
+    }
+
+    /// Returns how much of a submission the caller may see, or `None` if its existence must be
+    /// hidden.
+    pub(crate) fn visibility(
+        &self,
+        submission: &Submission,
+        contest: Option<&Contest>,
+        now: Timestamp,
+    ) -> Option<Visibility> {
+        let audience = self.audience(submission, contest)?;
+        let is_public = audience == Audience::Public;
+        if is_public && !contest.is_some_and(|contest| is_on_scoreboard(submission, contest, now)) {
+            return None;
+        }
+        let hides = |contest: &Contest| contest.schedule.hides(submission.received_at, now);
+        Some(Visibility {
+            audience,
+            frozen: is_public && contest.is_some_and(hides),
+            feedback: feedback(audience, submission, contest),
+        })
+    }
+
+    fn audience(&self, submission: &Submission, contest: Option<&Contest>) -> Option<Audience> {
+        let is_inside = match submission.tenant.name() {
+            Some(tenant) => self.is_of(tenant),
+            None => self
+                .inherits
+                .is_some_and(|until| submission.received_at < until),
+        };
+        let contest = contest.filter(|contest| self.watches(contest));
+        let is_own = self.user == submission.user
+            || submission
+                .team
+                .as_ref()
+                .is_some_and(|team| self.is_team(team));
+        match self.rights.role {
+            Role::Operator => Some(Audience::Jury),
+            Role::Public => submission
+                .tenant
+                .name()
+                .and(contest)
+                .map(|_| Audience::Public),
+            _ if !is_inside => None,
+            Role::Service | Role::Admin => Some(Audience::Staff),
+            _ if contest.is_some_and(|contest| self.is_staff_of(contest)) => Some(Audience::Staff),
+            _ if is_own => Some(Audience::Owner),
+            _ => contest.map(|_| Audience::Public),
+        }
+    }
+
+    /// Checks that the caller may cancel a submission. Teams may not, because they could see a
+    /// testcase fail and cancel to avoid the penalty.
+    pub(crate) fn may_cancel(
+        &self,
+        submission: &Submission,
+        visibility: Visibility,
+    ) -> Result<(), Refusal> {
+        let is_own = self.user == submission.user && self.tenant == submission.tenant;
+        match visibility.audience {
+            Audience::Staff | Audience::Jury if !is_own || submission.contest.is_some() => {
+                self.needs(Scope::Judge)
+            }
+            Audience::Staff | Audience::Jury => self.needs(Scope::Submit),
+            Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),
+            Audience::Owner | Audience::Public => {
+                Err(self.may_not("cancel a submission to a contest"))
+            }
+        }
+    }
+}
+
+/// Returns what an audience learns about the secret testcases of a submission.
+pub(crate) fn feedback(
+    audience: Audience,
+    submission: &Submission,
+    contest: Option<&Contest>,
+) -> Feedback {
+    match audience == Audience::Owner && submission.contest.is_some() {
+        true => contest.map_or(Feedback::Verdict, |it| it.settings.feedback),
+        false => Feedback::Full,
+    }
+}
+
+/// Whether the public scoreboard has a cell for a submission. The jury's submissions, and those of
+/// hidden or removed teams, have none.
+fn is_on_scoreboard(submission: &Submission, contest: &Contest, now: Timestamp) -> bool {
+    let team = submission
+        .team
+        .as_ref()
+        .and_then(|id| contest.teams.get(id));
+    team.is_some_and(|team| team.status.is_public())
+        && contest.lists(&submission.problem)
+        && contest.schedule.start <= submission.received_at
+        && contest.phase(now) != Phase::Before
+}

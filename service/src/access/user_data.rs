@@ -1,0 +1,138 @@
+//! The data of one user: their progress, its export and its erasure. A user is a name within a
+//! tenant, and need not have an account.
+
+mod erasing;
+mod exporting;
+mod progress;
+
+use std::ops::Range;
+
+use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+use judging::tenants::OPERATOR;
+use serde::Deserialize;
+use store::{Store, StoreError};
+use utoipa::IntoParams;
+
+pub use self::erasing::ErasureView;
+pub use self::progress::{ProgressPage, ProgressQuery, ProgressTotals, UserProgressView};
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+const MAX_NAME_BYTES: usize = 255;
+
+/// Selects the tenant of a user.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct TenantQuery {
+    /// Defaults to your own. Only operators may name another one.
+    tenant: Option<String>,
+}
+
+/// A tenant, with the data without a tenant that counts as its own.
+#[derive(Clone, Debug)]
+struct Owner {
+    name: String,
+    /// The times of that data.
+    unnamed: Range<Timestamp>,
+}
+
+impl Owner {
+    /// Returns the values that its submissions have in their tenant field. Blocks.
+    fn tenants(&self, store: &Store) -> Result<Vec<TenantId>, StoreError> {
+        let mut all = if self.unnamed.is_empty() {
+            Vec::new()
+        } else {
+            store.unnamed_tenants()?
+        };
+        all.push(TenantId::named(&self.name));
+        Ok(all)
+    }
+
+    fn owns(&self, tenant: &TenantId, created: Timestamp) -> bool {
+        tenant
+            .name()
+            .map_or(self.unnamed.contains(&created), |it| it == self.name)
+    }
+}
+
+/// A user whose data the caller has access to.
+#[derive(Clone, Debug)]
+struct Person {
+    owner: Owner,
+    user: UserId,
+}
+
+impl Person {
+    /// Returns the values that the user's submissions have in their tenant field. Blocks.
+    fn tenants(&self, store: &Store) -> Result<Vec<TenantId>, StoreError> {
+        store.tenants_with(&self.user, self.owner.tenants(store)?)
+    }
+
+    /// Returns the ids of the stored submissions and runs that are not erased. Blocks.
+    fn submissions(&self, store: &Store) -> Result<Vec<SubmissionId>, StoreError> {
+        let mut ids = Vec::new();
+        for tenant in self.tenants(store)? {
+            let is_own =
+                |at| self.owner.owns(&tenant, at) && !store.is_erased(&tenant, &self.user, at);
+            let mut next = Some(0);
+            while let Some(after) = next {
+                let chunk = store.submissions_of(&tenant, &self.user, after)?;
+                ids.extend(
+                    chunk
+                        .iter()
+                        .filter(|it| is_own(it.received_at))
+                        .map(|it| it.id),
+                );
+                next = chunk.last().map(|it| it.seq);
+            }
+        }
+        Ok(ids)
+    }
+}
+
+impl Service {
+    fn data_owner(&self, caller: &Caller, named: Option<&str>) -> Result<Owner, Refusal> {
+        let name = named.unwrap_or(caller.tenant.owner());
+        if !caller.is_of(name) || (name != OPERATOR && !self.access().had_tenant(name)?) {
+            return Err(Refusal::NoSuch("tenant"));
+        }
+        Ok(Owner {
+            name: name.to_owned(),
+            unnamed: self.access().unnamed_times(caller, name)?,
+        })
+    }
+
+    /// Users have access to their own data. Services and admins have it to that of their tenant.
+    fn person(
+        &self,
+        caller: &Caller,
+        scope: Scope,
+        user: &str,
+        query: &TenantQuery,
+    ) -> Result<Person, Refusal> {
+        caller.needs(scope)?;
+        let role = caller.rights.role;
+        if role == Role::Public || (role < Role::Service && caller.user.as_str() != user) {
+            return Err(caller.may_not("read the data of other users"));
+        }
+        if !(1..=MAX_NAME_BYTES).contains(&user.len())
+            || user.contains(|it: char| it == '/' || it.is_control())
+        {
+            return Err(Refusal::invalid(format!(
+                "a user's name is one line of at most {MAX_NAME_BYTES} bytes without '/'"
+            )));
+        }
+        Ok(Person {
+            owner: self.data_owner(caller, query.tenant.as_deref())?,
+            user: user.into(),
+        })
+    }
+
+    fn workspaces_of(&self, person: &Person) -> Vec<uuid::Uuid> {
+        self.directory().select(|it| {
+            let head = &it.head;
+            (head.user == person.user && person.owner.owns(&head.tenant, head.created_at))
+                .then_some(head.id)
+        })
+    }
+}

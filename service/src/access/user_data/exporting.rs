@@ -1,0 +1,132 @@
+//! Exports a user's data as JSON Lines.
+//!
+//! **Invariant**: whoever asks for it, an export shows a submission as its author sees it. It is
+//! meant to be handed to them.
+
+use std::sync::Arc;
+
+use futures_util::{Stream, StreamExt, stream};
+use judging::audiences::Audience;
+use judging::ids::SubmissionId;
+use judging::snippets::Snippet;
+use judging::submissions::Submission;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::TenantQuery;
+use crate::operations::audit;
+use crate::operations::audit::Subject;
+use crate::submissions::views::lists::source_view;
+use crate::views::{Seen, times};
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+fn line(kind: &str, data: impl Serialize) -> String {
+    format!("{}\n", json!({"type": kind, "data": data}))
+}
+
+/// Adds what the user has sent to the view of a submission.
+fn add_content(view: &mut Value, submission: Submission) {
+    let snippet = submission
+        .extras
+        .snippet
+        .and_then(|_| Snippet::unpack(&submission.files));
+    let Some(snippet) = snippet else {
+        let files = submission
+            .files
+            .into_iter()
+            .map(|it| source_view(it.name, it.content));
+        view["files"] = json!(Vec::from_iter(files));
+        return;
+    };
+    let files = snippet
+        .files
+        .into_iter()
+        .map(|it| source_view(it.path, it.content));
+    let archive = Some(snippet.archive).filter(|it| !it.is_empty());
+    let archive = archive.map(|it| source_view("archive.zip".to_owned(), it));
+    view["files"] = json!(Vec::from_iter(files.chain(archive)));
+    let mut inputs = Vec::new();
+    for (number, input) in (1..).zip(snippet.inputs) {
+        inputs.push(source_view(format!("{number}.in"), input.stdin));
+        inputs.extend(
+            input
+                .expected
+                .map(|it| source_view(format!("{number}.ans"), it)),
+        );
+    }
+    view["inputs"] = json!(inputs);
+    view["args"] = json!(snippet.args);
+}
+
+impl Service {
+    /// Returns the lines of a user's export. Submissions are read one at a time, as the client
+    /// takes them. A complete export ends with a line of the type `end`.
+    pub async fn export_user(
+        self: Arc<Self>,
+        caller: &Caller,
+        user: &str,
+        query: &TenantQuery,
+    ) -> Result<impl Stream<Item = Result<String, Refusal>> + use<>, Refusal> {
+        let person = self.person(caller, Scope::Read, user, query)?;
+        let tenant = person.owner.name.clone();
+        let is_own = caller.rights.role < Role::Service;
+        if !is_own {
+            // The export includes the account, which services cannot read.
+            caller.needs(Scope::Admin)?;
+            audit::note(
+                &self.parts.records,
+                caller,
+                Subject::Tenant(&tenant),
+                "user.export",
+                user,
+            )
+            .await;
+        }
+        let about = json!({
+            "tenant": tenant,
+            "user": user,
+            "exportedAt": times::iso(times::now()),
+            "account": self.access().account_view(&tenant, user)?,
+        });
+        let mut first = line("user", about);
+        first += &line("progress", self.progress_of_person(person.clone()).await?);
+        for question in self.questions_of(&tenant, user).await? {
+            first += &line("question", question);
+        }
+        let workspaces = self.workspaces_of(&person).into_iter();
+        for workspace in workspaces.filter_map(|id| self.directory().get(id)) {
+            first += &line("workspace", self.workspace_view(workspace));
+        }
+        let ids = self
+            .blocking(move |store| {
+                let ids = person.submissions(store)?;
+                store.check_object_store_for(&ids).map(|()| ids)
+            })
+            .await?;
+        let submissions = stream::iter(ids).filter_map(move |id| {
+            let service = Arc::clone(&self);
+            async move { service.exported_submission(id).await.transpose() }
+        });
+        let last = line("end", json!({}));
+        Ok(stream::iter([Ok(first)])
+            .chain(submissions)
+            .chain(stream::iter([Ok(last)])))
+    }
+
+    /// Returns `None` if the submission was deleted meanwhile.
+    async fn exported_submission(&self, id: SubmissionId) -> Result<Option<String>, Refusal> {
+        let found = self.blocking(move |store| Ok(store.view(id)?.zip(store.submission(id)?)));
+        let Some((found, submission)) = found.await? else {
+            return Ok(None);
+        };
+        let kind = if submission.is_snippet() {
+            "run"
+        } else {
+            "submission"
+        };
+        let view = self.shown(found, Audience::Owner).await?;
+        let mut view = json!(Seen::by(Audience::Owner, view));
+        add_content(&mut view, submission);
+        Ok(Some(line(kind, view)))
+    }
+}

@@ -1,0 +1,195 @@
+//! The progress of a tenant's users.
+//!
+//! **Invariant**: every caller gets the same numbers, without frozen results. A platform
+//! therefore cannot reveal one by showing what its key reads.
+
+use actors::progress::{MAX_READS, ProblemProgress, Reader, UserProgress};
+use judging::ids::UserId;
+use judging::tenants::OPERATOR;
+use serde::{Deserialize, Serialize};
+use store::Store;
+use utoipa::{IntoParams, ToSchema};
+
+use super::{Person, TenantQuery};
+use crate::views::times::iso;
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+const USUAL_PAGE: usize = 50;
+const MAX_PAGE: usize = 200;
+
+/// Selects a page of users.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ProgressQuery {
+    /// Defaults to your own. Only operators may name another one.
+    tenant: Option<String>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
+    /// The most users on a page. The default is 50.
+    #[param(minimum = 1, maximum = 200)]
+    limit: Option<usize>,
+}
+
+/// The users that have tried a problem, sorted by name.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ProgressPage {
+    pub users: Vec<ProgressTotals>,
+    /// Pass this as `after` to get the next page, even if this one is short. Absent on the last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// A user's progress over all problems.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProgressTotals {
+    pub user: String,
+    /// The number of problems with a submission.
+    pub tried: usize,
+    /// The number of solved problems.
+    pub solved: usize,
+    pub attempts: u64,
+    pub pending: u64,
+    pub last_submitted_at: Option<String>,
+    /// Whether only the newest 20,000 of the user's stored submissions and runs were read.
+    pub incomplete: bool,
+}
+
+/// A user's progress.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct UserProgressView {
+    pub tenant: String,
+    #[serde(flatten)]
+    pub totals: ProgressTotals,
+    pub problems: Vec<ProblemProgressView>,
+}
+
+/// A user's progress at one problem.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProblemProgressView {
+    /// The id by which the tenant knows the problem.
+    pub problem: String,
+    /// The tenant that owns the problem.
+    pub problem_owner: String,
+    /// Judged submissions, without judge errors and those that were cancelled or ignored.
+    pub attempts: u64,
+    /// Submissions that have no verdict yet, or whose verdicts a scoreboard freeze hides.
+    pub pending: u64,
+    /// Whether a submission was accepted, with the full score if the problem has one.
+    pub solved: bool,
+    /// When the first such submission was received.
+    pub solved_at: Option<String>,
+    /// The best score of an accepted submission. Null if there is none with a score.
+    pub best_score: Option<f64>,
+    pub last_submitted_at: String,
+}
+
+fn totals(user: &UserId, progress: &UserProgress) -> ProgressTotals {
+    let problems = || progress.problems.iter();
+    ProgressTotals {
+        user: user.to_string(),
+        tried: problems().len(),
+        solved: problems().filter(|it| it.solved_at.is_some()).count(),
+        attempts: problems().map(|it| it.attempts).sum(),
+        pending: problems().map(|it| it.pending).sum(),
+        last_submitted_at: problems().map(|it| it.last_at).max().map(iso),
+        incomplete: progress.incomplete,
+    }
+}
+
+fn problem_view(tenant: &str, one: &ProblemProgress) -> ProblemProgressView {
+    ProblemProgressView {
+        problem: one.problem.name_for(tenant).to_owned(),
+        problem_owner: one.problem.split().map_or(OPERATOR, |it| it.0).to_owned(),
+        attempts: one.attempts,
+        pending: one.pending,
+        solved: one.solved_at.is_some(),
+        solved_at: one.solved_at.map(iso),
+        best_score: one.best_score,
+        last_submitted_at: iso(one.last_at),
+    }
+}
+
+impl Service {
+    /// Returns a user's progress. It is empty for a user who has submitted nothing.
+    pub async fn user_progress(
+        &self,
+        caller: &Caller,
+        user: &str,
+        query: &TenantQuery,
+    ) -> Result<UserProgressView, Refusal> {
+        self.progress_of_person(self.person(caller, Scope::Read, user, query)?)
+            .await
+    }
+
+    pub(super) async fn progress_of_person(
+        &self,
+        person: Person,
+    ) -> Result<UserProgressView, Refusal> {
+        let (problems, contests) = (self.parts.problems.clone(), self.parts.contests.current());
+        let read = move |store: &Store| {
+            let (tenants, tenant) = (person.tenants(store)?, person.owner.name);
+            let mut reader = Reader::new(store, &problems, contests, person.owner.unnamed);
+            let progress = reader.read(&person.user, &tenants)?;
+            Ok(UserProgressView {
+                totals: totals(&person.user, &progress),
+                problems: progress
+                    .problems
+                    .iter()
+                    .map(|it| problem_view(&tenant, it))
+                    .collect(),
+                tenant,
+            })
+        };
+        self.blocking(read).await
+    }
+
+    /// Returns the totals of a page of a tenant's users.
+    pub async fn tenant_progress(
+        &self,
+        caller: &Caller,
+        query: ProgressQuery,
+    ) -> Result<ProgressPage, Refusal> {
+        caller.needs(Scope::Read)?;
+        if caller.rights.role < Role::Service {
+            return Err(caller.may_not("read the data of other users"));
+        }
+        let owner = self.data_owner(caller, query.tenant.as_deref())?;
+        let (limit, is_operator) = (query.limit.unwrap_or(USUAL_PAGE), caller.is_operator());
+        if !(1..=MAX_PAGE).contains(&limit) {
+            return Err(Refusal::invalid(format!(
+                "limit must be between 1 and {MAX_PAGE}"
+            )));
+        }
+        let (problems, contests) = (self.parts.problems.clone(), self.parts.contests.current());
+        let read = move |store: &Store| {
+            let (tenants, mut after) = (owner.tenants(store)?, query.after.unwrap_or_default());
+            let mut reader = Reader::new(store, &problems, contests, owner.unnamed);
+            let (mut users, mut is_visible) = (Vec::new(), false);
+            loop {
+                let found = store.users(&tenants, &after, limit + 1)?;
+                if found.is_empty() {
+                    return Ok(ProgressPage { users, next: None });
+                }
+                for (user, tenants) in found {
+                    if is_visible && (users.len() == limit || reader.reads >= MAX_READS) {
+                        return Ok(ProgressPage {
+                            users,
+                            next: Some(after),
+                        });
+                    }
+                    let progress = reader.read(&user, &tenants)?;
+                    let has_tried = !progress.problems.is_empty();
+                    users.extend(has_tried.then(|| totals(&user, &progress)));
+                    // `next` must not name a user whose data belongs to somebody else.
+                    is_visible =
+                        has_tried || is_operator || tenants.iter().any(|it| it.name().is_some());
+                    after = user.0;
+                }
+            }
+        };
+        self.blocking(read).await
+    }
+}

@@ -1,0 +1,276 @@
+//! Builds the sections with a contest's times, problems, teams and awards.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use actors::scoreboard::{Table, View};
+use contests::contest_api::{FIRST_TO_SOLVE, Version, identifier, seconds, without_nulls};
+use contests::logos::Logo;
+use contests::{Contest, Phase, Scoring, Team, contest_api};
+use judging::audiences::Audience::{self, Owner, Public, Staff};
+use judging::ids::{TenantId, Timestamp};
+use judging::packages::ProblemPackage;
+use judging::records::LOGO;
+use judging::verdicts::Verdict;
+use sandboxes::languages::Language;
+use serde_json::{Value, json};
+
+use super::objects::{Kind, Object};
+use crate::problems::title;
+use crate::submissions::draft::source_bytes;
+use crate::{Caller, Refusal, Rights, Role, Service};
+
+const JUDGEMENT_TYPES: [(Verdict, &str); 8] = [
+    (Verdict::Ac, "Accepted"),
+    (Verdict::Wa, "Wrong Answer"),
+    (Verdict::Tle, "Time Limit Exceeded"),
+    (Verdict::Mle, "Memory Limit Exceeded"),
+    (Verdict::Ole, "Output Limit Exceeded"),
+    (Verdict::Rte, "Run-Time Error"),
+    (Verdict::Ce, "Compile Error"),
+    (Verdict::Je, "Judging Error"),
+];
+
+/// The file reference of each logo that was read, without `href`. The API does not allow WebP.
+pub(super) type Logos = HashMap<String, Option<Value>>;
+
+/// Returns the contest and its state, without `end_of_updates`, which must come last in the feed.
+pub(super) fn times(contest: &Contest, now: Timestamp) -> Vec<Object> {
+    let form = |it| Object::single(Kind::Contest, contest_api::contest(it, contest)).only_in(it);
+    let mut state = contest_api::state(&contest.schedule, now);
+    state["end_of_updates"] = Value::Null;
+    let mut objects = Vec::from(Version::ALL.map(form));
+    objects.push(Object::single(Kind::State, state));
+    objects
+}
+
+/// Returns the judgement types, languages and problems. `used` has the languages of submissions.
+pub(super) fn problems(
+    service: &Service,
+    contest: &Contest,
+    used: &BTreeSet<String>,
+    now: Timestamp,
+) -> Vec<Object> {
+    let mut objects = Vec::from(JUDGEMENT_TYPES.map(|(id, name)| {
+        let (penalty, solved) = (id.is_penalised(), id == Verdict::Ac);
+        let data = json!({"id": id, "name": name, "penalty": penalty, "solved": solved});
+        Object::new(Kind::JudgementTypes, id.code(), data)
+    }));
+    objects.extend(languages(service, contest, used.clone()));
+    let has_started = contest.phase(now) != Phase::Before;
+    for audience in [Public, Owner, Staff]
+        .into_iter()
+        .filter(|it| has_started || *it == Staff)
+    {
+        let reader = representative(contest, audience);
+        for (ordinal, listed) in contest.problems.iter().enumerate() {
+            let id = service.resolve_for(&contest.tenant, &listed.id);
+            let is_shown = audience == Staff && listed.is_granted || service.shows(&reader, &id);
+            let package = service.parts.problems.get(&id).filter(|_| is_shown);
+            let forms = problem(service, contest, ordinal, package.as_deref());
+            objects.extend(forms.map(|it| it.seen_by(audience..=audience)));
+        }
+    }
+    objects
+}
+
+/// Returns the caller whose access to a package decides what an audience learns about it.
+fn representative(contest: &Contest, audience: Audience) -> Caller {
+    let rights = match audience {
+        Public => Role::User.into(),
+        Owner => Rights {
+            team: contest.teams.iter().next().map(|it| it.id.to_string()),
+            ..Rights::from(Role::Team)
+        },
+        _ => Role::Admin.into(),
+    };
+    Caller::new(TenantId::named(&contest.tenant), "".into(), rights)
+}
+
+/// Returns a problem in each version.
+fn problem(
+    service: &Service,
+    contest: &Contest,
+    ordinal: usize,
+    package: Option<&ProblemPackage>,
+) -> [Object; 2] {
+    let listed = &contest.problems[ordinal];
+    let id = identifier(listed.id.as_str());
+    let scored = package.filter(|it| it.kind.scoring && !it.kind.minimise);
+    let max_score = scored.map_or(Some(listed.full_points().into()), |it| it.max_score());
+    Version::ALL.map(|version| {
+        let mut data = json!({
+            "id": id,
+            "label": listed.label,
+            "name": listed.id,
+            "ordinal": ordinal,
+            "rgb": listed.rgb,
+            "color": listed.color,
+            "test_data_count": 0,
+            "max_score": max_score.filter(|_| contest.settings.scoring != Scoring::Icpc),
+        });
+        if let Some(package) = package {
+            describe_package(service, version, package, &mut data);
+        }
+        Object::new(Kind::Problems, &id, without_nulls(data)).only_in(version)
+    })
+}
+
+fn describe_package(
+    service: &Service,
+    version: Version,
+    package: &ProblemPackage,
+    data: &mut Value,
+) {
+    data["name"] = json!(title(package));
+    data["test_data_count"] = json!(package.testcases.len());
+    data["time_limit"] = json!(service.parts.problems.time_limit(package).map(seconds));
+    if version == Version::V2026 {
+        data["memory_limit"] = json!(package.limits.memory_bytes.div_ceil(1 << 20));
+        data["output_limit"] = json!(package.limits.output_bytes.div_ceil(1 << 20));
+        data["code_limit"] = json!(source_bytes(Some(package), service.parts.usual) >> 10);
+    }
+}
+
+fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) -> Vec<Object> {
+    let (catalogue, allowed) = (&service.parts.catalogue, &contest.settings.languages);
+    ids.extend(
+        allowed
+            .iter()
+            .filter_map(|name| Some(catalogue.get(name)?.id.clone())),
+    );
+    if allowed.is_empty() {
+        ids.extend(service.all_offered().map(|it| it.language.id.clone()));
+    }
+    let object = |name: &String| {
+        let (id, known) = (identifier(name), catalogue.get(name));
+        let extensions = known.iter().flat_map(|it| &it.extensions);
+        let data = json!({
+            "id": id,
+            "name": known.map_or(name, |it| &it.name),
+            // Gavel detects the entry point.
+            "entry_point_required": false,
+            "extensions": Vec::from_iter(extensions.map(|it| it.trim_start_matches('.'))),
+            "compiler": known.and_then(|it| command(it, &it.compile.first()?.args)),
+            "runner": known.and_then(|it| command(it, &it.run.args)),
+        });
+        Object::new(Kind::Languages, &id, without_nulls(data))
+    };
+    ids.iter().map(object).collect()
+}
+
+/// Names the program of the toolchain that a command starts, if it starts one.
+fn command(language: &Language, args: &[String]) -> Option<Value> {
+    let candidates = language
+        .programs
+        .get(args.first()?.trim_matches(['{', '}']))?;
+    Some(json!({"command": candidates.first()?.rsplit('/').next()?}))
+}
+
+/// Returns the groups, organisations and teams.
+pub(super) fn teams(
+    service: &Service,
+    contest: &Contest,
+    logos: &mut Logos,
+) -> Result<Vec<Object>, Refusal> {
+    let (teams, mut objects) = (contest.teams.in_order(), Vec::new());
+    let [mut groups, mut organizations]: [BTreeMap<&str, Vec<&Team>>; 2] = Default::default();
+    for team in &teams {
+        for name in &team.groups {
+            groups.entry(name).or_default().push(team);
+        }
+        if let Some(name) = &team.organization {
+            organizations.entry(name).or_default().push(team);
+        }
+    }
+    for (name, members) in groups {
+        let id = identifier(name);
+        let object = Object::new(Kind::Groups, &id, json!({"id": id, "name": name}));
+        objects.push(shown_with(object, &members));
+    }
+    for (name, members) in organizations {
+        let (id, logo) = (identifier(name), logo(service, contest, &members, logos)?);
+        let data =
+            without_nulls(json!({"id": id, "name": name, "formal_name": name, "logo": logo}));
+        objects.push(shown_with(
+            Object::new(Kind::Organizations, &id, data),
+            &members,
+        ));
+    }
+    for team in teams {
+        let data = json!({
+            "id": team.id,
+            "label": team.id,
+            "name": team.name,
+            "organization_id": team.organization.as_deref().map(identifier),
+            "group_ids": BTreeSet::from_iter(team.groups.iter().map(|it| identifier(it))),
+            "hidden": !team.status.is_ranked(),
+        });
+        objects.push(shown_with(
+            Object::new(Kind::Teams, team.id.as_str(), data),
+            &[team],
+        ));
+    }
+    Ok(objects)
+}
+
+/// Shows an object only to those who see one of these teams.
+fn shown_with(object: Object, teams: &[&Team]) -> Object {
+    match teams.iter().any(|it| it.status.is_public()) {
+        true => object,
+        false => object
+            .seen_by(Owner..=Staff)
+            .owned_by(teams.iter().map(|it| it.id.clone())),
+    }
+}
+
+/// Returns the logo of an organisation, which is that of its first public team with one.
+fn logo(
+    service: &Service,
+    contest: &Contest,
+    members: &[&Team],
+    logos: &mut Logos,
+) -> Result<Option<Value>, Refusal> {
+    for team in members.iter().filter(|it| it.status.is_public()) {
+        let Some(hash) = &team.logo else { continue };
+        if !logos.contains_key(hash) {
+            let logo = service
+                .parts
+                .records
+                .get(LOGO, &format!("{}/{hash}", contest.id))?;
+            logos.insert(hash.clone(), logo.and_then(file_reference));
+        }
+        if let Some(mut file) = logos[hash].clone() {
+            let href = format!("contests/{}/teams/{}/logo?v={hash}", contest.id, team.id);
+            file["href"] = href.into();
+            return Ok(Some(json!([file])));
+        }
+    }
+    Ok(None)
+}
+
+fn file_reference(logo: Logo) -> Option<Value> {
+    let [width, height] = logo.size()?;
+    let filename = match logo.media_type.as_str() {
+        "image/png" => "logo.png",
+        "image/jpeg" => "logo.jpg",
+        _ => return None,
+    };
+    Some(json!({"filename": filename, "mime": logo.media_type, "width": width, "height": height}))
+}
+
+/// Returns the awards of one view of the scoreboard, which may be newer than `contest`.
+pub(super) fn awards(contest: &Contest, table: &Table) -> Vec<Object> {
+    let rows = table.ranked().map(|line| &line.row);
+    let rows = Vec::from_iter(rows.filter(|row| contest.teams.get(&row.team_id).is_some()));
+    let mut awards = contest_api::awards(&table.contest, &rows);
+    if table.view == View::Public && table.phase == Phase::Before {
+        awards.retain(|it| !it.id.starts_with(FIRST_TO_SOLVE));
+    }
+    let objects = awards.iter().map(|award| {
+        Object::new(Kind::Awards, &award.id, json!(award)).seen_by(match table.view {
+            View::Jury => Staff..=Staff,
+            View::Public => Public..=Owner,
+        })
+    });
+    objects.collect()
+}

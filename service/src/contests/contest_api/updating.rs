@@ -1,0 +1,271 @@
+//! Brings a projection up to date with the store.
+//!
+//! **Invariant**: the contest is read after the position in the log. A submission is therefore
+//! never shown without its team, or under a schedule that lacks its freeze.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use actors::scoreboard::{Outcomes, Table, View};
+use contests::contest_api::state;
+use contests::{Contest, JURY_TEAM};
+use judging::events::Event;
+use judging::ids::{ContestId, SubmissionId, Timestamp};
+use judging::records::CLARIFICATION;
+use store::RecordKey;
+
+use super::history::{Entry, History};
+use super::objects::{Kind, Object};
+use super::projection::Projection;
+use super::results::Rules;
+use super::sections::SECTIONS;
+use super::{clarifications, setup};
+use crate::contests::ClarificationView;
+use crate::views::times;
+use crate::{Refusal, Service};
+
+/// How often to look for changes that are not in the log: the time, problems and languages.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often to look for submissions that retention or an erasure has deleted.
+const DELETION_INTERVAL: Duration = Duration::from_secs(5);
+/// How long to wait for the scoreboards, which follow the log on their own.
+const SCOREBOARD_TIMEOUT: Duration = Duration::from_secs(2);
+/// The log has the events of all contests. A projection that is further behind is built again.
+const MAX_BATCHES: usize = 80;
+const BATCH: usize = 256;
+
+/// What a projection was last built from.
+#[derive(Default)]
+pub(super) struct Updater {
+    last: Option<Inputs>,
+    /// The number of kept results of deleted submissions, and when they were counted.
+    deleted: Option<(usize, Instant)>,
+    languages: BTreeSet<String>,
+    logos: setup::Logos,
+    tables: Vec<Arc<Table>>,
+}
+
+/// What one update is built from.
+pub(super) struct Inputs {
+    began: Instant,
+    seq: u64,
+    journal_count: u64,
+    contest: Arc<Contest>,
+    now: Timestamp,
+    rules: Rules,
+    /// Whether the history can be continued from the log.
+    is_continuous: bool,
+    /// Whether the contest or its state has changed.
+    is_new_contest: bool,
+    /// Whether that has happened, or a clarification has changed.
+    pub(super) has_edits: bool,
+    /// Only needed with `has_edits`.
+    pub(super) clarifications: Vec<ClarificationView>,
+}
+
+impl Updater {
+    pub(super) fn has_begun_since(&self, instant: Instant) -> bool {
+        self.last.as_ref().is_some_and(|it| it.began > instant)
+    }
+
+    pub(super) fn is_due(&self, service: &Service) -> bool {
+        self.last.as_ref().is_none_or(|last| {
+            last.seq != service.parts.log.last_seq()
+                || last.journal_count != service.parts.store.journal_count()
+                || last.began.elapsed() >= CHECK_INTERVAL
+        })
+    }
+
+    /// Finds out what has changed.
+    pub(super) fn begin(&self, service: &Service, id: &ContestId) -> Result<Inputs, Refusal> {
+        let (began, seq, last) = (
+            Instant::now(),
+            service.parts.log.last_seq(),
+            self.last.as_ref(),
+        );
+        let since = last.map_or(0, |it| it.journal_count);
+        let (journal_count, records) = service.parts.store.journal_since(since);
+        let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
+        let (now, rules) = (times::now(), Rules::of(service, &contest));
+        let is_new_contest = last.is_none_or(|it| {
+            !Arc::ptr_eq(&it.contest, &contest)
+                || state(&contest.schedule, it.now) != state(&contest.schedule, now)
+        });
+        let is_message = |(kind, key): &RecordKey| {
+            *kind == CLARIFICATION && key.split('/').next() == Some(id.as_str())
+        };
+        Ok(Inputs {
+            // Without a list of records, a snapshot or a repair may have changed anything.
+            is_continuous: records.is_some()
+                && last.is_some_and(|it| it.rules == rules && it.seq <= seq),
+            has_edits: is_new_contest || records.is_none_or(|it| it.iter().any(is_message)),
+            is_new_contest,
+            clarifications: Vec::new(),
+            began,
+            seq,
+            journal_count,
+            contest,
+            now,
+            rules,
+        })
+    }
+
+    /// Builds the changed objects and publishes them together. Blocks. After a failure, the next
+    /// update starts from scratch.
+    pub(super) fn finish(
+        &mut self,
+        service: &Service,
+        projection: &Projection,
+        mut inputs: Inputs,
+    ) -> Result<(), Refusal> {
+        let since = self.last.take().map_or(0, |it| it.seq);
+        let changed = match !self.has_deletions(service, &projection.id)? && inputs.is_continuous {
+            true => changed_submissions(service, projection, since, inputs.seq),
+            false => None,
+        };
+        let mut entries = match &changed {
+            Some(ids) => read_entries(service, &inputs, ids.iter().copied())?,
+            None => {
+                self.languages.clear();
+                read_all_entries(service, &inputs)?
+            }
+        };
+        entries.retain(|it| changed.is_none() || it.seq > since);
+        entries.sort_by_key(|it| it.seq);
+        let of_teams = entries
+            .iter()
+            .filter(|it| it.head.team.as_str() != JURY_TEAM);
+        self.languages
+            .extend(of_teams.map(|it| it.head.language.clone()));
+        await_scoreboards(service, entries.last().map_or(0, |it| it.seq));
+        let sections = self.sections(service, &mut inputs)?;
+        let state = Some(state(&inputs.contest.schedule, inputs.now));
+        let final_state = state.filter(|it| !it["end_of_updates"].is_null());
+
+        let mut content = projection.content.write();
+        for (known, new) in content.sections.iter_mut().zip(sections) {
+            if let Some(new) = new.filter(|it| it[..] != known[..]) {
+                *known = new.into();
+            }
+        }
+        if changed.is_none() {
+            content.history = History::default();
+        }
+        entries.into_iter().for_each(|it| content.history.push(it));
+        content.revision += u64::from(changed.is_none() || inputs.is_new_contest);
+        content.contest = Arc::clone(&inputs.contest);
+        content.now = inputs.now;
+        content.final_state = final_state.map(|it| Object::single(Kind::State, it));
+        drop(content);
+        self.last = Some(inputs);
+        projection.updates.send_replace(());
+        Ok(())
+    }
+
+    /// Builds the sections that may have changed.
+    fn sections(
+        &mut self,
+        service: &Service,
+        inputs: &mut Inputs,
+    ) -> Result<[Option<Vec<Object>>; SECTIONS], Refusal> {
+        let messages = std::mem::take(&mut inputs.clarifications);
+        let (contest, now, is_new) = (&inputs.contest, inputs.now, inputs.is_new_contest);
+        let table = |view| Some(service.parts.boards.snapshot(&contest.id, view)?.table);
+        let tables = Vec::from_iter([View::Public, View::Jury].into_iter().filter_map(table));
+        let has_results = tables
+            .iter()
+            .map(Arc::as_ptr)
+            .ne(self.tables.iter().map(Arc::as_ptr));
+        self.tables = tables;
+        let awards = self.tables.iter().flat_map(|it| setup::awards(contest, it));
+        Ok([
+            is_new.then(|| setup::times(contest, now)),
+            Some(setup::problems(service, contest, &self.languages, now)),
+            is_new
+                .then(|| setup::teams(service, contest, &mut self.logos))
+                .transpose()?,
+            inputs
+                .has_edits
+                .then(|| clarifications::section(contest, &messages, now)),
+            (is_new || has_results).then(|| awards.collect()),
+        ])
+    }
+
+    fn has_deletions(&mut self, service: &Service, id: &ContestId) -> Result<bool, Refusal> {
+        if self
+            .deleted
+            .is_some_and(|(_, at)| at.elapsed() < DELETION_INTERVAL)
+        {
+            return Ok(false);
+        }
+        let count = service.parts.store.kept_results(id)?.len();
+        let known = self.deleted.replace((count, Instant::now()));
+        Ok(known.is_some_and(|(known, _)| known != count))
+    }
+}
+
+/// Returns the contest's submissions that have new events, or `None` if all must be read again.
+fn changed_submissions(
+    service: &Service,
+    projection: &Projection,
+    mut since: u64,
+    until: u64,
+) -> Option<BTreeSet<SubmissionId>> {
+    let (content, mut ids) = (projection.content.read(), BTreeSet::new());
+    for _ in 0..MAX_BATCHES {
+        if since >= until {
+            return Some(ids);
+        }
+        let events = service.parts.log.read(since, BATCH).ok()?;
+        let own = events
+            .iter()
+            .map(|it| &it.event)
+            .filter(|event| match event {
+                Event::SubmissionAccepted(it) => it.contest.as_ref() == Some(&projection.id),
+                Event::Judged(_) | Event::Amended(_) => content.history.has(event.submission()),
+                _ => false,
+            });
+        ids.extend(own.map(Event::submission));
+        since = events.last().map_or(until, |it| it.seq);
+    }
+    None
+}
+
+fn read_entries(
+    service: &Service,
+    inputs: &Inputs,
+    ids: impl IntoIterator<Item = SubmissionId>,
+) -> Result<Vec<Entry>, Refusal> {
+    let mut entries = Vec::new();
+    let mut outcomes = Outcomes::new(&service.parts.problems);
+    for id in ids {
+        let history = service.parts.store.submission_history(id, inputs.seq)?;
+        entries.extend(
+            history
+                .and_then(|it| inputs.rules.entries(it, &mut outcomes))
+                .unwrap_or_default(),
+        );
+    }
+    Ok(entries)
+}
+
+fn read_all_entries(service: &Service, inputs: &Inputs) -> Result<Vec<Entry>, Refusal> {
+    let (store, id) = (&service.parts.store, &inputs.contest.id);
+    let mut entries = read_entries(service, inputs, store.contest_submission_ids(id)?)?;
+    let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
+    let kept = store.kept_results(id)?;
+    let kept = kept
+        .chunks(2)
+        .filter_map(|it| inputs.rules.kept_entries(it));
+    entries.extend(kept.flatten().filter(|it| !stored.contains(&it.head.id)));
+    Ok(entries)
+}
+
+/// A client that is notified of a judgement must find it on the scoreboard.
+fn await_scoreboards(service: &Service, seq: u64) {
+    let began = Instant::now();
+    while service.parts.boards.reached() < seq && began.elapsed() < SCOREBOARD_TIMEOUT {
+        std::thread::sleep(Duration::from_millis(2));
+    }
+}

@@ -1,0 +1,172 @@
+//! A client that applies a feed's messages has the rows of the scoreboard, whatever it skips.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use actors::scoreboard::Table;
+use contests::scoreboards::{Change, Row, Scoreboard, View};
+use contests::{Contest, Phase};
+use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::verdicts::Verdict;
+use proptest::prelude::*;
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::{BoardFeed, BoardOptions, Range};
+use crate::Caller;
+use crate::contests::standings::ScoreboardMessage;
+
+const TEAMS: usize = 24;
+const PIECE_BYTES: usize = 16 << 10;
+
+#[derive(Clone, Debug)]
+enum Step {
+    /// A team submits to a problem, and may be right.
+    Submit(usize, usize, bool),
+    /// One of the earlier submissions is cancelled, so a team can also fall.
+    Withdraw(usize),
+    Deliver,
+    Reconnect,
+    NewEpoch,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    let submit = (0..TEAMS, 0..2usize, any::<bool>());
+    prop_oneof![
+        6 => submit.prop_map(|(team, problem, is_right)| Step::Submit(team, problem, is_right)),
+        2 => (0..20usize).prop_map(Step::Withdraw),
+        5 => Just(Step::Deliver),
+        2 => Just(Step::Reconnect),
+        1 => Just(Step::NewEpoch),
+    ]
+}
+
+fn options() -> impl Strategy<Value = BoardOptions> {
+    let positions = proptest::option::of((1..30u64, 0..12u64));
+    let team = proptest::option::of(0..TEAMS);
+    (positions, team, any::<bool>()).prop_map(|(positions, team, in_pieces)| BoardOptions {
+        range: Range {
+            from: positions.map(|(from, _)| from),
+            to: positions.map(|(from, more)| from + more),
+            team: team.map(team_id),
+            group: None,
+        },
+        cursor: None,
+        piece_bytes: in_pieces.then_some(PIECE_BYTES as u64),
+    })
+}
+
+fn team_id(team: usize) -> String {
+    format!("t{team}")
+}
+
+/// The names are long, so that a few rows fill a piece. They also imitate the list of rows.
+fn contest() -> Arc<Contest> {
+    let name = |team| format!(r#"'"rows":[] {team:x>3000}'"#);
+    let team = |team| format!("{{id: {}, name: {}}}", team_id(team), name(team));
+    let teams = Vec::from_iter((0..TEAMS).map(team)).join(", ");
+    let text = format!(
+        "id: c\nname: '\"rows\":[]'\nstart_time: now\nduration: 5:00:00\nteams: [{teams}]\n\
+         problems: [{{id: p0, label: A}}, {{id: p1, label: B}}]\n"
+    );
+    Arc::new(Contest::parse(&text, Timestamp(0)).unwrap())
+}
+
+fn submission(n: usize) -> SubmissionId {
+    SubmissionId(Uuid::from_u128(n as u128))
+}
+
+fn submit(board: &mut Scoreboard, n: usize, team: usize, problem: usize, is_right: bool) {
+    board.apply(&Change::Submitted {
+        submission: submission(n),
+        team: team_id(team).as_str().into(),
+        problem: format!("p{problem}").as_str().into(),
+        // Several submissions share a minute, so teams tie.
+        at: Timestamp(n as i64 * 10_000),
+    });
+    let judgement = JudgementId {
+        submission: submission(n),
+        generation: 1,
+    };
+    let verdict = if is_right { Verdict::Ac } else { Verdict::Wa };
+    let outcome = verdict.into();
+    board.apply(&Change::Judged { judgement, outcome });
+}
+
+/// Applies a message to a client's rows, and returns its cursor.
+fn apply(rows: &mut BTreeMap<String, Row>, text: &str) -> Option<String> {
+    let payload = serde_json::from_str::<Value>(text).unwrap()["payload"].take();
+    let (changed, more, cursor) = match serde_json::from_value(payload).unwrap() {
+        ScoreboardMessage::Snapshot {
+            standings,
+            more,
+            cursor,
+        } => {
+            rows.clear();
+            (standings.rows, more, cursor)
+        }
+        ScoreboardMessage::Delta {
+            rows: changed,
+            removed,
+            more,
+            cursor,
+            ..
+        } => {
+            assert!(removed.iter().all(|id| rows.remove(id).is_some()));
+            (changed, more, cursor)
+        }
+    };
+    rows.extend(changed.into_iter().map(|row| (row.team_id.0.clone(), row)));
+    assert_eq!(more, cursor.is_none());
+    cursor
+}
+
+fn expected(board: &Scoreboard, range: &Range) -> BTreeMap<String, Row> {
+    let positions = range.from.unwrap_or(1)..=range.to.unwrap_or(u64::MAX);
+    let rows = (1..).zip(board.rows(View::Public));
+    rows.filter(|(at, row)| positions.contains(at) || range.team.as_ref() == Some(&row.team_id.0))
+        .map(|(_, row)| (row.team_id.0.clone(), row))
+        .collect()
+}
+
+fn check(mut options: BoardOptions, steps: Vec<Step>) {
+    let contest = contest();
+    let subscribe = |options: &BoardOptions| {
+        BoardFeed::new(options, &Caller::command("test"), &contest, View::Public).unwrap()
+    };
+    let mut board = Scoreboard::new(Arc::clone(&contest));
+    let mut table = Table::first(&mut board, View::Public, Phase::Running, 0);
+    let (mut feed, mut rows) = (subscribe(&options), BTreeMap::new());
+    for (n, step) in steps.into_iter().chain([Step::Deliver]).enumerate() {
+        match step {
+            Step::Submit(team, problem, is_right) => submit(&mut board, n, team, problem, is_right),
+            Step::Withdraw(n) => board.apply(&Change::Withdrawn {
+                submission: submission(n),
+            }),
+            Step::Reconnect => feed = subscribe(&options),
+            Step::NewEpoch => table = Table::first(&mut board, View::Public, Phase::Running, 0),
+            Step::Deliver => {
+                for text in feed.messages(&table, 0) {
+                    assert!(options.piece_bytes.is_none() || text.len() <= PIECE_BYTES);
+                    options.cursor = apply(&mut rows, &text);
+                }
+                assert!(rows == expected(&board, &options.range), "after step {n}");
+            }
+        }
+        if board.has_changed(View::Public) {
+            table = table.next(&mut board, 0);
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(96))]
+
+    #[test]
+    fn a_client_has_the_selected_rows_after_each_update(
+        options in options(),
+        steps in proptest::collection::vec(step(), 0..50),
+    ) {
+        check(options, steps);
+    }
+}

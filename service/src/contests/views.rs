@@ -1,0 +1,121 @@
+//! JSON representations of contests. The client commands also parse them.
+
+use std::collections::BTreeMap;
+
+use contests::{ContestProblem, Feedback, Medals, PauseBody, Phase, Scoring, Team};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A contest without its scoreboard.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ContestView {
+    pub id: String,
+    /// The id that the contest's creator asked for, if `id` has a suffix.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
+    pub name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub formal_name: Option<String>,
+    pub start_time: String,
+    pub end_time: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub freeze_time: Option<String>,
+    /// Whether the freeze keeps its distance from the end until it begins.
+    pub freeze_follows_end: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub thaw_time: Option<String>,
+    /// Whether the thaw has happened.
+    pub thawed: bool,
+    /// When the clock was stopped. All later times move when it is resumed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paused_at: Option<String>,
+    /// The past intervals that do not count as contest time.
+    pub pauses: Vec<PauseBody>,
+    /// When the results were declared final.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub finalised_at: Option<String>,
+    /// `before`, `running`, `frozen` or `over`.
+    pub phase: Phase,
+    pub scoring: Scoring,
+    pub penalty_minutes: u32,
+    pub feedback: Feedback,
+    /// Whether teams see their programs' output on samples.
+    pub sample_outputs: bool,
+    /// Whether Python starts once for a submission and forks for each testcase.
+    pub fork_server: bool,
+    /// The ids of the allowed languages. An empty list allows all.
+    pub languages: Vec<String>,
+    /// Whether an unknown team is added by its first submission.
+    pub open_registration: bool,
+    pub medals: Medals,
+    /// A plain text for contestants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rules: Option<String>,
+    /// The tenant that owns the contest.
+    pub tenant: String,
+    /// Whether users outside the tenant may view the contest.
+    pub public: bool,
+    pub role: ContestRole,
+    /// For staff: whether a contest file defines it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_file: bool,
+    pub problem_count: usize,
+    /// Empty before the start, except for staff.
+    pub problems: Vec<ContestProblem>,
+    /// For the id of each problem, the id that means the same problem to every tenant.
+    pub problem_ids: BTreeMap<String, String>,
+    /// Hidden and disqualified teams are listed only for staff and for themselves.
+    pub teams: Vec<Team>,
+}
+
+/// The caller's part in a contest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ContestRole {
+    /// May change the contest.
+    Organiser,
+    /// Sees everything.
+    Jury,
+    /// May submit.
+    Team,
+    Spectator,
+}
+
+/// All contests.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ContestList {
+    /// The contests, sorted by id.
+    pub contests: Vec<ContestView>,
+    /// Contest files that could not be loaded.
+    pub broken: Vec<BrokenContest>,
+    /// Warnings about the loaded contests, such as a missing problem.
+    pub warnings: Vec<ContestWarning>,
+}
+
+/// A possible error in a contest.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ContestWarning {
+    /// The contest's id.
+    pub contest: String,
+    /// The warning text.
+    pub message: String,
+}
+
+/// A contest file that could not be loaded.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct BrokenContest {
+    /// The file name.
+    pub file: String,
+    /// The reason why the file could not be loaded.
+    pub message: String,
+}
+
+/// The payload of a `contest_changed` message.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ContestChanged<'a> {
+    pub(crate) contest_id: &'a str,
+    /// What to fetch again: `contest`, `clarifications` or `balloons`.
+    pub(crate) parts: Vec<&'static str>,
+}

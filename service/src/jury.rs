@@ -1,0 +1,7 @@
+//! The jury's work: evidence, decisions and rejudgings.
+
+pub(crate) mod amending;
+pub(crate) mod decisions;
+pub(crate) mod evidence;
+pub(crate) mod rejudgings;
+pub mod views;

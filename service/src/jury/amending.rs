@@ -1,0 +1,157 @@
+//! What rejudgings and decisions share, and reading the generations that they create.
+
+use std::time::Duration;
+
+use judging::amendments::{Action, Amendment, Current};
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::{JudgementId, SubmissionId};
+use judging::records::REJUDGING;
+use judging::verdicts::Verdict;
+use store::{State, SubmissionView as Stored};
+use tokio::time::Instant;
+
+use super::views::rejudgings::{GenerationView, Generations};
+use crate::submissions::views::shapes::SubmissionView;
+use crate::views::{Seen, times};
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+const MAX_REASON_CHARS: usize = 500;
+/// How long a response waits for the scoreboards to show its change.
+const BOARDS_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Returns a reason without the space around it.
+pub(crate) fn checked_reason(reason: &str) -> Result<String, Refusal> {
+    let reason = reason.trim();
+    if !(1..=MAX_REASON_CHARS).contains(&reason.chars().count()) {
+        let sentence = format!("reason must have 1 to {MAX_REASON_CHARS} characters");
+        return Err(Refusal::invalid(sentence));
+    }
+    Ok(reason.to_owned())
+}
+
+pub(crate) fn parse_verdict(text: &str) -> Result<Verdict, Refusal> {
+    serde_json::from_value(text.to_ascii_uppercase().into()).map_err(|_| {
+        Refusal::invalid("a verdict must be one of AC, WA, TLE, MLE, OLE, RTE, CE and JE")
+    })
+}
+
+impl Service {
+    /// Fails unless the caller can be the staff of any submission, and has `scope`.
+    pub fn may_amend(&self, caller: &Caller, scope: Scope) -> Result<(), Refusal> {
+        if caller.rights.role < Role::Judge {
+            return Err(caller.may_not("do this: it is for judges, services and admins"));
+        }
+        caller.needs(scope)
+    }
+
+    /// Returns a submission to a problem if the caller is its staff.
+    pub(crate) fn amendable(&self, caller: &Caller, id: SubmissionId) -> Result<Stored, Refusal> {
+        let (found, visibility) = self.find(caller, id)?;
+        if visibility.audience < Audience::Staff {
+            return Err(caller.may_not("do this: it is for the staff of the submission"));
+        }
+        if found.submission.is_snippet() || found.submission.extras.samples_only {
+            return Err(Refusal::invalid(format!(
+                "{id} is a run or a samples-only submission, whose result cannot be changed"
+            )));
+        }
+        Ok(found)
+    }
+
+    /// Checks that all members of the cluster support rejudgings and decisions. An older gateway
+    /// would go on showing the first verdicts.
+    pub(crate) async fn check_rejudging_support(&self) -> Result<(), Refusal> {
+        self.member_lacking(REJUDGING)
+            .await?
+            .map_or(Ok(()), |member| {
+                Err(Refusal::UpgradeUnfinished(format!(
+                    "{member} does not support rejudgings and jury decisions: upgrade it or stop it"
+                )))
+            })
+    }
+
+    /// Appends amendments in one step, and waits briefly until the scoreboards have them.
+    pub(crate) async fn amend(&self, amendments: Vec<Amendment>) -> Result<(), Refusal> {
+        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
+        let seq = self.parts.log.append(events.collect()).await?;
+        let deadline = Instant::now() + BOARDS_TIMEOUT;
+        while self.parts.boards.reached() < seq && Instant::now() < deadline {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    /// Lists the generations of a submission. A frozen one has none.
+    pub async fn generations(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Generations, Refusal> {
+        caller.needs(Scope::Read)?;
+        let (found, visibility) = self.find(caller, id)?;
+        let mut judgements = Vec::new();
+        if !matches!(found.state, State::Judged(_)) || found.submission.is_snippet() {
+            return Ok(Generations { judgements });
+        }
+        self.blocking(move |store| {
+            let amendments = store.amendments(id)?;
+            for count in 0..=amendments.len() {
+                let current = Current::of(id, &amendments[..count]);
+                let Some(summary) = store.summary_of(&current)? else {
+                    continue;
+                };
+                let cause = amendments[..count].last();
+                let at = cause.map_or(summary.ended_at, |it| it.at);
+                judgements.push(GenerationView {
+                    generation: current.judgement.generation,
+                    current: count == amendments.len(),
+                    verdict: summary.verdict.code(),
+                    score: summary.score,
+                    ignored: summary.ignored,
+                    at: (visibility.audience >= Audience::Owner).then(|| times::iso(at)),
+                    ..cause
+                        .filter(|_| visibility.audience >= Audience::Staff)
+                        .map_or_else(GenerationView::default, for_staff)
+                });
+            }
+            Ok(Generations { judgements })
+        })
+        .await
+    }
+
+    /// Returns a submission as it was in one generation.
+    pub async fn read_generation(
+        &self,
+        caller: &Caller,
+        judgement: JudgementId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        caller.needs(Scope::Read)?;
+        let (found, visibility) = self.find(caller, judgement.submission)?;
+        let found = match found.state {
+            State::Judged(_) => self.parts.store.view_at(judgement)?,
+            State::Queued | State::Judging { .. } => None,
+        };
+        let found = found.ok_or(Refusal::NoSuch("judgement"))?;
+        let view = self.shown(found, visibility.audience).await?;
+        Ok(Seen::by(visibility.audience, view))
+    }
+}
+
+/// Returns the fields that say why a generation began.
+fn for_staff(amendment: &Amendment) -> GenerationView {
+    let (rejudging, decision) = match &amendment.action {
+        Action::Rejudging => (Some(amendment.id.clone()), None),
+        Action::Undo { of } => (None, Some(of.clone())),
+        Action::Override { .. } | Action::Ignore => (None, Some(amendment.id.clone())),
+    };
+    GenerationView {
+        cause: Some(amendment.action.name()),
+        by: Some(amendment.by.to_string()),
+        rejudging,
+        decision,
+        reason: amendment.reason.clone(),
+        ..GenerationView::default()
+    }
+}

@@ -1,0 +1,137 @@
+//! The jury's decisions. An override or an ignore is an amendment of its submission, with the id
+//! `SUBMISSION.TOKEN`. A penalty or a pause is a record, with the id `TOKEN.CONTEST`.
+//!
+//! **Invariant**: a decision is never deleted. Undoing it adds who did so and why.
+
+mod of_contests;
+mod of_submissions;
+
+use contests::decisions::Signature;
+use judging::ids::{ContentHash, ContestId, SubmissionId};
+
+use super::amending::checked_reason;
+use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decisions, UndoBody};
+use crate::operations::audit::ordered_id;
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service, submission_id};
+
+/// The length of a list of decisions.
+const LISTED: usize = 5000;
+
+impl Service {
+    /// Makes a decision. A request that repeats `idempotency_key` gets the earlier decision.
+    pub async fn decide(
+        &self,
+        caller: &Caller,
+        body: DecisionBody,
+        idempotency_key: Option<String>,
+    ) -> Result<DecisionView, Refusal> {
+        self.may_amend(caller, Scope::Judge)?;
+        check_fields(&body)?;
+        let made = signed(caller, &body.reason)?;
+        let token = idempotency_key.map_or_else(ordered_id, |key| {
+            let whose = format!("{} {} {key}", caller.tenant, caller.user);
+            format!("{:.24}", ContentHash::of(whose.as_bytes()).to_string())
+        });
+        let _turn = self.amending.lock().await;
+        match body.kind {
+            DecisionType::Override | DecisionType::Ignore => {
+                self.decide_about_submission(caller, &body, &token, made)
+                    .await
+            }
+            DecisionType::Penalty | DecisionType::Pause => {
+                self.decide_about_contest(caller, &body, &token, made).await
+            }
+        }
+    }
+
+    /// Undoes a decision. Undoing it again changes nothing.
+    pub async fn undo_decision(
+        &self,
+        caller: &Caller,
+        id: &str,
+        body: UndoBody,
+    ) -> Result<DecisionView, Refusal> {
+        self.may_amend(caller, Scope::Judge)?;
+        let undone = signed(caller, &body.reason)?;
+        let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
+        let _turn = self.amending.lock().await;
+        match first.parse::<SubmissionId>() {
+            Ok(submission) => {
+                self.undo_about_submission(caller, submission, id, undone)
+                    .await
+            }
+            Err(_) => {
+                self.undo_about_contest(caller, &rest.into(), first, undone)
+                    .await
+            }
+        }
+    }
+
+    /// Lists the decisions about a contest and its submissions, or about one submission.
+    pub async fn decisions(
+        &self,
+        caller: &Caller,
+        contest: Option<&ContestId>,
+        submission: Option<&str>,
+    ) -> Result<Decisions, Refusal> {
+        self.may_amend(caller, Scope::Read)?;
+        let mut decisions = match (contest, submission) {
+            (Some(id), None) => {
+                self.staffed(caller, id, Scope::Read)?;
+                let mut all = self.decisions_about_contest(id).await?;
+                all.extend(self.decisions_about_submissions_of(caller, id).await?);
+                all
+            }
+            (None, Some(id)) => {
+                let found = self.amendable(caller, submission_id(id)?)?;
+                of_submissions::views(&self.parts.store, &found.submission)?
+            }
+            _ => return Err(Refusal::invalid("give either contest or submission")),
+        };
+        decisions.sort_by(|one, other| (&other.at, &other.id).cmp(&(&one.at, &one.id)));
+        decisions.truncate(LISTED);
+        Ok(Decisions { decisions })
+    }
+}
+
+fn signed(caller: &Caller, reason: &str) -> Result<Signature, Refusal> {
+    Ok(Signature {
+        by: caller.user.clone(),
+        at: times::now(),
+        reason: checked_reason(reason)?,
+    })
+}
+
+fn key_reused() -> Refusal {
+    Refusal::Conflict("this Idempotency-Key was used for a different decision".to_owned())
+}
+
+/// Checks that a request has the fields of its type, and no others.
+fn check_fields(body: &DecisionBody) -> Result<(), Refusal> {
+    let needed: &[&str] = match body.kind {
+        DecisionType::Override => &["submission", "verdict"],
+        DecisionType::Ignore => &["submission"],
+        DecisionType::Penalty => &["contest", "team", "minutes"],
+        DecisionType::Pause => &["contest", "problem"],
+    };
+    for (field, is_given) in [
+        ("submission", body.submission.is_some()),
+        ("verdict", body.verdict.is_some()),
+        (
+            "score",
+            body.score.is_some() && body.kind != DecisionType::Override,
+        ),
+        ("contest", body.contest.is_some()),
+        ("team", body.team.is_some()),
+        ("minutes", body.minutes.is_some()),
+        ("problem", body.problem.is_some()),
+    ] {
+        if is_given != needed.contains(&field) {
+            let (kind, verb) = (body.kind.name(), if is_given { "has no" } else { "needs" });
+            let sentence = format!("a decision of the type {kind} {verb} {field}");
+            return Err(Refusal::invalid(sentence));
+        }
+    }
+    Ok(())
+}

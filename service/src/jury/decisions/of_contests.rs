@@ -1,0 +1,160 @@
+//! Adds penalty time, and pauses the judging of problems.
+
+use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature};
+use contests::{Contest, Scoring};
+use judging::ids::{ContestId, TeamId};
+use judging::records::DECISION;
+
+use super::key_reused;
+use crate::contests::check_provisional;
+use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
+use crate::{Caller, Refusal, Scope, Service};
+
+const MAX_MINUTES: u32 = 100_000;
+/// The most penalties and pauses of one contest, including those that were undone.
+const MAX_DECISIONS: usize = 1000;
+
+impl Service {
+    pub(super) async fn decide_about_contest(
+        &self,
+        caller: &Caller,
+        body: &DecisionBody,
+        token: &str,
+        made: Signature,
+    ) -> Result<DecisionView, Refusal> {
+        let id = ContestId::from(body.contest.as_deref().unwrap_or_default());
+        let contest = self.staffed(caller, &id, Scope::Judge)?;
+        let (effect, known) = (
+            self.effect_of(&contest, body)?,
+            self.stored_decisions(&id).await?,
+        );
+        if let Some((_, earlier)) = known.iter().find(|(other, _)| other == token) {
+            let view = view(&contest, token, earlier.clone());
+            return (earlier.effect == effect)
+                .then_some(view)
+                .ok_or_else(key_reused);
+        }
+        if known.len() >= MAX_DECISIONS {
+            return Err(Refusal::Conflict(format!(
+                "a contest can have at most {MAX_DECISIONS} penalties and pauses"
+            )));
+        }
+        let what = match &effect {
+            Effect::Penalty { team, minutes } => format!("{minutes} minutes for {team}"),
+            Effect::Pause { problem } if self.parts.store.pause_of(&id, problem) == Some(true) => {
+                let sentence = "the judging of this problem is paused already";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
+            Effect::Pause { problem } => problem.name_for(&contest.tenant).to_owned(),
+        };
+        let entry = (body.kind.name(), format!("{what}: {}", made.reason));
+        let decision = ContestDecision {
+            effect,
+            made,
+            undone: None,
+        };
+        self.store_decision(caller, &contest, (token, decision), entry)
+            .await
+    }
+
+    pub(super) async fn undo_about_contest(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        token: &str,
+        undone: Signature,
+    ) -> Result<DecisionView, Refusal> {
+        let contest = self.staffed(caller, id, Scope::Judge)?;
+        let mut known = self.stored_decisions(id).await?.into_iter();
+        let found = known.find(|(other, _)| other == token);
+        let (_, mut decision) = found.ok_or(Refusal::NoSuch("decision"))?;
+        if decision.undone.is_some() {
+            return Ok(view(&contest, token, decision));
+        }
+        let entry = ("undo", undone.reason.clone());
+        decision.undone = Some(undone);
+        self.store_decision(caller, &contest, (token, decision), entry)
+            .await
+    }
+
+    pub(super) async fn decisions_about_contest(
+        &self,
+        id: &ContestId,
+    ) -> Result<Vec<DecisionView>, Refusal> {
+        let contest = self.find_contest(id).ok_or(Refusal::NoContest)?;
+        let all = self.stored_decisions(id).await?.into_iter();
+        Ok(all.map(|(token, it)| view(&contest, &token, it)).collect())
+    }
+
+    /// Writes the action and the detail of an audit entry, and then the decision.
+    async fn store_decision(
+        &self,
+        caller: &Caller,
+        contest: &Contest,
+        (token, decision): (&str, ContestDecision),
+        (action, detail): (&str, String),
+    ) -> Result<DecisionView, Refusal> {
+        check_provisional(contest)?;
+        self.check_rejudging_support().await?;
+        let (id, action) = (&contest.id, format!("decision.{action}"));
+        self.audit(caller, id, &action, &format!("{token}.{id}: {detail}"))
+            .await?;
+        let key = decision.key(id, token);
+        self.parts.records.set(DECISION, &key, &decision).await?;
+        Ok(view(contest, token, decision))
+    }
+
+    async fn stored_decisions(
+        &self,
+        id: &ContestId,
+    ) -> Result<Vec<(String, ContestDecision)>, Refusal> {
+        let mut all = Vec::new();
+        for which in [PENALTIES, PAUSES] {
+            all.extend(
+                self.records_below(DECISION, format!("{which}{id}/"))
+                    .await?,
+            );
+        }
+        Ok(all)
+    }
+
+    fn effect_of(&self, contest: &Contest, body: &DecisionBody) -> Result<Effect, Refusal> {
+        if let Some(name) = body.problem.as_deref() {
+            let problem = self.resolve_for(&contest.tenant, &name.into());
+            let is_listed = contest.lists(&problem);
+            return is_listed
+                .then_some(Effect::Pause { problem })
+                .ok_or(Refusal::NoProblem);
+        }
+        let team = TeamId::from(body.team.as_deref().unwrap_or_default());
+        contest.teams.get(&team).ok_or(Refusal::NoSuch("team"))?;
+        let Some(minutes) = body.minutes.filter(|it| (1..=MAX_MINUTES).contains(it)) else {
+            let sentence = format!("minutes must be between 1 and {MAX_MINUTES}");
+            return Err(Refusal::invalid(sentence));
+        };
+        if !matches!(contest.settings.scoring, Scoring::Icpc | Scoring::Atcoder) {
+            let sentence = "time does not count under the rules of this contest";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        Ok(Effect::Penalty { team, minutes })
+    }
+}
+
+fn view(contest: &Contest, token: &str, decision: ContestDecision) -> DecisionView {
+    let id = format!("{token}.{}", contest.id);
+    let new = |kind| DecisionView {
+        contest: Some(contest.id.to_string()),
+        ..DecisionView::new(id, kind, decision.made, decision.undone)
+    };
+    match decision.effect {
+        Effect::Penalty { team, minutes } => DecisionView {
+            team: Some(team.0),
+            minutes: Some(minutes),
+            ..new(DecisionType::Penalty)
+        },
+        Effect::Pause { problem } => DecisionView {
+            problem: Some(problem.name_for(&contest.tenant).to_owned()),
+            ..new(DecisionType::Pause)
+        },
+    }
+}

@@ -1,0 +1,198 @@
+//! Overrides verdicts and ignores submissions.
+
+use contests::decisions::Signature;
+use judging::amendments::{Action, Amendment, MAX_GENERATIONS};
+use judging::ids::{ContestId, SubmissionId};
+use judging::submissions::Submission;
+use judging::verdicts::Verdict;
+use store::{Filter, State, Store, StoreError, SubmissionView as Stored};
+
+use super::key_reused;
+use crate::contests::check_provisional;
+use crate::jury::amending::parse_verdict;
+use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
+use crate::operations::audit;
+use crate::operations::audit::Subject;
+use crate::{Caller, Refusal, Service, submission_id};
+
+/// Submissions per read of the store.
+const PAGE: usize = 1000;
+
+impl Service {
+    pub(super) async fn decide_about_submission(
+        &self,
+        caller: &Caller,
+        body: &DecisionBody,
+        token: &str,
+        made: Signature,
+    ) -> Result<DecisionView, Refusal> {
+        let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
+        let (action, found) = (action_of(body)?, self.amendable(caller, submission)?);
+        let (id, known) = (
+            format!("{submission}.{token}"),
+            self.parts.store.amendments(submission)?,
+        );
+        match known.iter().find(|it| it.id == id) {
+            Some(earlier) if earlier.action != action => return Err(key_reused()),
+            Some(_) => {}
+            None => {
+                check_decidable(&found, &action)?;
+                let amendment = (id.clone(), action, made);
+                self.append_decision(caller, &found.submission, amendment)
+                    .await?;
+            }
+        }
+        self.decision_view(&found.submission, &id)?
+            .ok_or(Refusal::Unconfirmed)
+    }
+
+    pub(super) async fn undo_about_submission(
+        &self,
+        caller: &Caller,
+        submission: SubmissionId,
+        id: &str,
+        undone: Signature,
+    ) -> Result<DecisionView, Refusal> {
+        let head = self.amendable(caller, submission)?.submission;
+        let view = self
+            .decision_view(&head, id)?
+            .ok_or(Refusal::NoSuch("decision"))?;
+        if view.undone.is_some() {
+            return Ok(view);
+        }
+        let action = Action::Undo { of: id.to_owned() };
+        self.append_decision(caller, &head, (format!("{id}.undo"), action, undone))
+            .await?;
+        self.decision_view(&head, id)?.ok_or(Refusal::Unconfirmed)
+    }
+
+    pub(super) async fn decisions_about_submissions_of(
+        &self,
+        caller: &Caller,
+        contest: &ContestId,
+    ) -> Result<Vec<DecisionView>, Refusal> {
+        let mut filter = Filter {
+            contest: Some(contest.clone()),
+            ..Filter::default()
+        };
+        caller.narrow(&mut filter)?;
+        self.blocking(move |store| {
+            let (mut all, mut before) = (Vec::new(), None);
+            loop {
+                let page = store.list(&filter, before, PAGE)?;
+                for found in page.items {
+                    if matches!(&found.state, State::Judged(it) if it.judgement.generation > 1) {
+                        all.extend(views(store, &found.submission)?);
+                    }
+                }
+                before = page.next;
+                if before.is_none() {
+                    return Ok(all);
+                }
+            }
+        })
+        .await
+    }
+
+    /// Audits and appends an amendment, given its id, its action and its signature.
+    async fn append_decision(
+        &self,
+        caller: &Caller,
+        head: &Submission,
+        (id, action, signature): (String, Action, Signature),
+    ) -> Result<(), Refusal> {
+        let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+        contest.as_deref().map(check_provisional).transpose()?;
+        self.check_rejudging_support().await?;
+        let subject = match &contest {
+            Some(contest) => Subject::Contest(&contest.id),
+            None => Subject::Tenant(head.tenant.owner()),
+        };
+        let what = match &action {
+            Action::Override { verdict, score } => {
+                let score = score.map(|it| format!(" with {it} points"));
+                format!("{id}: {verdict}{}", score.unwrap_or_default())
+            }
+            Action::Undo { of } => of.clone(),
+            Action::Ignore | Action::Rejudging => id.clone(),
+        };
+        let name = format!("decision.{}", action.name());
+        let detail = format!("{what}: {}", signature.reason);
+        audit::write(&self.parts.records, caller, subject, &name, &detail).await?;
+        let known = self.parts.store.amendments(head.id)?;
+        self.amend(vec![Amendment {
+            id,
+            submission: head.id,
+            action,
+            at: Amendment::time_after(&known, signature.at),
+            by: signature.by,
+            reason: Some(signature.reason),
+        }])
+        .await
+    }
+
+    fn decision_view(&self, head: &Submission, id: &str) -> Result<Option<DecisionView>, Refusal> {
+        let mut all = views(&self.parts.store, head)?.into_iter();
+        Ok(all.find(|it| it.id == id))
+    }
+}
+
+fn action_of(body: &DecisionBody) -> Result<Action, Refusal> {
+    let Some(verdict) = &body.verdict else {
+        return Ok(Action::Ignore);
+    };
+    match (parse_verdict(verdict)?, body.score) {
+        (Verdict::Je, _) => Err(Refusal::invalid("the verdict JE cannot be set")),
+        (verdict, Some(score)) if verdict != Verdict::Ac || !(0.0..=1e15).contains(&score) => Err(
+            Refusal::invalid("score needs the verdict AC, and must be between 0 and 1e15"),
+        ),
+        (verdict, score) => Ok(Action::Override { verdict, score }),
+    }
+}
+
+fn check_decidable(found: &Stored, action: &Action) -> Result<(), Refusal> {
+    let is_ignore = *action == Action::Ignore;
+    let sentence = match &found.state {
+        State::Queued | State::Judging { .. } => {
+            "this submission has no verdict yet; wait for it, or cancel the submission"
+        }
+        State::Judged(it) if it.cancelled.is_some() => "this submission was cancelled",
+        State::Judged(it) if it.judgement.generation as usize >= MAX_GENERATIONS => {
+            "this submission has been changed too often"
+        }
+        State::Judged(it) if is_ignore && it.ignored => "this submission is ignored already",
+        _ if is_ignore && found.submission.contest.is_none() => {
+            "only a submission to a contest can be ignored"
+        }
+        State::Judged(_) => return Ok(()),
+    };
+    Err(Refusal::Conflict(sentence.to_owned()))
+}
+
+/// Returns the decisions about a submission.
+pub(super) fn views(store: &Store, head: &Submission) -> Result<Vec<DecisionView>, StoreError> {
+    let all = store.amendments(head.id)?;
+    let signature = |it: &Amendment| Signature {
+        by: it.by.clone(),
+        at: it.at,
+        reason: it.reason.clone().unwrap_or_default(),
+    };
+    let view = |it: &Amendment| {
+        let (kind, verdict, score) = match it.action {
+            Action::Override { verdict, score } => (DecisionType::Override, Some(verdict), score),
+            Action::Ignore => (DecisionType::Ignore, None, None),
+            Action::Rejudging | Action::Undo { .. } => return None,
+        };
+        let undone = it.undoing(&all).map(signature);
+        Some(DecisionView {
+            contest: head.contest.as_ref().map(ToString::to_string),
+            team: head.team.as_ref().map(ToString::to_string),
+            problem: Some(head.problem_name().to_owned()),
+            submission: Some(head.id.to_string()),
+            verdict: verdict.map(|it| it.to_string()),
+            score,
+            ..DecisionView::new(it.id.clone(), kind, signature(it), undone)
+        })
+    };
+    Ok(all.iter().filter_map(view).collect())
+}

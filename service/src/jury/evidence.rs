@@ -1,0 +1,93 @@
+//! Shows the jury why a verdict was given.
+//!
+//! **Invariant**: test data, and what programs wrote for it, leave the server only through
+//! [`Service::judgement_for_jury`].
+
+mod reruns;
+mod run_times;
+mod testcases;
+
+use std::sync::Arc;
+
+use judging::audiences::Audience;
+use judging::ids::{ContentHash, JudgementId, SubmissionId};
+use judging::judgements::VerdictReport;
+use judging::packages::ProblemPackage;
+use judging::submissions::Submission;
+use store::State;
+
+pub use self::testcases::TestcaseFile;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// A judgement that the caller may inspect.
+struct Inspected {
+    /// Its files have no content.
+    submission: Submission,
+    report: VerdictReport,
+}
+
+impl Inspected {
+    /// Returns the hash of the problem version with which it was judged.
+    fn version(&self) -> Result<ContentHash, Refusal> {
+        let sentence = "this judgement ended before it reached any testcase";
+        let hash = self.report.provenance.as_ref().map(|it| it.package);
+        hash.ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
+    }
+}
+
+/// Says that a problem version is not available.
+fn gone(version: ContentHash) -> String {
+    format!("this server no longer has the problem version {version} that was used for judging")
+}
+
+impl Service {
+    /// Returns a judgement, by default the current one, if the caller may see its test data.
+    async fn judgement_for_jury(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+        generation: Option<u32>,
+        scope: Scope,
+    ) -> Result<Inspected, Refusal> {
+        let (found, visibility) = self.find(caller, id)?;
+        let submission = found.submission;
+        if submission.is_snippet() {
+            return Err(Refusal::NoSubmission);
+        }
+        // Every tenant is the jury of its submissions to a shared problem, but does not own its
+        // data.
+        if visibility.audience != Audience::Jury
+            || !self.is_problem_staff(caller, &submission.problem)
+        {
+            return Err(caller.may_not("see the test data of this problem"));
+        }
+        caller.needs(scope)?;
+        let judgement = match (generation, found.state) {
+            (None, State::Judged(summary)) => summary.judgement,
+            (None | Some(1), State::Queued | State::Judging { .. }) => {
+                return Err(Refusal::Conflict(
+                    "this submission has no verdict yet".to_owned(),
+                ));
+            }
+            (Some(generation), _) => JudgementId {
+                submission: id,
+                generation,
+            },
+        };
+        let report = self
+            .blocking(move |store| store.judgement(judgement))
+            .await?;
+        let report = report.ok_or(Refusal::NoSuch("judgement"))?;
+        Ok(Inspected { submission, report })
+    }
+
+    /// Returns the problem version with which a judgement was made, or `None` if it is gone.
+    async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
+        let (library, problem) = (self.parts.problems.clone(), of.submission.problem.clone());
+        let hash = of.version()?;
+        let found = tokio::task::spawn_blocking(move || library.version(&problem, hash)).await;
+        let step = "load a version of a problem";
+        let found = found.map_err(|error| Refusal::failed(step, &error))?;
+        found.map_err(|error| Refusal::failed(step, &error))
+    }
+}

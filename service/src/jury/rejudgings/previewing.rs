@@ -1,0 +1,274 @@
+//! Computes what a rejudging changes. Applying appends the very amendments that are previewed here.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use judging::amendments::{Action, Amendment, Current};
+use judging::audiences::Audience;
+use judging::ids::{ContestId, SubmissionId, UserId};
+use judging::submissions::Submission;
+use judging::verdicts::Verdict;
+use store::{Fetch, State, Store, StoreError, SubmissionView as Stored, VerdictSummary};
+
+use crate::jury::views::rejudgings::{
+    RankAndTotals, RankChange, RejudgingFailure, RejudgingPreview, VerdictAndScore, VerdictChange,
+};
+use crate::submissions::views::shapes::SubmissionView;
+use crate::views::{Seen, times};
+use crate::{Caller, Refusal, Scope, Service};
+
+/// A selected submission.
+pub(super) struct Rejudged {
+    found: Stored,
+    /// The amendment that applying appends, or has appended.
+    pub(super) amendment: Amendment,
+    /// The judgement after the amendment.
+    after: Current,
+    pub(super) fate: Fate,
+}
+
+/// What became of a submission's copy.
+pub(super) enum Fate {
+    Waiting,
+    /// It ended as a judge error, which is never applied.
+    Failed {
+        message: String,
+        staff_message: Option<String>,
+    },
+    /// The results as they were measured, without any override.
+    Judged {
+        before: VerdictAndScore,
+        after: VerdictAndScore,
+    },
+}
+
+impl Service {
+    /// Returns the changed verdicts and ranks, as far as the rejudging has got.
+    pub async fn preview_rejudging(
+        &self,
+        caller: &Caller,
+        id: &str,
+    ) -> Result<RejudgingPreview, Refusal> {
+        let status = self.find_rejudging(caller, id, Scope::Read).await?.status;
+        let mut preview = RejudgingPreview {
+            id: id.to_owned(),
+            status,
+            unchanged: 0,
+            changes: Vec::new(),
+            failures: Vec::new(),
+            ranks: Vec::new(),
+        };
+        let mut by_contest = BTreeMap::<ContestId, Vec<Amendment>>::new();
+        for member in self.rejudged(caller, id).await? {
+            let head = member.found.submission;
+            match member.fate {
+                Fate::Waiting => {}
+                Fate::Failed {
+                    message,
+                    staff_message,
+                } => {
+                    let is_jury = self.staff_audience(caller, &head) == Audience::Jury;
+                    preview.failures.push(RejudgingFailure {
+                        submission: head.id.to_string(),
+                        message: staff_message.filter(|_| is_jury).unwrap_or(message),
+                    });
+                }
+                Fate::Judged { before, after } => {
+                    if let Some(contest) = head.contest.clone().filter(|_| status.is_open()) {
+                        by_contest
+                            .entry(contest)
+                            .or_default()
+                            .push(member.amendment);
+                    }
+                    match before == after {
+                        true => preview.unchanged += 1,
+                        false => preview
+                            .changes
+                            .push(change(head, &member.after, before, after)),
+                    }
+                }
+            }
+        }
+        for (contest, amendments) in by_contest {
+            if self.staffed(caller, &contest, Scope::Read).is_ok() {
+                preview
+                    .ranks
+                    .extend(self.rank_changes(contest, amendments).await?);
+            }
+        }
+        Ok(preview)
+    }
+
+    /// Returns a submission as it is once the rejudging is applied, but without any override.
+    pub async fn preview_submission(
+        &self,
+        caller: &Caller,
+        id: &str,
+        submission: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        self.find_rejudging(caller, id, Scope::Read).await?;
+        let audience = self.staff_audience(caller, &self.amendable(caller, submission)?.submission);
+        let (id, by) = (id.to_owned(), caller.user.clone());
+        let (found, report) = self
+            .with_reader(move |reader| {
+                let members = reader.members(&id)?;
+                let is_member = members
+                    .iter()
+                    .any(|it| it.submissions.contains(&submission));
+                let member = rejudged(&reader.store, &id, submission, &by)?.filter(|_| is_member);
+                let member = member.ok_or(Refusal::NoSubmission)?;
+                let measured = as_measured(&member.after);
+                let both = reader.store.summary_of(&measured)?;
+                let waits = || Refusal::Conflict("it has not been judged again yet".to_owned());
+                let (summary, report) = both
+                    .zip(
+                        reader
+                            .store
+                            .report_with(&measured, Fetch::WithoutEvidence)?,
+                    )
+                    .ok_or_else(waits)?;
+                let state = State::Judged(summary);
+                Ok((
+                    Stored {
+                        state,
+                        ..member.found
+                    },
+                    report,
+                ))
+            })
+            .await?;
+        let view = self.shown_with(found, Some(report), audience).await?;
+        Ok(Seen::by(audience, view))
+    }
+
+    /// Returns the submissions of a rejudging that retention has not deleted, oldest first.
+    pub(super) async fn rejudged(
+        &self,
+        caller: &Caller,
+        id: &str,
+    ) -> Result<Vec<Rejudged>, Refusal> {
+        let (id, by) = (id.to_owned(), caller.user.clone());
+        self.with_reader(move |reader| {
+            let mut all = Vec::new();
+            for submission in reader
+                .members(&id)?
+                .into_iter()
+                .flat_map(|it| it.submissions)
+            {
+                all.extend(rejudged(&reader.store, &id, submission, &by)?);
+            }
+            all.sort_by_key(|it| it.found.seq);
+            Ok(all)
+        })
+        .await
+    }
+
+    async fn rank_changes(
+        &self,
+        contest: ContestId,
+        amendments: Vec<Amendment>,
+    ) -> Result<Vec<RankChange>, Refusal> {
+        let boards = Arc::clone(&self.parts.boards);
+        self.blocking(move |_| {
+            let [old, new] = boards.preview(&contest, &amendments)?;
+            let old: HashMap<_, _> = old.iter().map(|row| (&row.team_id, row)).collect();
+            let changes = new.iter().filter_map(|row| {
+                let before = RankAndTotals::from(*old.get(&row.team_id)?);
+                let after = RankAndTotals::from(row);
+                (before != after).then(|| RankChange {
+                    contest: contest.to_string(),
+                    team: row.team_id.to_string(),
+                    team_name: row.team_name.clone(),
+                    before,
+                    after,
+                })
+            });
+            Ok(changes.collect())
+        })
+        .await
+    }
+}
+
+fn as_measured(current: &Current) -> Current {
+    Current {
+        overridden: None,
+        ..*current
+    }
+}
+
+/// Compares a submission with its copy. Returns `None` if the submission is gone.
+fn rejudged(
+    store: &Store,
+    id: &str,
+    submission: SubmissionId,
+    by: &UserId,
+) -> Result<Option<Rejudged>, StoreError> {
+    let Some(found) = store.view(submission)? else {
+        return Ok(None);
+    };
+    if matches!(&found.state, State::Judged(it) if it.cancelled.is_some()) {
+        return Ok(None);
+    }
+    // A rejudging that was applied is compared with the generation before it.
+    let known = store.amendments(submission)?.into_iter();
+    let mut known = Vec::from_iter(known.take_while(|it| it.id != id));
+    let before = Current::of(submission, &known);
+    let amendment = Amendment {
+        id: id.to_owned(),
+        submission,
+        action: Action::Rejudging,
+        at: Amendment::time_after(&known, times::now()),
+        by: by.clone(),
+        reason: None,
+    };
+    known.push(amendment.clone());
+    let after = Current::of(submission, &known);
+    let summary = |it| store.summary_of(&as_measured(it));
+    let fate = match summary(&before)?.zip(summary(&after)?) {
+        None => Fate::Waiting,
+        Some((
+            _,
+            VerdictSummary {
+                verdict: Verdict::Je,
+                message,
+                ..
+            },
+        )) => Fate::Failed {
+            message,
+            staff_message: store
+                .report_with(&after, Fetch::Nothing)?
+                .and_then(|it| it.staff_message),
+        },
+        Some((before, after)) => Fate::Judged {
+            before: (&before).into(),
+            after: (&after).into(),
+        },
+    };
+    Ok(Some(Rejudged {
+        found,
+        amendment,
+        after,
+        fate,
+    }))
+}
+
+fn change(
+    head: Submission,
+    current: &Current,
+    before: VerdictAndScore,
+    after: VerdictAndScore,
+) -> VerdictChange {
+    VerdictChange {
+        submission: head.id.to_string(),
+        problem: head.problem_name().to_owned(),
+        contest: head.contest.map(|it| it.0),
+        team: head.team.map(|it| it.0),
+        user: head.user.0,
+        language: head.language.0,
+        received_at: times::iso(head.received_at),
+        before,
+        after,
+        overridden: current.overridden.is_some(),
+        ignored: current.ignored,
+    }
+}

@@ -1,0 +1,388 @@
+//! Selects the submissions of a new rejudging, and stores it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use judging::amendments::MAX_GENERATIONS;
+use judging::audiences::Audience;
+use judging::drafts::{self, Code};
+use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, TeamId, Timestamp};
+use judging::records::REJUDGING;
+use judging::times::parse_time;
+use judging::verdicts::Verdict;
+use store::{Filter, State, SubmissionView as Stored};
+use uuid::Uuid;
+
+use super::stored::{HEAD, Head, Members, OPEN, members_prefix};
+use crate::contests::check_provisional;
+use crate::jury::amending::{checked_reason, parse_verdict};
+use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingView};
+use crate::problems::ProblemError;
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service, submission_id};
+
+/// The amendments of this many submissions fit into one message of the broker.
+const MAX_SUBMISSIONS: usize = 10_000;
+/// The most submissions that a request names, and the most contests. The head holds both.
+const MAX_NAMED: usize = 200;
+/// The most open rejudgings of one tenant.
+const MAX_OPEN: usize = 16;
+/// The longest name of a problem, team, language or judgehost, and the longest time.
+const MAX_NAME_BYTES: usize = 255;
+/// Submissions per record, which keeps it near 4 kB.
+const PER_RECORD: usize = 80;
+/// Submissions per read of the store.
+const PAGE: usize = 200;
+
+/// A selection that has been checked.
+struct Criteria {
+    filter: Filter,
+    named: Option<BTreeSet<SubmissionId>>,
+    verdicts: Option<Vec<Verdict>>,
+    judgehost: Option<String>,
+    received: std::ops::Range<Timestamp>,
+    version: Option<ContentHash>,
+}
+
+/// The version to judge with, which is `None` if the problem is not available to the caller, and
+/// the submissions with their sequence numbers.
+type OfProblem = (Option<ContentHash>, Vec<(u64, SubmissionId)>);
+
+/// The submissions that were selected so far.
+#[derive(Default)]
+struct Selected {
+    by_problem: BTreeMap<ProblemId, OfProblem>,
+    contests: BTreeSet<ContestId>,
+    tenants: BTreeSet<Option<String>>,
+    has_others: bool,
+    total: usize,
+    skipped: usize,
+}
+
+impl Service {
+    /// Creates a rejudging, whose jobs are then queued in the background.
+    pub async fn create_rejudging(
+        &self,
+        caller: &Caller,
+        mut selection: RejudgingSelection,
+    ) -> Result<RejudgingView, Refusal> {
+        self.may_amend(caller, Scope::Judge)?;
+        selection.reason = selection
+            .reason
+            .as_deref()
+            .map(checked_reason)
+            .transpose()?;
+        let criteria = self.criteria(caller, &selection).await?;
+        self.check_rejudging_support().await?;
+        let mut selected = self.select(caller, &criteria).await?;
+        let contest = criteria
+            .filter
+            .contest
+            .and_then(|id| self.find_contest(&id));
+        selected
+            .contests
+            .extend(contest.as_ref().map(|it| it.id.clone()));
+        let tenant = match contest {
+            _ if !caller.is_operator() => caller.tenant.name().map(str::to_owned),
+            _ if selected.tenants.len() == 1 => selected.tenants.pop_first().flatten(),
+            Some(contest) if selected.total == 0 => Some(contest.tenant.clone()),
+            _ => None,
+        };
+        let head = Head {
+            tenant,
+            selection,
+            contests: selected.contests.iter().cloned().collect(),
+            has_others: selected.has_others,
+            total: selected.total,
+            skipped: selected.skipped,
+            at: times::now(),
+            by: caller.user.clone(),
+        };
+        let id = self.store_rejudging(caller, &head, selected).await?;
+        let created = self.with_reader(move |reader| reader.load(id, head));
+        Ok(created.await?.into())
+    }
+
+    async fn store_rejudging(
+        &self,
+        caller: &Caller,
+        head: &Head,
+        selected: Selected,
+    ) -> Result<String, Refusal> {
+        let _turn = self.amending.lock().await;
+        let tenant = head.tenant.clone();
+        let open = self.with_reader(move |reader| reader.open(|it| it.tenant == tenant));
+        if open.await?.len() >= MAX_OPEN {
+            return Err(Refusal::Conflict(format!(
+                "a tenant can have at most {MAX_OPEN} open rejudgings; apply or discard one first"
+            )));
+        }
+        let id = Uuid::now_v7().to_string();
+        let mut values = Vec::new();
+        for (problem, (version, mut submissions)) in selected.by_problem {
+            let Some(version) = version else { continue };
+            submissions.sort_unstable();
+            for part in submissions.chunks(PER_RECORD) {
+                let members = Members {
+                    problem: problem.clone(),
+                    version,
+                    submissions: part.iter().map(|(_, id)| *id).collect(),
+                };
+                let key = format!("{}{:05}", members_prefix(&id), values.len());
+                values.push((key, serde_json::json!(members).to_string()));
+            }
+        }
+        values.push(([OPEN, &id].concat(), true.to_string()));
+        let detail = serde_json::json!(head.selection);
+        let detail = format!("{id}: {} submissions, selected by {detail}", head.total);
+        self.audit_rejudging(caller, head, "create", &detail)
+            .await?;
+        let records = &self.parts.records;
+        records.write_all(REJUDGING, values).await?;
+        records.set(REJUDGING, &[HEAD, &id].concat(), head).await?;
+        Ok(id)
+    }
+
+    async fn criteria(
+        &self,
+        caller: &Caller,
+        asked: &RejudgingSelection,
+    ) -> Result<Criteria, Refusal> {
+        check_form(asked)?;
+        let time = |field: &str, text: &Option<String>, default| match text {
+            None => Ok(Timestamp(default)),
+            Some(text) => parse_time(text).ok_or_else(|| {
+                Refusal::invalid(format!("{field} must be a time like 2027-01-09T09:00:00Z"))
+            }),
+        };
+        let received = time("from", &asked.from, i64::MIN)?..time("until", &asked.until, i64::MAX)?;
+        if received.is_empty() {
+            return Err(Refusal::invalid("from must be before until"));
+        }
+        let named = together(&asked.submission, &asked.submissions);
+        let verdicts = together(&asked.verdict, &asked.verdicts);
+        let filter = self.filter_of(caller, asked)?;
+        let version = match (&asked.version, &filter.problem) {
+            (None, _) => None,
+            (Some(_), None) => return Err(Refusal::invalid("version needs problem")),
+            (Some(text), Some(problem)) => Some(self.named_version(caller, problem, text).await?),
+        };
+        Ok(Criteria {
+            filter,
+            named: named
+                .map(|all| all.map(submission_id).collect())
+                .transpose()?,
+            verdicts: verdicts
+                .map(|all| all.map(parse_verdict).collect())
+                .transpose()?,
+            judgehost: asked.judgehost.clone(),
+            received,
+            version,
+        })
+    }
+
+    /// Resolves the names in a selection. An unknown one is an error, because it is likely a typo.
+    fn filter_of(&self, caller: &Caller, asked: &RejudgingSelection) -> Result<Filter, Refusal> {
+        let mut filter = Filter {
+            contest: asked.contest.as_deref().map(ContestId::from),
+            team: asked.team.as_deref().map(TeamId::from),
+            snippets: Some(false),
+            samples_only: Some(false),
+            ..Filter::default()
+        };
+        let contest = filter.contest.as_ref();
+        let contest = contest
+            .map(|id| self.staffed(caller, id, Scope::Judge))
+            .transpose()?;
+        contest.as_deref().map(check_provisional).transpose()?;
+        match (&filter.team, &contest) {
+            (Some(_), None) => return Err(Refusal::invalid("team needs contest")),
+            (Some(team), Some(contest)) if contest.teams.get(team).is_none() => {
+                return Err(Refusal::NoSuch("team"));
+            }
+            _ => {}
+        }
+        if let Some(name) = asked.problem.as_deref() {
+            let id = self.filtered_problem(caller, filter.contest.as_ref(), &name.into());
+            if self.package(caller, &id).is_none() || contest.is_some_and(|it| !it.lists(&id)) {
+                let place = filter.contest.map_or("", |_| " in this contest");
+                let sentence = format!("problem: there is no problem {name:?}{place}");
+                return Err(drafts::Refusal::new(Code::UnknownProblem, sentence).into());
+            }
+            filter.problem = Some(id);
+        }
+        if let Some(name) = asked.language.as_deref() {
+            let Some(language) = self.parts.catalogue.get(name) else {
+                let sentence = format!("language: there is no language {name:?}");
+                return Err(drafts::Refusal::new(Code::UnknownLanguage, sentence).into());
+            };
+            filter.language = Some(language.id.as_str().into());
+        }
+        caller.narrow(&mut filter)?;
+        Ok(filter)
+    }
+
+    async fn named_version(
+        &self,
+        caller: &Caller,
+        problem: &ProblemId,
+        text: &str,
+    ) -> Result<ContentHash, Refusal> {
+        let invalid = |_| Refusal::invalid("version must be a hash of 64 hexadecimal digits");
+        let hash: ContentHash = text.parse().map_err(invalid)?;
+        if !self.is_problem_staff(caller, problem) {
+            return Err(caller.may_not("choose a version of another owner's problem"));
+        }
+        let (library, problem) = (self.parts.problems.clone(), problem.clone());
+        let found = self.blocking(move |_| Ok(library.version(&problem, hash)));
+        found.await??.ok_or(ProblemError::NoVersion)?;
+        Ok(hash)
+    }
+
+    async fn select(&self, caller: &Caller, criteria: &Criteria) -> Result<Selected, Refusal> {
+        let mut selected = Selected::default();
+        if let Some(named) = &criteria.named {
+            for id in named {
+                let found = self.amendable(caller, *id)?;
+                self.consider(caller, criteria, &found, &mut selected)?;
+            }
+            return Ok(selected);
+        }
+        let mut before = None;
+        loop {
+            let filter = criteria.filter.clone();
+            let page = self.blocking(move |store| store.list(&filter, before, PAGE));
+            let page = page.await?;
+            for found in &page.items {
+                let visibility = self.visibility(caller, &found.submission);
+                if visibility.is_some_and(|it| it.audience >= Audience::Staff) {
+                    self.consider(caller, criteria, found, &mut selected)?;
+                }
+            }
+            before = page.next;
+            if before.is_none() {
+                return Ok(selected);
+            }
+        }
+    }
+
+    /// Adds a submission of which the caller is staff, if it matches.
+    fn consider(
+        &self,
+        caller: &Caller,
+        criteria: &Criteria,
+        found: &Stored,
+        selected: &mut Selected,
+    ) -> Result<(), Refusal> {
+        if !criteria.matches(found) {
+            return Ok(());
+        }
+        let head = &found.submission;
+        let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+        let entry = selected.by_problem.entry(head.problem.clone());
+        let (version, submissions) = entry.or_insert_with(|| {
+            let in_use = self.package(caller, &head.problem).map(|it| it.hash);
+            (criteria.version.or(in_use), Vec::new())
+        });
+        let is_due = match &found.state {
+            State::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
+            // Its job may have the old version already, unless the job is held.
+            State::Queued | State::Judging { .. } => !self.parts.store.is_paused(head),
+        };
+        if version.is_none()
+            || !is_due
+            || contest
+                .as_ref()
+                .is_some_and(|it| check_provisional(it).is_err())
+        {
+            selected.skipped += 1;
+            return Ok(());
+        }
+        submissions.push((found.seq, head.id));
+        selected.total += 1;
+        selected
+            .tenants
+            .insert(head.tenant.name().map(str::to_owned));
+        selected.has_others |= contest.is_none();
+        selected.contests.extend(contest.map(|it| it.id.clone()));
+        if selected.total > MAX_SUBMISSIONS || selected.contests.len() > MAX_NAMED {
+            return Err(Refusal::invalid(format!(
+                "a rejudging can have at most {MAX_SUBMISSIONS} submissions from {MAX_NAMED} \
+                 contests; select fewer, for example with from and until"
+            )));
+        }
+        Ok(())
+    }
+}
+
+impl Criteria {
+    fn matches(&self, found: &Stored) -> bool {
+        fn fits<T: PartialEq>(wanted: Option<&T>, found: Option<&T>) -> bool {
+            wanted.is_none() || wanted == found
+        }
+        let (head, filter) = (&found.submission, &self.filter);
+        let summary = match &found.state {
+            State::Judged(summary) if summary.cancelled.is_some() => return false,
+            State::Judged(summary) => Some(summary),
+            State::Queued | State::Judging { .. } => None,
+        };
+        let has_verdict = |any: &Vec<_>| summary.is_some_and(|it| any.contains(&it.verdict));
+        fits(filter.contest.as_ref(), head.contest.as_ref())
+            && fits(filter.team.as_ref(), head.team.as_ref())
+            && fits(filter.problem.as_ref(), Some(&head.problem))
+            && fits(filter.language.as_ref(), Some(&head.language))
+            && fits(
+                self.judgehost.as_ref(),
+                summary.and_then(|it| it.judgehost.as_ref()),
+            )
+            && self.verdicts.as_ref().is_none_or(has_verdict)
+            && self.received.contains(&head.received_at)
+    }
+}
+
+/// Joins the values of a field that has a singular and a plural.
+fn together<'a>(
+    one: &'a Option<String>,
+    many: &'a Option<Vec<String>>,
+) -> Option<impl Iterator<Item = &'a str>> {
+    let all = one.iter().chain(many.iter().flatten());
+    (one.is_some() || many.is_some()).then(|| all.map(String::as_str))
+}
+
+/// Checks the sizes of a selection, and that it selects by something.
+fn check_form(asked: &RejudgingSelection) -> Result<(), Refusal> {
+    let nothing = RejudgingSelection {
+        version: asked.version.clone(),
+        reason: asked.reason.clone(),
+        ..RejudgingSelection::default()
+    };
+    if *asked == nothing {
+        return Err(Refusal::invalid(
+            "select by submission, contest, problem, team, language, verdict, judgehost or time",
+        ));
+    }
+    for (field, list) in [
+        ("submissions", &asked.submissions),
+        ("verdicts", &asked.verdicts),
+    ] {
+        if list
+            .as_ref()
+            .is_some_and(|it| !(1..=MAX_NAMED).contains(&it.len()))
+        {
+            let sentence = format!("{field} must have 1 to {MAX_NAMED} entries");
+            return Err(Refusal::invalid(sentence));
+        }
+    }
+    for (field, text) in [
+        ("problem", &asked.problem),
+        ("language", &asked.language),
+        ("judgehost", &asked.judgehost),
+        ("from", &asked.from),
+        ("until", &asked.until),
+    ] {
+        if text.as_ref().is_some_and(|it| it.len() > MAX_NAME_BYTES) {
+            let sentence = format!("{field} may have at most {MAX_NAME_BYTES} bytes");
+            return Err(Refusal::invalid(sentence));
+        }
+    }
+    Ok(())
+}

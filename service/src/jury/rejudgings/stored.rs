@@ -1,0 +1,180 @@
+//! The records of a rejudging. Each is written once, except `open` and `paused`. The head is
+//! written last, so a rejudging exists completely or not at all.
+
+pub(super) use judging::amendments::{HEAD, OPEN, members_prefix};
+use judging::amendments::{copy_id, discarded_key};
+use judging::ids::{
+    ContentHash, ContestId, JudgementId, ProblemId, SubmissionId, Timestamp, UserId,
+};
+use judging::records::REJUDGING;
+use serde::{Deserialize, Serialize};
+use store::Store;
+use store::records::Records;
+
+use crate::Refusal;
+use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingStatus, RejudgingView};
+use crate::views::times;
+
+pub(super) const PAUSED: &str = "paused/";
+pub(super) const APPLIED: &str = "applied/";
+
+/// The record `head/ID`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Head {
+    /// The tenant of all its submissions. Without one, only operators see the rejudging.
+    pub(super) tenant: Option<String>,
+    pub(super) selection: RejudgingSelection,
+    pub(super) contests: Vec<ContestId>,
+    /// Whether it has submissions outside of contests.
+    pub(super) has_others: bool,
+    pub(super) total: usize,
+    pub(super) skipped: usize,
+    pub(super) at: Timestamp,
+    pub(super) by: UserId,
+}
+
+/// The record `members/ID/NUMBER`: some of the submissions to one problem.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Members {
+    pub(super) problem: ProblemId,
+    pub(super) version: ContentHash,
+    pub(super) submissions: Vec<SubmissionId>,
+}
+
+/// The record `applied/ID` or `discarded/ID`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct End {
+    pub(super) at: Timestamp,
+    pub(super) by: UserId,
+    pub(super) done: usize,
+}
+
+/// A rejudging as it is now.
+#[derive(Clone)]
+pub(super) struct Rejudging {
+    pub(super) id: String,
+    pub(super) head: Head,
+    pub(super) status: RejudgingStatus,
+    pub(super) done: usize,
+    pub(super) end: Option<End>,
+}
+
+/// Reads rejudgings. Its methods block.
+#[derive(Clone)]
+pub(super) struct Reader {
+    pub(super) store: Store,
+    pub(super) records: Records,
+}
+
+impl Reader {
+    pub(super) fn head(&self, id: &str) -> Result<Option<Head>, Refusal> {
+        Ok(self.records.get(REJUDGING, &[HEAD, id].concat())?)
+    }
+
+    pub(super) fn members(&self, id: &str) -> Result<Vec<Members>, Refusal> {
+        let all = self.records.all(REJUDGING, &members_prefix(id))?;
+        Ok(all.into_iter().map(|(_, members)| members).collect())
+    }
+
+    /// Returns the rejudgings that are marked as open. One may have ended a moment ago.
+    pub(super) fn marked_open(&self) -> Result<Vec<(String, Head)>, Refusal> {
+        let mut open = Vec::new();
+        for (mut key, _) in self.records.all::<bool>(REJUDGING, OPEN)? {
+            let id = key.split_off(OPEN.len());
+            open.extend(self.head(&id)?.map(|head| (id, head)));
+        }
+        Ok(open)
+    }
+
+    /// Returns the ids of the open rejudgings whose heads satisfy `wanted`.
+    pub(super) fn open(&self, wanted: impl Fn(&Head) -> bool) -> Result<Vec<String>, Refusal> {
+        let mut open = Vec::new();
+        for (id, head) in self.marked_open()? {
+            if wanted(&head) && self.state(&id)?.0.is_open() {
+                open.push(id);
+            }
+        }
+        Ok(open)
+    }
+
+    /// Returns the status without counting the progress, so it is never `Ready`.
+    pub(super) fn state(&self, id: &str) -> Result<(RejudgingStatus, Option<End>), Refusal> {
+        let end = |key: String| self.records.get::<End>(REJUDGING, &key);
+        // Read in this order, a discard that lost against the amendments is never reported.
+        let discarded = end(discarded_key(id))?;
+        let applied = end([APPLIED, id].concat())?;
+        if applied.is_some() || self.store.was_applied(id)? == Some(true) {
+            return Ok((RejudgingStatus::Applied, applied));
+        }
+        if discarded.is_some() {
+            return Ok((RejudgingStatus::Discarded, discarded));
+        }
+        let paused = self
+            .records
+            .get::<bool>(REJUDGING, &[PAUSED, id].concat())?;
+        let status = paused.map_or(RejudgingStatus::Running, |_| RejudgingStatus::Paused);
+        Ok((status, None))
+    }
+
+    pub(super) fn load(&self, id: String, head: Head) -> Result<Rejudging, Refusal> {
+        let (mut status, end) = self.state(&id)?;
+        let mut done = end.as_ref().map_or(head.total, |end| end.done);
+        if status.is_open() {
+            done = 0;
+            for submission in self.members(&id)?.into_iter().flat_map(|it| it.submissions) {
+                let has_first = self.store.has_verdict(JudgementId::first(submission))?
+                    || !self.store.has_submission(submission)?;
+                done += usize::from(has_first && self.is_done(&id, submission)?);
+            }
+            if done == head.total {
+                status = RejudgingStatus::Ready;
+            }
+        }
+        Ok(Rejudging {
+            id,
+            head,
+            status,
+            done,
+            end,
+        })
+    }
+
+    /// Whether the copy of a submission has its verdict, or retention has deleted the submission.
+    pub(super) fn is_done(&self, id: &str, submission: SubmissionId) -> Result<bool, Refusal> {
+        let copy = JudgementId::first(copy_id(id, submission));
+        Ok(self.store.has_verdict(copy)? || !self.store.has_submission(submission)?)
+    }
+
+    /// Reads from the amendments who applied a rejudging, for one that lacks its last record.
+    pub(super) fn end_of_applied(&self, id: &str, head: &Head) -> Result<End, Refusal> {
+        let (mut at, mut by) = (times::now(), head.by.clone());
+        for submission in self.members(id)?.into_iter().flat_map(|it| it.submissions) {
+            let mut amendments = self.store.amendments(submission)?.into_iter();
+            if let Some(own) = amendments.find(|it| it.id == id) {
+                (at, by) = (own.at, own.by);
+                break;
+            }
+        }
+        let done = head.total;
+        Ok(End { at, by, done })
+    }
+}
+
+impl From<Rejudging> for RejudgingView {
+    fn from(rejudging: Rejudging) -> Self {
+        let Rejudging { head, end, .. } = rejudging;
+        Self {
+            id: rejudging.id,
+            status: rejudging.status,
+            selection: head.selection,
+            contests: head.contests.into_iter().map(|it| it.0).collect(),
+            total: head.total,
+            done: rejudging.done,
+            skipped: head.skipped,
+            created_at: times::iso(head.at),
+            created_by: head.by.0,
+            ended_at: end.as_ref().map(|it| times::iso(it.at)),
+            ended_by: end.map(|it| it.by.0),
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! The JSON representations of the jury's work.
+
+pub mod decisions;
+pub mod evidence;
+pub mod rejudgings;

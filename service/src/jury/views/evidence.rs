@@ -1,0 +1,117 @@
+//! JSON representations of the jury's evidence. `gavel evidence` also parses them.
+
+use judging::diffs::Diff;
+use judging::outputs::{Kept, Output};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::runs::views::snippets::text_or_base64;
+use crate::submissions::views::shapes::{RunView, Status};
+
+/// Everything that is known about one testcase of a judgement.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TestcaseEvidence {
+    pub submission_id: String,
+    pub generation: u32,
+    pub ordinal: u32,
+    /// The testcase name. Null if it was not run and the problem version is gone.
+    pub testcase: Option<String>,
+    /// The hash of the problem version with which the submission was judged.
+    pub package: String,
+    /// Whether the server still has that version.
+    pub package_available: bool,
+    /// Whether the run is from `run-remaining`.
+    pub rerun: bool,
+    /// Null if the testcase was not run.
+    pub run: Option<RunView>,
+    pub input: Option<Excerpt>,
+    pub answer: Option<Excerpt>,
+    /// The program's output. Null if it was not kept.
+    pub output: Option<Excerpt>,
+    pub stderr: Option<Excerpt>,
+    /// The value that the function of a function problem returned.
+    pub return_value: Option<Excerpt>,
+    /// What the validators wrote.
+    pub validator: Vec<Excerpt>,
+    pub diff: Option<Diff>,
+    /// Sentences that say why something is missing.
+    pub notes: Vec<String>,
+}
+
+/// The beginning of a file or an output.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Excerpt {
+    /// For a validator: `stdout`, `stderr` or `feedback/NAME`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The content, if it is UTF-8 text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// The content in base64, if it is not text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base64: Option<String>,
+    /// For an input or an answer: the size of the whole file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bytes: Option<u64>,
+    pub truncated: bool,
+}
+
+impl From<Output<'_>> for Excerpt {
+    fn from(output: Output<'_>) -> Self {
+        let (text, base64) = text_or_base64(output.content);
+        Self {
+            name: None,
+            text,
+            base64,
+            bytes: None,
+            truncated: output.kept != Kept::Whole,
+        }
+    }
+}
+
+/// The jury's run of a submission on all testcases.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RerunView {
+    /// The id of the original submission.
+    pub submission_id: String,
+    /// The judgement whose problem version is used.
+    pub generation: u32,
+    pub status: Status,
+    /// The verdict of this run, which does not replace that of the submission.
+    pub verdict: Option<String>,
+    /// The reason for a judge error.
+    pub staff_message: Option<String>,
+    pub testcase_count: Option<u32>,
+    pub time_limit_ms: Option<f64>,
+    /// Empty until `status` is `done`.
+    pub runs: Vec<RunView>,
+}
+
+/// The run times of a contest's submissions to one problem.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunTimes {
+    pub problem: String,
+    /// The problem's current limit. Null while it is being measured.
+    pub time_limit_ms: Option<f64>,
+    /// Newest first.
+    pub submissions: Vec<RunTime>,
+    /// Whether there are more than 10,000.
+    pub truncated: bool,
+}
+
+/// The slowest run of a submission.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RunTime {
+    pub id: String,
+    pub team: Option<String>,
+    pub language: String,
+    pub verdict: &'static str,
+    pub cpu_ms: f64,
+    /// The limit that applied to this submission.
+    pub time_limit_ms: f64,
+    pub received_at: String,
+}

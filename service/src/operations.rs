@@ -1,0 +1,7 @@
+//! Operating a server: its status, backups, maintenance and audit log.
+
+pub mod audit;
+pub mod backup;
+pub(crate) mod canary;
+pub(crate) mod maintenance;
+pub(crate) mod status;

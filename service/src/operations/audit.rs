@@ -1,0 +1,197 @@
+//! The audit log: who did what to a contest, or to a tenant's accounts and problems.
+//!
+//! **Invariant**: an entry is written once and never changed. It contains no secret.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use judging::ids::{ContestId, Timestamp};
+use judging::records::AUDIT;
+use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::access::random;
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service};
+
+const USUAL_PAGE: usize = 100;
+const MAX_PAGE: usize = 1000;
+/// Longer details are cut off.
+const MAX_DETAIL_CHARS: usize = 2000;
+
+/// The log that an entry belongs to.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Subject<'a> {
+    Contest(&'a ContestId),
+    Tenant(&'a str),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Entry {
+    at: Timestamp,
+    user: String,
+    action: String,
+    detail: String,
+}
+
+/// Selects a page of an audit log.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AuditQuery {
+    /// The value of `next` from the previous page.
+    before: Option<String>,
+    /// The size of a page. The default is 100.
+    #[param(minimum = 1, maximum = 1000)]
+    limit: Option<usize>,
+}
+
+/// One page of an audit log, newest first.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct AuditPage {
+    pub entries: Vec<AuditEntry>,
+    /// Pass this as `before` to get the next page. Absent on the last page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// One action of staff.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct AuditEntry {
+    pub id: String,
+    pub at: String,
+    /// The account or key that acted, as `TENANT/NAME`.
+    pub user: String,
+    /// What was done, such as `extend` or `team.remove`.
+    pub action: String,
+    /// The values that were changed.
+    pub detail: String,
+}
+
+impl Subject<'_> {
+    fn prefix(self) -> String {
+        match self {
+            Self::Contest(id) => format!("{id}/"),
+            Self::Tenant(name) => format!("~{name}/"),
+        }
+    }
+}
+
+/// Writes an entry. Call it after the checks and before the change, so that no change is missing
+/// from the log.
+pub(crate) async fn write(
+    records: &Records,
+    caller: &Caller,
+    subject: Subject<'_>,
+    action: &str,
+    detail: &str,
+) -> Result<(), Refusal> {
+    let tenant = caller.tenant.name().map(|name| format!("{name}/"));
+    let entry = Entry {
+        at: times::now(),
+        user: format!("{}{}", tenant.unwrap_or_default(), caller.user),
+        action: action.to_owned(),
+        detail: format!("{detail:.MAX_DETAIL_CHARS$}"),
+    };
+    let key = format!("{}{}", subject.prefix(), ordered_id());
+    Ok(records.set(AUDIT, &key, &entry).await?)
+}
+
+/// Like [`write()`], for an action that must work even while the entry cannot be stored, for
+/// example beside an older gateway. The entry then goes to the server's log.
+pub(crate) async fn note(
+    records: &Records,
+    caller: &Caller,
+    subject: Subject<'_>,
+    action: &str,
+    detail: &str,
+) {
+    if let Err(error) = write(records, caller, subject, action, detail).await {
+        let user = &caller.user;
+        tracing::warn!(?subject, %user, action, detail, %error, "an audit entry was not stored");
+    }
+}
+
+/// Returns a unique id that sorts after all earlier ones of this process.
+pub(crate) fn ordered_id() -> String {
+    static LAST: AtomicI64 = AtomicI64::new(0);
+    let now = times::now().0;
+    let next = |last: i64| now.max(last + 1);
+    let last = LAST.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| Some(next(it)));
+    format!("{:012x}{}", next(last.unwrap_or(now)), random(6))
+}
+
+impl Service {
+    /// Returns a page of a contest's audit log.
+    pub async fn contest_audit(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        query: AuditQuery,
+    ) -> Result<AuditPage, Refusal> {
+        self.staffed(caller, id, Scope::Read)?;
+        self.audit_page(Subject::Contest(id), query).await
+    }
+
+    /// Returns a page of the audit log of the caller's tenant.
+    pub async fn tenant_audit(
+        &self,
+        caller: &Caller,
+        query: AuditQuery,
+    ) -> Result<AuditPage, Refusal> {
+        caller.needs(Scope::Admin)?;
+        self.audit_page(Subject::Tenant(caller.tenant.owner()), query)
+            .await
+    }
+
+    /// Writes an entry into a contest's log.
+    pub(crate) async fn audit(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        action: &str,
+        detail: &str,
+    ) -> Result<(), Refusal> {
+        write(
+            &self.parts.records,
+            caller,
+            Subject::Contest(id),
+            action,
+            detail,
+        )
+        .await
+    }
+
+    async fn audit_page(
+        &self,
+        subject: Subject<'_>,
+        query: AuditQuery,
+    ) -> Result<AuditPage, Refusal> {
+        let limit = query.limit.unwrap_or(USUAL_PAGE);
+        if !(1..=MAX_PAGE).contains(&limit) {
+            let sentence = format!("limit must be between 1 and {MAX_PAGE}");
+            return Err(Refusal::invalid(sentence));
+        }
+        let prefix = subject.prefix();
+        // Ids start with a hexadecimal digit.
+        let end = [&prefix, query.before.as_deref().unwrap_or("~")].concat();
+        let (length, mut older) = (prefix.len(), Vec::new());
+        let sets =
+            self.blocking(move |store| store.last_records(AUDIT, &prefix[..]..&end[..], limit + 1));
+        for mut set in sets.await? {
+            let entry: Entry = serde_json::from_str(&set.value).map_err(RecordError::Value)?;
+            older.push((set.key.split_off(length), entry));
+        }
+        let mut older = older.into_iter();
+        let entries = older.by_ref().take(limit).map(|(id, entry)| AuditEntry {
+            id,
+            at: times::iso(entry.at),
+            user: entry.user,
+            action: entry.action,
+            detail: entry.detail,
+        });
+        let entries: Vec<_> = entries.collect();
+        let next = older.next().and(entries.last()).map(|it| it.id.clone());
+        Ok(AuditPage { entries, next })
+    }
+}

@@ -1,0 +1,183 @@
+//! Backups, restores and checks of a data directory.
+//!
+//! A running server does this work for `gavel admin` through the admin socket. While no server
+//! runs, the command does it itself. Everything here blocks.
+
+mod archive;
+mod creating;
+pub mod last_backup;
+mod restoring;
+mod walking;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use actors::checksummed;
+use actors::problems::{ProblemLibrary, StoredPackages};
+use gavel_config::model::Paths;
+use judging::ids::ContentHash;
+use store::{
+    Compacted, ExportSink, Losses, ObjectTier, Progress, Report, StoppedStore, Store, StoreError,
+};
+
+pub use self::archive::Archive;
+pub use self::creating::Summary;
+pub use self::restoring::restore;
+use crate::contests::contest_files;
+use crate::{Service, webhooks};
+
+/// The directory of uploaded packages, in the data directory.
+const PACKAGES: &str = "packages";
+/// The files of the data directory that have a checksum and cannot be rebuilt.
+const CHECKSUMMED: [&str; 3] = [
+    webhooks::KEY_FILE,
+    contest_files::FIRST_SEEN,
+    contest_files::LAST_READ,
+];
+
+/// Why a backup, a restore or a check failed.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("failed to read {path}")]
+    Read {
+        path: PathBuf,
+        #[source]
+        source: io::Error,
+    },
+    #[error("failed to write the archive")]
+    Write(#[source] io::Error),
+    #[error("failed to write to {path}")]
+    Unpack {
+        path: PathBuf,
+        #[source]
+        source: io::Error,
+    },
+    #[error("{path} cannot be restored: {reason}")]
+    Archive { path: PathBuf, reason: String },
+}
+
+impl BackupError {
+    fn reading(path: &Path) -> impl Fn(io::Error) -> Self + '_ {
+        move |source| Self::Read {
+            path: path.to_owned(),
+            source,
+        }
+    }
+}
+
+/// The data that a backup or a check reads.
+pub struct Source {
+    paths: Paths,
+    store: SourceStore,
+}
+
+enum SourceStore {
+    Running(Store, ProblemLibrary),
+    Stopped(StoppedStore),
+}
+
+impl Service {
+    /// This server's data. The caller must have authorised the operator.
+    pub fn backup_source(&self, paths: Paths) -> Source {
+        let store = SourceStore::Running(self.parts.store.clone(), self.parts.problems.clone());
+        Source { paths, store }
+    }
+}
+
+impl Source {
+    /// The data of a server that is not running. No server can start until this is dropped.
+    pub fn stopped(paths: Paths, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+        let store = SourceStore::Stopped(StoppedStore::lock(&paths.data)?.with_object_tier(tier));
+        Ok(Self { paths, store })
+    }
+
+    /// Reads everything and compares it with its checksums. The rows of a stopped store are also
+    /// checked against each other.
+    pub fn check(&self, progress: &dyn Progress) -> Result<Checked, BackupError> {
+        let _no_removals = self.keep_packages();
+        let report = match &self.store {
+            SourceStore::Stopped(store) => Some(store.check(progress)?),
+            SourceStore::Running(..) => None,
+        };
+        let mut checked = Checked::from(report);
+        if let SourceStore::Running(store, _) = &self.store {
+            match store.export_all(&mut Discard { bytes: 0, progress }) {
+                Err(StoreError::Damaged { reason, .. }) => checked.damage.push(reason),
+                exported => exported?,
+            }
+        }
+        checked.other_damage = other_files(&self.paths.data, progress)?.damage;
+        Ok(checked)
+    }
+
+    /// Compacts the store of a running server.
+    pub fn compact(&self, progress: &dyn Progress) -> Result<Compacted, BackupError> {
+        match &self.store {
+            SourceStore::Running(store, _) => Ok(store.compact(progress)?),
+            SourceStore::Stopped(_) => Err(StoreError::NotOpen.into()),
+        }
+    }
+
+    fn keep_packages(&self) -> Option<Arc<()>> {
+        match &self.store {
+            SourceStore::Running(_, problems) => problems.pause_removals(),
+            SourceStore::Stopped(_) => None,
+        }
+    }
+}
+
+/// The result of a check.
+#[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Checked {
+    /// How many submissions are readable. A running server does not count them.
+    pub submissions: Option<usize>,
+    /// Damage to the store, which `gavel admin recover` deals with.
+    pub damage: Vec<String>,
+    /// Damage to other files. Each sentence says what to do.
+    pub other_damage: Vec<String>,
+    /// What a recovery cannot salvage.
+    pub lost: Losses,
+}
+
+impl From<Option<Report>> for Checked {
+    fn from(report: Option<Report>) -> Self {
+        report.map_or_else(Self::default, |report| Self {
+            submissions: Some(report.submissions),
+            damage: report.damage,
+            other_damage: Vec::new(),
+            lost: report.lost,
+        })
+    }
+}
+
+/// Checks the files outside the store that have checksums, and lists those of uploaded packages.
+pub fn other_files(data: &Path, progress: &dyn Progress) -> Result<StoredPackages, BackupError> {
+    progress.report("Checking uploaded problems", 0, None);
+    let root = data.join(PACKAGES);
+    let mut files = StoredPackages::read(&root).map_err(BackupError::reading(&root))?;
+    let damage = CHECKSUMMED.map(|name| checksummed::damage(&data.join(name)));
+    files.damage.extend(damage.into_iter().flatten());
+    Ok(files)
+}
+
+/// Counts what an export reads and drops it.
+struct Discard<'a> {
+    bytes: u64,
+    progress: &'a dyn Progress,
+}
+
+impl ExportSink for Discard<'_> {
+    fn rows(&mut self, rows: &[u8]) -> io::Result<()> {
+        self.bytes += rows.len() as u64;
+        self.progress.report("Checking the store", self.bytes, None);
+        Ok(())
+    }
+
+    fn artifact(&mut self, _: &ContentHash, content: &[u8]) -> io::Result<()> {
+        self.rows(content)
+    }
+}

@@ -1,0 +1,133 @@
+//! Writes a backup: the store first, then the files that it may refer to.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use judging::ids::ContentHash;
+use serde::{Deserialize, Serialize};
+use store::{ExportSink, Progress, StoreError};
+
+use super::archive::{FORMAT, MANIFEST, Manifest, ROWS, Writer};
+use super::walking::Walker;
+use super::{BackupError, CHECKSUMMED, Source, SourceStore, other_files};
+use crate::access;
+use crate::views::times;
+
+/// Files of the data directory that have no checksum of their own. Measured time limits could be
+/// measured again, but with other results.
+const SMALL_FILES: [&str; 4] = [
+    access::MARKER,
+    store::retention_guard::GUARD_FILE,
+    "excused.json",
+    "time-limits.json",
+];
+/// The directory with the recordings of terminals.
+const RECORDINGS: &str = "workspaces";
+
+/// Describes a backup that was written.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Summary {
+    pub bytes: u64,
+    #[serde(flatten)]
+    pub manifest: Manifest,
+    /// Damaged files outside the store. The archive has them as they are.
+    pub damage: Vec<String>,
+}
+
+impl Source {
+    /// Writes an archive to `out`. Unless `data_only` is set, it includes the configured
+    /// directories of problems and contests.
+    pub fn backup(
+        &self,
+        out: &mut dyn Write,
+        data_only: bool,
+        progress: &dyn Progress,
+    ) -> Result<Summary, BackupError> {
+        let _no_removals = self.keep_packages();
+        let (data, now) = (&self.paths.data, times::now());
+        let configured = |dirs: &[PathBuf]| {
+            // The built-in problems are part of the program.
+            let is_wanted =
+                |dir: &&PathBuf| dir.is_dir() && !dir.starts_with(data.join("built-in"));
+            let wanted = dirs.iter().filter(|dir| !data_only && is_wanted(dir));
+            Vec::from_iter(wanted.filter_map(|dir| std::path::absolute(dir).ok()))
+        };
+        let manifest = Manifest {
+            format: FORMAT,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            created_at: times::iso(now),
+            problems: configured(&self.paths.problems),
+            contests: configured(&self.paths.contests),
+        };
+        let mut writer = Writer::new(out, progress, u64::try_from(now.0 / 1000).unwrap_or(0));
+        serde_json::to_vec_pretty(&manifest)
+            .map_err(io::Error::from)
+            .and_then(|json| writer.add(MANIFEST, &json))
+            .map_err(BackupError::Write)?;
+        self.add_store(&mut writer, progress)?;
+
+        let others = other_files(data, progress)?;
+        let mut walker = Walker::new(&mut writer, data, &self.paths.linked);
+        let small = CHECKSUMMED
+            .iter()
+            .chain(&SMALL_FILES)
+            .map(|it| data.join(it));
+        for path in others
+            .paths
+            .into_iter()
+            .chain(small)
+            .chain(recordings(data))
+        {
+            walker.add(&path, path.strip_prefix(data).unwrap_or(&path))?;
+        }
+        for (name, dirs) in [
+            ("problems", &manifest.problems),
+            ("contests", &manifest.contests),
+        ] {
+            for (index, dir) in dirs.iter().enumerate() {
+                walker.add_configured(dir, &Path::new(name).join(index.to_string()))?;
+            }
+        }
+        Ok(Summary {
+            bytes: writer.finish().map_err(BackupError::Write)?,
+            manifest,
+            damage: others.damage,
+        })
+    }
+
+    fn add_store(&self, writer: &mut Writer, progress: &dyn Progress) -> Result<(), BackupError> {
+        let mut sink = StoreEntries { writer, chunks: 0 };
+        let exported = match &self.store {
+            SourceStore::Running(store, _) => store.export_all(&mut sink),
+            SourceStore::Stopped(store) => store.export(&mut sink, progress),
+        };
+        exported.map_err(|error| match error {
+            StoreError::Export(source) => BackupError::Write(source),
+            error => error.into(),
+        })
+    }
+}
+
+fn recordings(data: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = data.join(RECORDINGS).read_dir().into_iter().flatten();
+    let paths = entries.flatten().map(|entry| entry.path());
+    paths.filter(|path| path.extension().is_some_and(|it| it == "cast"))
+}
+
+/// Turns an export of the store into entries of the archive.
+struct StoreEntries<'a, 'b> {
+    writer: &'a mut Writer<'b>,
+    chunks: u64,
+}
+
+impl ExportSink for StoreEntries<'_, '_> {
+    fn rows(&mut self, rows: &[u8]) -> io::Result<()> {
+        self.chunks += 1;
+        self.writer.add(&format!("{ROWS}/{}", self.chunks), rows)
+    }
+
+    fn artifact(&mut self, hash: &ContentHash, content: &[u8]) -> io::Result<()> {
+        self.writer.add(&format!("artifacts/{hash}"), content)
+    }
+}

@@ -1,0 +1,104 @@
+//! Restores a backup into an empty data directory.
+//!
+//! **Invariants**: nothing is written before the whole archive has matched its checksum. A restore
+//! that fails leaves the directory empty. One that is killed leaves it marked, so that no server
+//! starts on it and the next restore starts over.
+
+use std::fs::{self, DirBuilder};
+use std::io::{self, BufReader, Read};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::Path;
+
+use judging::ids::ContentHash;
+use store::{Loader, Progress, Restoring, artifact_path};
+
+use super::BackupError;
+use super::archive::{Archive, BUFFER_BYTES, CHECKSUM, MANIFEST, Manifest, ROWS, size_and_rewind};
+
+/// Far above the size of the entries with rows that a backup writes.
+const MAX_ROWS_BYTES: u64 = 64 << 20;
+
+/// Restores a backup into `data`. `finish` is called when all files are written and
+/// before a server can use them.
+pub fn restore(
+    mut archive: Archive,
+    data: &Path,
+    progress: &dyn Progress,
+    finish: impl FnOnce() -> io::Result<()>,
+) -> Result<Manifest, BackupError> {
+    let failed = unpacking(data);
+    let manifest = archive.verify(progress)?;
+    // The directory will hold password hashes and keys.
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(data);
+    created.map_err(&failed)?;
+    let restoring = Restoring::begin(data)?;
+    let restored = unpack(archive, data, progress).and_then(|()| {
+        finish()
+            .and_then(|()| restoring.complete())
+            .map_err(&failed)
+    });
+    if restored.is_err() {
+        // If this fails too, the directory stays marked as incomplete.
+        let _ = restoring.abort();
+    }
+    restored.map(|()| manifest)
+}
+
+fn unpacking(data: &Path) -> impl Fn(io::Error) -> BackupError + '_ {
+    move |source| BackupError::Unpack {
+        path: data.to_owned(),
+        source,
+    }
+}
+
+fn unpack(archive: Archive, data: &Path, progress: &dyn Progress) -> Result<(), BackupError> {
+    let (path, mut file) = (archive.path.as_path(), archive.content);
+    let unreadable = BackupError::reading(path);
+    let total = size_and_rewind(&mut file).map_err(&unreadable)?;
+    let mut loader = Loader::create(&data.join("store"))?;
+    let mut archive = tar::Archive::new(BufReader::with_capacity(BUFFER_BYTES, file));
+    for entry in archive.entries().map_err(&unreadable)? {
+        let mut entry = entry.map_err(&unreadable)?;
+        progress.report("Restoring", entry.raw_file_position(), Some(total));
+        let name = entry.path().map_err(&unreadable)?.into_owned();
+        let is_restored = if name.starts_with(ROWS) {
+            let mut rows = Vec::new();
+            let read = entry.by_ref().take(MAX_ROWS_BYTES).read_to_end(&mut rows);
+            read.map_err(&unreadable)?;
+            loader.add_exported(&rows)?;
+            entry.size() <= MAX_ROWS_BYTES
+        } else if name == Path::new(MANIFEST) || name == Path::new(CHECKSUM) {
+            true
+        } else {
+            // This refuses paths and links that lead out of the directory.
+            entry.unpack_in(data).map_err(unpacking(data))?
+        };
+        if !is_restored {
+            return Err(BackupError::Archive {
+                path: path.to_owned(),
+                reason: format!("its entry {name:?} is not valid"),
+            });
+        }
+        if let Some(hash) = artifact_of(&name) {
+            move_to_shard(data, &name, &hash).map_err(unpacking(data))?;
+        }
+    }
+    progress.report("Opening the restored store", 0, None);
+    Ok(loader.finish()?)
+}
+
+fn artifact_of(entry: &Path) -> Option<ContentHash> {
+    entry.strip_prefix("artifacts").ok()?.to_str()?.parse().ok()
+}
+
+fn move_to_shard(data: &Path, entry: &Path, hash: &ContentHash) -> io::Result<()> {
+    let target = artifact_path(data, hash);
+    let shard = target.parent().unwrap_or(data);
+    if shard.is_symlink() {
+        return Err(io::Error::other(
+            "the archive has a link among its artifacts",
+        ));
+    }
+    fs::create_dir_all(shard)?;
+    fs::rename(data.join(entry), &target)
+}

@@ -1,0 +1,115 @@
+//! Submits a small program periodically, and reports whether it was judged correctly.
+//!
+//! The canary is a run, so it needs no problem. It passes admission, the log, the queue, the
+//! compiler and a sandbox like any other. Its tenant is internal, so no client sees it.
+
+use std::time::Instant;
+
+use gavel_config::canary::Canary;
+use judging::drafts::SnippetBody;
+use judging::ids::TenantId;
+use judging::snippets::{Input, Snippet};
+use judging::submissions::Priority;
+use judging::verdicts::Verdict;
+use sandboxes::languages::Language;
+use uuid::Uuid;
+
+use crate::runs::SnippetDraft;
+use crate::{Caller, Role, Service};
+
+pub(crate) const TENANT: &str = "operator~canary";
+/// Languages that are cheap to judge and usually installed.
+const PREFERRED: [&str; 4] = ["c", "cpp", "python3", "bash"];
+
+impl Service {
+    /// Submits canaries forever, unless they are disabled.
+    pub async fn run_canary(&self, config: &Canary) {
+        let failing = metrics::gauge!("gavel_canary_failing");
+        let duration = metrics::gauge!("gavel_canary_duration_seconds");
+        if config.interval.0.is_zero() || !self.parts.is_judging {
+            return;
+        }
+        loop {
+            tokio::time::sleep(config.interval.0).await;
+            let began = Instant::now();
+            let result = self.judge_canary(config).await;
+            if let Err(reason) = &result {
+                tracing::error!(reason, "the canary was not judged correctly");
+                metrics::counter!("gavel_canary_failures_total").increment(1);
+            }
+            duration.set(began.elapsed());
+            failing.set(u8::from(result.is_err()));
+            metrics::counter!("gavel_canaries_total").increment(1);
+        }
+    }
+
+    async fn judge_canary(&self, config: &Canary) -> Result<(), String> {
+        let offered = match config.language.as_str() {
+            "" => PREFERRED
+                .into_iter()
+                .find_map(|name| self.offered(name))
+                .or_else(|| self.all_offered().next())
+                .ok_or("no language is available")?,
+            name => self
+                .offered(name)
+                .ok_or("canary.language is not an available language")?,
+        };
+        let caller = Caller::new(
+            TenantId::named(TENANT),
+            "canary".into(),
+            Role::Service.into(),
+        );
+        let mut body = program(&offered.language);
+        body.snippet.lower_to(self.ceilings());
+        let ran = self
+            .run_held(&caller, SnippetDraft::new(body), (), config.timeout.0)
+            .await;
+        let ran = ran.map_err(|refusal| refusal.in_a_line())?;
+        let report = ran
+            .and_then(|it| it.report)
+            .ok_or("it got no verdict within canary.timeout")?;
+        if report
+            .runs
+            .iter()
+            .map(|run| run.verdict)
+            .eq([Verdict::Ac, Verdict::Wa])
+        {
+            return Ok(());
+        }
+        Err(format!(
+            "it got {} in {}: {}",
+            report.verdict,
+            offered.language.id,
+            report.staff_message.unwrap_or(report.message)
+        ))
+    }
+}
+
+/// Returns the language's self-test with two inputs. The second expects a wrong output, which
+/// detects a judge that accepts everything.
+fn program(language: &Language) -> SnippetBody {
+    let test = &language.self_test;
+    // Random blank lines make the source new to the compile cache.
+    let random = Uuid::new_v4().as_u128();
+    let blank = String::from_iter((0..32).map(|bit| {
+        if (random >> bit) & 1 == 0 {
+            "\n"
+        } else {
+            " \n"
+        }
+    }));
+    let input = |expected: &str| Input {
+        stdin: test.input.clone().into_bytes(),
+        expected: Some(expected.into()),
+    };
+    SnippetBody {
+        language: language.id.clone(),
+        source: Some(format!("{}{blank}", test.source).into_bytes()),
+        entry_point: None,
+        priority: Some(Priority::High),
+        snippet: Snippet {
+            inputs: vec![input(&test.output), input("a wrong answer")],
+            ..Snippet::default()
+        },
+    }
+}

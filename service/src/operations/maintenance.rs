@@ -1,0 +1,132 @@
+//! Periodic maintenance of what retention does not delete: obsolete records, unused versions of
+//! problems, and the unused space in the database.
+
+use std::time::Duration;
+
+use actors::janitor::RecordScan;
+use gavel_config::model::Store as Settings;
+use judging::ids::{ContentHash, ProblemId, Timestamp};
+use store::{Filter, Phase, Store, StoreError};
+
+use crate::views::times;
+use crate::{Refusal, Service};
+
+/// The first pass is at most this long after the start, for servers that restart often.
+const FIRST_PASS: Duration = Duration::from_secs(300);
+/// Far longer than a repeated submission's job can wait in a queue.
+const KEEP_REPETITIONS: Duration = Duration::from_secs(30 * 86_400);
+/// The versions of each problem that are kept even if they are old and unused.
+const NEWEST_VERSIONS: usize = 10;
+
+impl Service {
+    /// Runs forever. Versions of problems are deleted only while this process `leads`.
+    pub async fn maintain(&self, settings: &Settings, leads: impl Fn() -> bool) {
+        let interval = settings.maintenance_interval.0;
+        tokio::time::sleep(interval.min(FIRST_PASS)).await;
+        loop {
+            let mut results = Vec::new();
+            if !self.parts.store.is_retention_held() {
+                results.push(self.purge_records().await);
+                if !settings.keep_versions.0.is_zero() && leads() {
+                    results.push(self.prune_versions(settings).await);
+                }
+            }
+            if settings.auto_compact {
+                results.push(self.blocking(compact_if_worthwhile).await);
+            }
+            for error in results.into_iter().filter_map(Result::err) {
+                tracing::warn!(%error, "a step of the store's maintenance failed; retrying in the next pass");
+            }
+            tokio::time::sleep(interval).await;
+        }
+    }
+
+    async fn purge_records(&self) -> Result<(), Refusal> {
+        let store = &self.parts.store;
+        for kind in RecordScan::EXPIRING {
+            let mut scan = RecordScan::new(store, Some(kind));
+            while let Some((chunk, rest)) = scan.advance().await? {
+                scan = rest;
+                let count = chunk.obsolete.len() as u64;
+                store.purge_records(chunk.obsolete).await?;
+                metrics::counter!("gavel_records_purged_total").increment(count);
+            }
+        }
+        Ok(store.purge_repetitions(ago(KEEP_REPETITIONS)).await?)
+    }
+
+    async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
+        let Ok(inventory) = self.parts.problems.inventory() else {
+            return Ok(());
+        };
+        let inventory = inventory.borrow().clone();
+        let replaced_before = ago(settings.keep_versions.0);
+        let rejudged = self.versions_of_open_rejudgings().await?;
+        for problem in inventory.problems() {
+            for pair in inventory
+                .versions(problem)
+                .windows(2)
+                .skip(NEWEST_VERSIONS - 1)
+            {
+                let (successor, version) = (inventory.mark(problem, pair[0]), pair[1]);
+                if successor.is_some_and(|it| it.at < replaced_before)
+                    && !rejudged.contains(&version)
+                {
+                    self.prune_version(problem.clone(), version).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn prune_version(&self, problem: ProblemId, version: ContentHash) -> Result<(), Refusal> {
+        let _turn = self.uploading.turn(self.owner_of(&problem)).await?;
+        let library = self.parts.problems.clone();
+        // The version may have been uploaded again since the pass began.
+        let versions = library.inventory()?.borrow().versions(&problem);
+        if !versions
+            .iter()
+            .skip(NEWEST_VERSIONS)
+            .any(|it| *it == version)
+        {
+            return Ok(());
+        }
+        let deleted = self.blocking(move |store| {
+            if is_needed(store, &problem, version)? {
+                return Ok(Ok(()));
+            }
+            tracing::info!(%problem, %version, "deleting an old version that nothing uses");
+            Ok(library
+                .delete(&problem, Some(version), times::now())
+                .map(drop))
+        });
+        Ok(deleted.await??)
+    }
+}
+
+/// A job in a cluster names its version, so any unjudged submission may need an old one.
+fn is_needed(store: &Store, problem: &ProblemId, version: ContentHash) -> Result<bool, StoreError> {
+    for phase in [Phase::Queued, Phase::Judging] {
+        let filter = Filter {
+            problem: Some(problem.clone()),
+            phase: Some(phase),
+            ..Filter::default()
+        };
+        if !store.list(&filter, None, 1)?.items.is_empty() {
+            return Ok(true);
+        }
+    }
+    store.uses_version(version)
+}
+
+fn compact_if_worthwhile(store: &Store) -> Result<(), StoreError> {
+    if store.is_worth_compacting()? {
+        store.compact(&())?;
+    }
+    Ok(())
+}
+
+fn ago(span: Duration) -> Timestamp {
+    let millis = i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+    Timestamp(times::now().0.saturating_sub(millis))
+}

@@ -1,0 +1,44 @@
+//! Store and admission status for operators.
+
+use actors::admission::GateStatus;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The status of the database.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StoreView {
+    last_seq: u64,
+    pub bytes_on_disk: u64,
+    waiting_appends: usize,
+    /// A digest of the records. It is equal on gateways that have the same records.
+    records: String,
+}
+
+impl Service {
+    /// Returns the status of the store and of admission.
+    pub fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
+        caller.operates(Scope::Read)?;
+        let store = &self.parts.store;
+        let view = StoreView {
+            last_seq: self.parts.log.last_seq(),
+            bytes_on_disk: store.bytes_on_disk(),
+            waiting_appends: store.waiting_appends(),
+            records: store.records_digest().unwrap_or_default(),
+        };
+        Ok((view, self.parts.reception.gate().status()))
+    }
+
+    /// Returns the number of slots and the number of submissions without a verdict, across all
+    /// tenants.
+    pub fn capacity(&self) -> (usize, usize) {
+        let (availability, mut slots) = (&self.parts.availability, 0);
+        match (&availability.members, &availability.pools) {
+            (Some(members), _) => members.each(|member| slots += member.state.slots),
+            (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
+        }
+        (slots, self.parts.reception.gate().status().outstanding)
+    }
+}

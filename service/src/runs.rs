@@ -1,0 +1,237 @@
+//! Accepts runs without a problem. After this point they are handled as submissions.
+
+mod files;
+mod reading;
+pub mod views;
+
+use std::time::Duration;
+
+use actors::admission::Receipt;
+use judging::drafts::SnippetBody;
+use judging::ids::SubmissionId;
+use judging::snippets::{File, MaxLimits};
+use judging::submissions::{Extras, Priority, Submission};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+pub use self::files::RunFile;
+pub use self::reading::RunState;
+use super::views::times;
+use super::webhooks::WebhookRequest;
+use super::{Caller, Refusal, Scope, Service};
+use crate::submissions::views::shapes::Status;
+
+/// The retry interval for a request that is waiting for admission.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A run that has not been validated yet.
+#[derive(Clone)]
+pub struct SnippetDraft {
+    pub id: SubmissionId,
+    pub body: SnippetBody,
+    /// Whether a client is waiting interactively for the result.
+    pub awaited: bool,
+    /// Whether an exceeded rate limit or quota is an error instead of a reason to wait.
+    pub reports_rate_limit: bool,
+    pub webhook: Option<Box<WebhookRequest>>,
+    pub idempotency_key: Option<String>,
+}
+
+impl SnippetDraft {
+    pub fn new(body: SnippetBody) -> Self {
+        Self {
+            id: SubmissionId(Uuid::now_v7()),
+            body,
+            awaited: false,
+            reports_rate_limit: false,
+            webhook: None,
+            idempotency_key: None,
+        }
+    }
+}
+
+fn is_rate_limit(refusal: &Refusal) -> bool {
+    matches!(
+        refusal.code(),
+        "rate_limited" | "quota_minute" | "quota_day"
+    )
+}
+
+impl Service {
+    /// Returns the maximum limits that a run may request.
+    pub fn ceilings(&self) -> MaxLimits {
+        self.parts.ceilings
+    }
+
+    /// Returns the number of unfinished submissions and runs of the caller's tenant.
+    pub fn outstanding(&self, caller: &Caller) -> usize {
+        self.parts.reception.gate().outstanding_of(&caller.tenant)
+    }
+
+    /// Accepts a run. When this returns, the run is on disk and will be executed.
+    pub async fn run(&self, caller: &Caller, draft: SnippetDraft) -> Result<Receipt, Refusal> {
+        self.take(caller, Box::new(self.submission_of_run(caller, draft)?))
+            .await
+    }
+
+    /// Accepts a run whose id may already have been submitted, here or at another gateway.
+    pub async fn run_by_id(
+        &self,
+        caller: &Caller,
+        draft: SnippetDraft,
+    ) -> Result<Receipt, Refusal> {
+        let run = Box::new(self.submission_of_run(caller, draft)?);
+        self.take_by_id(caller, run, |_| Ok(())).await
+    }
+
+    /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
+    /// queued normally. Admission is retried until `deadline`.
+    pub async fn run_with_retries(
+        &self,
+        caller: &Caller,
+        draft: SnippetDraft,
+        deadline: Instant,
+    ) -> Result<Receipt, Refusal> {
+        let reports_limit = draft.reports_rate_limit;
+        let mut submission = self.submission_of_run(caller, draft)?;
+        loop {
+            let refusal = match self.take(caller, Box::new(submission.clone())).await {
+                Err(refusal) if refusal.retry_after().is_some() => refusal,
+                taken => return taken,
+            };
+            if submission
+                .extras
+                .snippet
+                .as_mut()
+                .is_some_and(|head| std::mem::take(&mut head.awaited))
+            {
+                continue;
+            }
+            if Instant::now() >= deadline || reports_limit && is_rate_limit(&refusal) {
+                return Err(refusal);
+            }
+            // Each attempt copies the submission, so large ones are retried less often.
+            let mib = submission
+                .files
+                .iter()
+                .map(|it| it.content.len() >> 20)
+                .sum::<usize>();
+            tokio::time::sleep_until(
+                deadline.min(Instant::now() + RETRY_INTERVAL * (1 + mib as u32)),
+            )
+            .await;
+        }
+    }
+
+    /// Executes a run for a client that cannot poll. If the run does not start before the timeout,
+    /// it is cancelled and `None` is returned. `reservation` accounts for the draft's memory, and
+    /// is dropped as soon as the draft is.
+    pub async fn run_held(
+        &self,
+        caller: &Caller,
+        draft: SnippetDraft,
+        reservation: impl Sized,
+        max_wait: Duration,
+    ) -> Result<Option<RunState>, Refusal> {
+        caller.needs(Scope::Read)?;
+        let deadline = Instant::now() + max_wait;
+        let reports_limit = draft.reports_rate_limit;
+        let id = match self.run_with_retries(caller, draft, deadline).await {
+            Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
+            Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
+            taken => taken?.submission,
+        };
+        drop(reservation);
+        let mut ran = self
+            .ran(
+                caller,
+                id,
+                deadline.saturating_duration_since(Instant::now()),
+            )
+            .await?;
+        if ran.status == Status::Judging {
+            // Compilation may take twice its limit in wall-clock time.
+            ran = self.ran(caller, id, self.ceilings().time * 4).await?;
+        }
+        if ran.status == Status::Done {
+            return Ok(Some(ran));
+        }
+        match self.cancel(caller, id).await {
+            Err(Refusal::AlreadyJudged) => self.ran(caller, id, Duration::ZERO).await.map(Some),
+            _ => Ok(None),
+        }
+    }
+
+    fn submission_of_run(
+        &self,
+        caller: &Caller,
+        draft: SnippetDraft,
+    ) -> Result<Submission, Refusal> {
+        caller.needs(Scope::Submit)?;
+        let SnippetBody {
+            language,
+            source,
+            entry_point,
+            priority,
+            mut snippet,
+        } = draft.body;
+        let language = self.named(&language, true)?;
+        self.check_available(&language.id)?;
+        let takes_options = self
+            .parts
+            .catalogue
+            .get(language.id.as_str())
+            .is_some_and(|it| it.takes_options());
+        if !snippet.compiler_options.is_empty() && !takes_options {
+            return Err(Refusal::invalid(format!(
+                "{} takes no compiler options",
+                language.id
+            )));
+        }
+        if entry_point.as_ref().is_some_and(|it| it.len() > 255) {
+            return Err(Refusal::invalid(
+                "the entry point must be at most 255 bytes",
+            ));
+        }
+        if let Some(source) = source {
+            let name = unused_name(language.file_name, &snippet.files);
+            snippet.files.insert(0, File::source(&name, source));
+        }
+        snippet.check(self.ceilings())?;
+        let priority = caller.priority(priority, false);
+        let mut submission = Submission {
+            id: draft.id,
+            problem: "".into(),
+            language: language.id,
+            entry_point: entry_point.filter(|name| !name.is_empty()),
+            extras: Extras {
+                snippet: Some(snippet.head(draft.awaited && priority != Priority::Low)),
+                webhook: self.webhook_of_request(caller, draft.webhook)?,
+                dialect: language.dialect,
+                ..Extras::default()
+            },
+            files: snippet.pack(),
+            tenant: caller.tenant.clone(),
+            user: caller.user.clone(),
+            contest: None,
+            team: None,
+            priority,
+            received_at: times::now(),
+            idempotency_key: draft.idempotency_key,
+        };
+        self.place(caller, &mut submission);
+        Ok(submission)
+    }
+}
+
+/// Changes a source's default name while it clashes with a file that the client named.
+fn unused_name(mut name: String, files: &[File]) -> String {
+    while files
+        .iter()
+        .any(|file| file.path.split('/').next() == Some(&name))
+    {
+        // Test frameworks find their files by how the names begin and end, as in `test_main.py`.
+        name.insert(name.find('_').unwrap_or(0), '_');
+    }
+    name
+}

@@ -1,0 +1,205 @@
+//! Reads runs for a caller and waits for them to finish.
+
+use std::time::Duration;
+
+use actors::sessions::{Content, Delivery, Topic};
+use futures_util::StreamExt;
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::{LanguageId, SubmissionId, Timestamp};
+use judging::judgements::{CompileReport, RunReport, VerdictReport};
+use judging::records::WITHDRAWN;
+use judging::snippets::{Head, Snippet};
+use judging::verdicts::Verdict;
+use store::{Filter, State, SubmissionView as Stored};
+
+use crate::submissions::views::shapes::Status;
+use crate::{Caller, Refusal, Scope, Service};
+
+const NO_RUN: Refusal = Refusal::NoSuch("run");
+/// The number of runs read per batch for a list.
+const PAGE: usize = 500;
+
+/// The state of a run, without the details that the caller may not see.
+pub struct RunState {
+    pub id: SubmissionId,
+    pub language: LanguageId,
+    pub received_at: Timestamp,
+    pub head: Head,
+    pub status: Status,
+    pub report: Option<VerdictReport>,
+}
+
+impl RunState {
+    /// Returns the first failed run, or the first run if none failed.
+    pub fn deciding(&self) -> Option<&RunReport> {
+        let runs = &self.report.as_ref()?.runs;
+        runs.iter()
+            .find(|run| run.verdict != Verdict::Ac)
+            .or(runs.first())
+    }
+
+    pub fn compile(&self) -> Option<&CompileReport> {
+        self.report.as_ref()?.compile.as_ref()
+    }
+
+    pub(crate) fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
+        if let Some(report) = report.as_mut().filter(|_| audience < Audience::Staff) {
+            (report.staff_message, report.provenance) = (None, None);
+            report.compile.iter_mut().for_each(|it| it.cached = false);
+        }
+        let status = match (&report, found.state) {
+            (Some(_), _) => Status::Done,
+            (None, State::Queued) => Status::Queued,
+            (None, _) => Status::Judging,
+        };
+        let head = found.submission;
+        Self {
+            id: head.id,
+            language: head.language,
+            received_at: head.received_at,
+            head: head.extras.snippet.unwrap_or_default(),
+            status,
+            report,
+        }
+    }
+}
+
+impl Service {
+    /// Returns a run as soon as it finishes, or its current state after `wait`.
+    pub async fn ran(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+        wait: Duration,
+    ) -> Result<RunState, Refusal> {
+        if !wait.is_zero()
+            && let Ok(ended) = tokio::time::timeout(wait, self.ended(caller, id)).await
+        {
+            return ended;
+        }
+        let (found, audience) = self.find_run(caller, id)?;
+        self.with_report(found, audience).await
+    }
+
+    /// Waits briefly for runs that another gateway may just have accepted. This serves clients that
+    /// cannot send `min_offset`.
+    pub async fn arrival_of(&self, ids: impl IntoIterator<Item = &SubmissionId>) {
+        let mut grown = self.parts.log.watch();
+        let arrived = async {
+            for &id in ids {
+                while self.is_replica()
+                    && matches!(self.parts.store.view(id), Ok(None))
+                    && grown.changed().await.is_ok()
+                {}
+            }
+        };
+        let _ = tokio::time::timeout(Duration::from_secs(1), arrived).await;
+    }
+
+    /// Returns the submitted content of a run.
+    pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<Snippet, Refusal> {
+        self.find_run(caller, id)?;
+        let read = self.blocking(move |store| {
+            Ok(store
+                .submission(id)?
+                .and_then(|it| Snippet::unpack(&it.files)))
+        });
+        read.await?.ok_or(NO_RUN)
+    }
+
+    /// Calls `look` for each run visible to the caller, newest first.
+    pub async fn each_run(
+        &self,
+        caller: &Caller,
+        mut look: impl FnMut(Stored),
+    ) -> Result<(), Refusal> {
+        caller.needs(Scope::Read)?;
+        let (mut filter, mut before) = (
+            Filter {
+                snippets: Some(true),
+                ..Filter::default()
+            },
+            None,
+        );
+        caller.narrow(&mut filter)?;
+        loop {
+            let asked = filter.clone();
+            let page = self
+                .blocking(move |store| store.list(&asked, before, PAGE))
+                .await?;
+            let seen = page
+                .items
+                .into_iter()
+                .filter_map(|one| self.seen(caller, one));
+            before = page.next;
+            seen.for_each(|(found, _)| look(found));
+            if before.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Hides a run from all callers. Its data is deleted when the retention period ends.
+    pub async fn withdraw(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
+        caller.needs(Scope::Admin)?;
+        self.find_run(caller, id)?;
+        Ok(self
+            .parts
+            .records
+            .set(WITHDRAWN, &id.to_string(), &true)
+            .await?)
+    }
+
+    pub(crate) fn is_withdrawn(&self, id: SubmissionId) -> bool {
+        matches!(
+            self.parts.records.get(WITHDRAWN, &id.to_string()),
+            Ok(Some(true))
+        )
+    }
+
+    pub(crate) async fn with_report(
+        &self,
+        found: Stored,
+        audience: Audience,
+    ) -> Result<RunState, Refusal> {
+        let State::Judged(summary) = &found.state else {
+            return Ok(RunState::of(found, None, audience));
+        };
+        let judgement = summary.judgement;
+        let report = self
+            .blocking(move |store| store.judgement(judgement))
+            .await?;
+        Ok(RunState::of(found, report, audience))
+    }
+
+    async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {
+        let (mut session, mut inbox) = self.parts.hub.open();
+        // Subscribe before reading the store, so that no verdict is missed.
+        session.subscribe(Topic::Submission(id), None)?;
+        loop {
+            let (found, audience) = self.find_run(caller, id)?;
+            if matches!(found.state, State::Judged(_)) {
+                return self.with_report(found, audience).await;
+            }
+            while let Delivery::Frame(frame) = inbox.next().await.ok_or(Refusal::StoreAway)? {
+                if let Content::Event(one) = &frame.content
+                    && let Event::Judged(report) = &one.event
+                {
+                    return Ok(RunState::of(found, Some(report.as_ref().clone()), audience));
+                }
+            }
+        }
+    }
+
+    fn find_run(&self, caller: &Caller, id: SubmissionId) -> Result<(Stored, Audience), Refusal> {
+        caller.needs(Scope::Read)?;
+        let found = self
+            .parts
+            .store
+            .view(id)?
+            .filter(|it| it.submission.is_snippet());
+        let (found, visibility) = found.and_then(|it| self.seen(caller, it)).ok_or(NO_RUN)?;
+        Ok((found, visibility.audience))
+    }
+}

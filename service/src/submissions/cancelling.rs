@@ -1,0 +1,67 @@
+//! Cancels submissions. The verdict is appended to the log first, and then the judgehost is
+//! notified.
+//!
+//! **Invariant**: a cancellation is an ordinary verdict. The first verdict in the log counts, so
+//! there is exactly one.
+
+use std::sync::Arc;
+
+use judging::events::Event;
+use judging::ids::{JudgementId, SubmissionId};
+use judging::judgements::Cancellation;
+use store::State;
+
+use super::views::shapes::SubmissionView;
+use crate::operations::audit;
+use crate::operations::audit::Subject;
+use crate::views::{Seen, times};
+use crate::{Caller, Refusal, Service};
+
+/// Stops the work on a cancelled judgement, wherever it runs.
+pub type Stop = Arc<dyn Fn(JudgementId) + Send + Sync>;
+
+impl Service {
+    /// Cancels a submission unless its verdict arrives first, and returns the updated submission.
+    pub async fn cancel(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        let (found, visibility) = self.find(caller, id)?;
+        caller.may_cancel(&found.submission, visibility)?;
+        let judgement = match found.state {
+            State::Judged(summary) => summary.judgement,
+            State::Queued | State::Judging { .. } => {
+                if let Some(contest) = &found.submission.contest {
+                    let (subject, detail) = (Subject::Contest(contest), id.to_string());
+                    audit::note(&self.parts.records, caller, subject, "cancel", &detail).await;
+                }
+                self.end(caller, id).await?
+            }
+        };
+        if !self.parts.store.is_cancelled(judgement) {
+            return Err(Refusal::AlreadyJudged);
+        }
+        self.view(caller, id).await
+    }
+
+    async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {
+        let judgement = JudgementId {
+            submission,
+            generation: 1,
+        };
+        let cancellation = Cancellation {
+            by: caller.user.clone(),
+            at: times::now(),
+        };
+        let verdict = Event::Judged(Box::new(cancellation.verdict(judgement)));
+        let (appended, stop) = (
+            self.parts.log.append(vec![verdict]),
+            Arc::clone(&self.parts.stop),
+        );
+        // Use a separate task, so that the sandbox is killed even if the caller disconnects.
+        let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) }).await;
+        ended.map_err(|error| Refusal::failed("cancel", &error))??;
+        Ok(judgement)
+    }
+}

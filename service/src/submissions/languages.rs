@@ -1,0 +1,264 @@
+//! Resolves a submission's language and checks that it can be judged.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::judge::ANSWERS;
+use actors::pool::{PoolHandle, Pools, Routing};
+use actors::toolchains::ToolchainState;
+use cluster::gateway::Members;
+use judging::drafts::{Code, Refusal};
+use judging::ids::LanguageId;
+use judging::packages::ProblemPackage;
+use judging::submissions::Submission;
+
+use crate::{Caller, Draft, Service};
+
+/// The pseudo-language of answers to a submit-answer problem.
+const ANSWER: &str = "answer";
+
+/// The resolved language of a submission.
+pub(crate) struct ResolvedLanguage {
+    /// The language id.
+    pub(crate) id: LanguageId,
+    /// The file name for a source that is submitted without one.
+    pub(crate) file_name: String,
+    /// The requested dialect, such as `c++17`.
+    pub(crate) dialect: Option<String>,
+}
+
+/// An available language.
+pub struct Offered {
+    pub language: Arc<sandboxes::languages::Language>,
+    /// The toolchain version, such as `3.11.2`. It is unknown on a gateway and before the
+    /// self-test.
+    pub version: Option<String>,
+}
+
+/// Extracts the first dotted number from a toolchain's version line and normalises it to three
+/// parts.
+fn number_in(line: &str) -> Option<String> {
+    let mut words = line
+        .split(|it: char| !it.is_ascii_digit() && it != '.')
+        .map(|it| it.trim_matches('.'));
+    let parts = words
+        .find(|it| it.contains('.'))?
+        .split('.')
+        .chain(["0"])
+        .take(3);
+    Some(Vec::from_iter(parts.map(|it| it.parse().unwrap_or(0_u64).to_string())).join("."))
+}
+
+impl Service {
+    /// Returns the time until a pool may recover, if the circuit breakers of all pools that could
+    /// judge the submission are open.
+    pub(crate) fn pools_back_in(&self, submission: &Submission) -> Option<Duration> {
+        let LanguageAvailability {
+            pools,
+            members,
+            routing,
+        } = &self.parts.availability;
+        if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
+            return None;
+        }
+        let package = self.parts.problems.get(&submission.problem);
+        let language = submission.language.as_str();
+        let kind = routing.wanted(
+            &submission.full_user(),
+            language,
+            submission.memory_asked(package.as_deref()),
+        );
+        let language = Some(language).filter(|_| package.is_none_or(|it| !it.kind.submit_answer));
+        match members {
+            Some(members) => members.back_in(kind, language),
+            None => pools.as_ref()?.back_in(kind, language),
+        }
+    }
+
+    /// Resolves a draft's language, or the pseudo-language for answers. The problem's existence is
+    /// checked later.
+    pub(crate) fn resolve_language(
+        &self,
+        draft: &Draft,
+        package: Option<&ProblemPackage>,
+    ) -> Result<ResolvedLanguage, Refusal> {
+        let named = draft.body.language.as_deref();
+        let is_answer = match (named, package) {
+            (None, package) => package.is_none_or(|package| package.kind.submit_answer),
+            (Some(name), Some(package)) => {
+                package.kind.submit_answer && [ANSWER, ANSWERS].contains(&name)
+            }
+            (Some(_), None) => false,
+        };
+        if is_answer {
+            return Ok(ResolvedLanguage {
+                id: LanguageId(ANSWER.to_owned()),
+                file_name: format!("{ANSWER}.txt"),
+                dialect: None,
+            });
+        }
+        let Some(name) = named else {
+            let sentence = "language is missing; see /api/v1/languages";
+            return Err(Refusal::new(Code::InvalidRequest, sentence).at("/language"));
+        };
+        self.named(name, false)
+    }
+
+    /// Replaces a language by the environment that the problem, or else the contest, has for it.
+    pub(crate) fn select_environment(
+        &self,
+        caller: &Caller,
+        draft: &Draft,
+        package: Option<&ProblemPackage>,
+        language: &mut LanguageId,
+    ) {
+        let among = |allowed: &[String]| {
+            let found = self
+                .parts
+                .catalogue
+                .environment_among(allowed, language.as_str());
+            found.map(|it| LanguageId(it.id.clone()))
+        };
+        let of_contest = || {
+            let contest = self.find_contest(&draft.body.entry.as_ref()?.0)?;
+            among(&contest.settings.languages).filter(|_| caller.watches(&contest))
+        };
+        let of_problem = package.and_then(|it| among(it.languages.as_ref()?));
+        if let Some(selected) = of_problem.or_else(of_contest) {
+            *language = selected;
+        }
+    }
+
+    /// Returns the definitions of all languages, whether or not they are available.
+    pub fn catalogue(&self) -> &sandboxes::languages::Catalogue {
+        &self.parts.catalogue
+    }
+
+    /// Returns a language if it is available or still being tested.
+    pub fn offered(&self, name: &str) -> Option<Offered> {
+        let language = Arc::clone(self.parts.catalogue.get(name)?);
+        self.check_available(&language.id.as_str().into()).ok()?;
+        let state = self
+            .parts
+            .availability
+            .pools
+            .as_ref()
+            .and_then(|pools| pools.language(name));
+        let version = match state {
+            Some(ToolchainState::On { toolchain, .. }) => number_in(toolchain.version()),
+            _ => language
+                .environment
+                .as_ref()
+                .and_then(|it| number_in(&it.recipe.locked.as_ref()?.version)),
+        };
+        Some(Offered { language, version })
+    }
+
+    /// Returns all available languages that users can submit in.
+    pub fn all_offered(&self) -> impl Iterator<Item = Offered> {
+        self.parts
+            .catalogue
+            .languages()
+            .filter(|it| !it.runs_tests())
+            .filter_map(|it| self.offered(&it.id))
+    }
+
+    /// Fails if a language is known to work nowhere.
+    pub fn check_available(&self, language: &LanguageId) -> Result<(), Refusal> {
+        let LanguageAvailability { pools, members, .. } = &self.parts.availability;
+        // Judgehosts do not announce internal languages.
+        let Some(known) = self
+            .parts
+            .catalogue
+            .get(language.as_str())
+            .filter(|it| !it.internal)
+        else {
+            return Ok(());
+        };
+        if let (Some(pools), None) = (pools, members)
+            && matches!(pools.language(&known.id), Some(ToolchainState::Testing))
+            && !pools
+                .all()
+                .iter()
+                .any(|it| it.toolchains().has_programs_of(known))
+        {
+            return Err(unavailable(&known.id, "it is not installed"));
+        }
+        self.parts.availability.check(language)
+    }
+
+    pub(crate) fn named(
+        &self,
+        name: &str,
+        also_internal: bool,
+    ) -> Result<ResolvedLanguage, Refusal> {
+        let language = self.parts.catalogue.get(name);
+        let language = language.filter(|language| also_internal || !language.internal);
+        let language = language.ok_or_else(|| {
+            let shown: String = name.chars().take(64).collect();
+            let sentence = format!("unknown language {shown:?}");
+            Refusal::new(Code::UnknownLanguage, sentence).at("/language")
+        })?;
+        if language.runs_tests() && !also_internal {
+            let sentence = format!(
+                "{} is a test framework, which only runs can use",
+                language.id
+            );
+            return Err(Refusal::new(Code::UnknownLanguage, sentence).at("/language"));
+        }
+        Ok(ResolvedLanguage {
+            id: LanguageId(language.id.clone()),
+            file_name: language.source.default.clone(),
+            dialect: language.dialect(name).map(|_| name.to_lowercase()),
+        })
+    }
+}
+
+/// The pools and judgehosts that can judge submissions accepted here.
+#[derive(Clone, Default)]
+pub struct LanguageAvailability {
+    /// The pools of this process, if it judges.
+    pub pools: Option<Pools>,
+    /// The judgehosts of the cluster.
+    pub members: Option<Arc<Members>>,
+    /// Chooses the pool for a submission.
+    pub routing: Routing,
+}
+
+impl LanguageAvailability {
+    /// Rejects a language that no judgehost supports. While a self-test is running or no judgehost
+    /// is known, submissions are accepted and queued.
+    ///
+    /// # Errors
+    /// [`Code::LanguageUnavailable`], with the reason if it is known.
+    pub fn check(&self, language: &LanguageId) -> Result<(), Refusal> {
+        let here = match &self.pools {
+            None => None,
+            Some(pools) => match pools.unavailable(language.as_str()) {
+                None => return Ok(()),
+                reason => reason,
+            },
+        };
+        let elsewhere = self.members.as_ref().map(|members| members.lack(language));
+        let reason = match (here, elsewhere) {
+            (_, Some(false)) | (None, None) => return Ok(()),
+            (Some(reason), _) => reason,
+            (None, Some(true)) => "no judgehost has it".to_owned(),
+        };
+        Err(unavailable(language.as_str(), &reason))
+    }
+}
+
+/// Returns the error for a language that has turned out not to work. Commands test a language only
+/// when they first judge in it.
+pub fn off_here(pools: &Pools, language: &str) -> Option<crate::Refusal> {
+    let ToolchainState::Off { reason } = pools.language(language)? else {
+        return None;
+    };
+    Some(unavailable(language, &reason).into())
+}
+
+fn unavailable(language: &str, reason: &str) -> Refusal {
+    let sentence = format!("{language} cannot be judged here: {reason}");
+    Refusal::new(Code::LanguageUnavailable, sentence)
+}

@@ -1,0 +1,345 @@
+//! Reads submissions and their sources for a caller. A submission that the caller may not see is
+//! reported as not found.
+
+use std::time::Duration;
+
+use actors::problems::ProblemLibrary;
+use contests::Feedback;
+use contests::scoreboards::Outcome;
+use judging::audiences::Audience;
+use judging::events::Event;
+use judging::ids::{LanguageId, SubmissionId};
+use judging::judgements::VerdictReport;
+use judging::snippets::Snippet;
+use judging::submissions::Submission;
+use store::{Fetch, Filter, State, Store, StoreError, SubmissionView as Stored};
+
+use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
+use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
+use crate::access::rights::{Visibility, feedback};
+use crate::views::{Seen, sees, times};
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The default page size.
+const USUAL_PAGE: usize = 50;
+/// The maximum page size.
+const PAGE: usize = 200;
+/// The number of rows after which a list request stops searching.
+const MAX_SCANNED: usize = 50_000;
+/// The maximum number of events read for one submission, across all attempts. It bounds the cost of
+/// a response.
+const EVENTS: usize = 20_000;
+/// How long a request waits for this replica to catch up with another gateway.
+const CATCHING_UP: Duration = Duration::from_secs(5);
+
+/// Parses a submission id.
+pub fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
+    text.parse().map_err(|_| Refusal::InvalidId)
+}
+
+impl Service {
+    /// Returns a submission with its verdict and evidence, or with its progress so far.
+    pub async fn read(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        caller.needs(Scope::Read)?;
+        self.view(caller, id).await
+    }
+
+    pub(crate) async fn view(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<SubmissionView>, Refusal> {
+        let (found, visibility) = self.find(caller, id)?;
+        let mut view = self.shown(found, visibility.audience).await?;
+        if view.status == Status::Queued {
+            view.queue = self.parts.reception.gate().place(id).map(Into::into);
+        }
+        Ok(Seen::by(visibility.audience, view))
+    }
+
+    /// Builds the full view of a submission, without the program outputs that `audience` may not
+    /// see.
+    pub(crate) async fn shown(
+        &self,
+        found: Stored,
+        audience: Audience,
+    ) -> Result<SubmissionView, Refusal> {
+        self.shown_with(found, None, audience).await
+    }
+
+    /// Like [`Service::shown`]. A `preview` takes the place of the stored judgement.
+    pub(crate) async fn shown_with(
+        &self,
+        found: Stored,
+        preview: Option<VerdictReport>,
+        audience: Audience,
+    ) -> Result<SubmissionView, Refusal> {
+        let head = &found.submission;
+        let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+        let feedback = feedback(audience, head, contest.as_deref());
+        let has_outputs = audience == Audience::Jury
+            || head.is_snippet()
+            || match &head.contest {
+                Some(_) => contest.is_some_and(|it| it.settings.sample_outputs),
+                // A program could print the code that the package includes with it.
+                None => self
+                    .parts
+                    .problems
+                    .get(&head.problem)
+                    .is_some_and(|it| it.includes.is_empty()),
+            };
+        let problems = self.parts.problems.clone();
+        let fetch = match has_outputs {
+            true => Fetch::WithoutEvidence,
+            false => Fetch::Nothing,
+        };
+        let whole = move |store: &Store| whole(store, &problems, (found, preview), feedback, fetch);
+        let mut view = self.blocking(whole).await?;
+        if !has_outputs {
+            view.runs = view
+                .runs
+                .into_iter()
+                .map(RunView::without_outputs)
+                .collect();
+        }
+        Ok(view)
+    }
+
+    /// Returns the source files of a submission.
+    pub async fn sources(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Seen<Sources>, Refusal> {
+        caller.needs(Scope::Read)?;
+        let (_, visibility) = self.find(caller, id)?;
+        if !sees(visibility.audience, "", "files") {
+            return Err(caller.may_not("read the sources of others"));
+        }
+        let found = self.blocking(move |store| store.submission(id)).await?;
+        let found = found.ok_or(Refusal::NoSubmission)?;
+        let files = match found
+            .extras
+            .snippet
+            .and_then(|_| Snippet::unpack(&found.files))
+        {
+            Some(snippet) => snippet
+                .files
+                .into_iter()
+                .map(|file| source_view(file.path, file.content))
+                .collect(),
+            None => found
+                .files
+                .into_iter()
+                .map(|file| source_view(file.name, file.content))
+                .collect(),
+        };
+        Ok(Seen::by(visibility.audience, Sources { files }))
+    }
+
+    /// Returns one page of the submissions visible to the caller, newest first.
+    pub async fn list(
+        &self,
+        caller: &Caller,
+        mut filter: Filter,
+        mut before: Option<u64>,
+        limit: Option<usize>,
+    ) -> Result<SubmissionPage, Refusal> {
+        caller.needs(Scope::Read)?;
+        caller.narrow(&mut filter)?;
+        let limit = limit.unwrap_or(USUAL_PAGE);
+        if !(1..=PAGE).contains(&limit) {
+            return Err(Refusal::invalid(format!(
+                "limit must be between 1 and {PAGE}"
+            )));
+        }
+        if let Some(named) = &mut filter.language
+            && let Some(language) = self.parts.catalogue.get(named.as_str())
+        {
+            *named = LanguageId(language.id.clone());
+        }
+        if let Some(named) = &mut filter.problem {
+            *named = self.filtered_problem(caller, filter.contest.as_ref(), named);
+        }
+        let (mut submissions, mut last, mut scanned) = (Vec::new(), 0, 0);
+        loop {
+            // Each store call scans a bounded number of rows, so an abandoned request stops costing
+            // work.
+            let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
+            let page = self
+                .blocking(move |store| store.list(&asked, before, most))
+                .await?;
+            let seen = page
+                .items
+                .into_iter()
+                .filter_map(|one| self.seen(caller, one));
+            for (found, visibility) in seen.filter(|(_, visibility)| visibility.may_filter(&filter))
+            {
+                if submissions.len() == limit {
+                    let next = Some(last.to_string());
+                    return Ok(SubmissionPage { submissions, next });
+                }
+                last = found.seq;
+                let line = move |store: &Store| line_for(store, visibility, found);
+                submissions.push(self.blocking(line).await?);
+            }
+            before = page.next;
+            // The store's cursor would reveal hidden submissions, so only operators receive it.
+            if before.is_none() || caller.is_operator() && !submissions.is_empty() {
+                let next = before.map(|place| place.to_string());
+                return Ok(SubmissionPage { submissions, next });
+            }
+            scanned += page.scanned;
+            if scanned >= MAX_SCANNED {
+                // Clients take an empty page for the end of the list.
+                if submissions.is_empty() {
+                    return Err(Refusal::invalid(format!(
+                        "the search was stopped after {MAX_SCANNED} rows without a match: add a \
+                         filter such as contest, problem or user"
+                    )));
+                }
+                let next = Some(last.to_string());
+                return Ok(SubmissionPage { submissions, next });
+            }
+        }
+    }
+
+    /// Waits briefly until this replica has reached `offset`, which another gateway reported.
+    pub async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
+        let mut reached = self.parts.log.watch();
+        let reached = reached.wait_for(|reached| *reached >= offset);
+        match tokio::time::timeout(CATCHING_UP, reached).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) | Err(_) => Err(Refusal::Behind),
+        }
+    }
+
+    /// Returns a submission and its visibility, if the caller may see it.
+    pub(crate) fn find(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<(Stored, Visibility), Refusal> {
+        let found = self.parts.store.view(id)?;
+        let seen = found.and_then(|found| self.seen(caller, found));
+        seen.ok_or(Refusal::NoSubmission)
+    }
+
+    pub(crate) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
+        let visibility = self.visibility(caller, &found.submission)?;
+        if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
+            return None;
+        }
+        if visibility.frozen {
+            found.state = State::Queued;
+        }
+        Some((found, visibility))
+    }
+
+    /// Returns how much of a submission the caller may see now.
+    pub(crate) fn visibility(
+        &self,
+        caller: &Caller,
+        submission: &Submission,
+    ) -> Option<Visibility> {
+        if crate::problems::statements::is_internal(&submission.tenant)
+            && caller.tenant != submission.tenant
+        {
+            return None;
+        }
+        let (tenant, user) = (&submission.tenant, &submission.user);
+        if self
+            .parts
+            .store
+            .is_erased(tenant, user, submission.received_at)
+        {
+            return None;
+        }
+        let contest = submission
+            .contest
+            .as_ref()
+            .and_then(|id| self.find_contest(id));
+        let mut visibility = caller.visibility(submission, contest.as_deref(), times::now())?;
+        if visibility.audience == Audience::Staff {
+            visibility.audience = self.staff_audience(caller, submission);
+        }
+        Some(visibility)
+    }
+
+    /// Reads the store on a thread that may block.
+    pub(crate) async fn blocking<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let store = self.parts.store.clone();
+        let read = tokio::task::spawn_blocking(move || read(&store)).await;
+        Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
+    }
+}
+
+/// Builds the view of a submission with all that its feedback level allows.
+fn whole(
+    store: &Store,
+    problems: &ProblemLibrary,
+    (found, preview): (Stored, Option<VerdictReport>),
+    feedback: Feedback,
+    fetch: Fetch,
+) -> Result<SubmissionView, StoreError> {
+    let mut view = SubmissionView::queued(&found.submission);
+    view.feedback = Some(feedback).filter(|it| *it != Feedback::Full);
+    let report = match found.state {
+        State::Queued => None,
+        State::Judging { .. } => return under_way(store, view, found.submission.id, feedback),
+        State::Judged(summary) => {
+            (view.overridden, view.ignored) = (summary.overridden, summary.ignored);
+            let stored = || store.judgement_with(summary.judgement, fetch);
+            preview.map_or_else(stored, |it| Ok(Some(it)))?
+        }
+    };
+    let Some(report) = report else {
+        return Ok(view);
+    };
+    let used = report.provenance.as_ref();
+    if let Some(used) = used.filter(|_| report.score.is_some())
+        && let Ok(Some(package)) = problems.version(&found.submission.problem, used.package)
+    {
+        view.set_subtasks(&Outcome::subtasks(&report, &package), feedback);
+    }
+    Ok(view.with_verdict(&feedback.report(report)))
+}
+
+/// Adds the progress of the latest attempt to `view`.
+fn under_way(
+    store: &Store,
+    mut view: SubmissionView,
+    id: SubmissionId,
+    feedback: Feedback,
+) -> Result<SubmissionView, StoreError> {
+    view.status = Status::Judging;
+    for sequenced in store.events_of(id, 0, EVENTS)? {
+        match &sequenced.event {
+            Event::JudgingStarted {
+                judgement,
+                testcase_count,
+                ..
+            } => {
+                view.generation = judgement.generation;
+                view.testcase_count = Some(*testcase_count);
+                view.started_at = Some(times::iso(sequenced.at));
+                view.compile = None;
+                view.runs.clear();
+            }
+            Event::Compiled { compile, .. } => view.compile = Some(CompileView::from(compile)),
+            Event::RunJudged { run, .. } => {
+                let run = feedback.run(run.as_ref().clone());
+                view.runs.extend(run.as_ref().map(RunView::from));
+            }
+            Event::SubmissionAccepted(_) | Event::Judged(_) | Event::Amended(_) => (),
+        }
+    }
+    Ok(view)
+}

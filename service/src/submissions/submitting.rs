@@ -1,0 +1,222 @@
+//! Accepts drafts as submissions.
+
+use actors::admission::{self, Client, LimitStatus, Receipt, RefusalKind};
+use actors::judge::ANSWERS;
+use cluster::messages::Envelope;
+use judging::drafts::{self, Code};
+use judging::ids::{LanguageId, ProblemId, SubmissionId};
+use judging::packages::ProblemPackage;
+use judging::submissions::Submission;
+
+use crate::problems::ProblemError;
+use crate::{Caller, Draft, Refusal, Scope, Service};
+
+/// A submission that is on disk and will be judged.
+pub struct AcceptedSubmission {
+    pub problem: ProblemId,
+    pub language: LanguageId,
+    pub receipt: Receipt,
+}
+
+impl Service {
+    /// Accepts a draft. When this returns, the submission is on disk and will be judged.
+    ///
+    /// # Errors
+    /// Returns the [`Refusal`] to send to the caller.
+    pub async fn submit(
+        &self,
+        caller: &Caller,
+        mut draft: Draft,
+    ) -> Result<AcceptedSubmission, Refusal> {
+        self.resolve_draft(caller, &mut draft);
+        let package = self.package(caller, &draft.body.problem);
+        let submission = self.submission(caller, draft, package.as_deref())?;
+        let (problem, language) = (
+            submission.problem_name().into(),
+            submission.language.clone(),
+        );
+        let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
+            Ok(()) => self.take(caller, submission).await?,
+            // A submission accepted before the contest ended can still be repeated afterwards.
+            Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
+        };
+        Ok(AcceptedSubmission {
+            problem,
+            language,
+            receipt,
+        })
+    }
+
+    /// Accepts a draft whose id may already have been submitted, here or at another gateway.
+    pub async fn submit_by_id(
+        &self,
+        caller: &Caller,
+        mut draft: Draft,
+    ) -> Result<Receipt, Refusal> {
+        self.resolve_draft(caller, &mut draft);
+        let package = self.package(caller, &draft.body.problem);
+        let submission = self.submission(caller, draft, package.as_deref())?;
+        let may_be_new = |it: &Submission| self.may_be_new(caller, it, package.as_deref());
+        self.take_by_id(caller, submission, may_be_new).await
+    }
+
+    /// Passes a submission to admission, unless its id is known. `may_be_new` has the checks that
+    /// do not apply to a repeated request.
+    pub(crate) async fn take_by_id(
+        &self,
+        caller: &Caller,
+        submission: Box<Submission>,
+        may_be_new: impl FnOnce(&Submission) -> Result<(), Refusal>,
+    ) -> Result<Receipt, Refusal> {
+        let own = Envelope::pack((*submission).clone()).0;
+        if let Some(receipt) = self.under_the_id_of(&own)? {
+            return Ok(Receipt {
+                repeated: true,
+                ..receipt
+            });
+        }
+        may_be_new(&submission)?;
+        let receipt = self.take(caller, submission).await?;
+        // Another gateway may just have accepted a copy, or different content with this id.
+        Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))
+    }
+
+    /// Accepts a jury submission. Its files follow the rules for packages, which allow directories
+    /// and any size.
+    pub async fn submit_of_jury(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
+        caller.operates(Scope::Upload)?;
+        let package = self.package(caller, &draft.body.problem);
+        let mut language = self.resolve_language(&draft, package.as_deref())?;
+        if draft.body.language.as_deref() == Some(ANSWERS) {
+            // This id lets the judge distinguish answers from a jury program that prints them.
+            language.id = ANSWERS.into();
+        }
+        let submission = draft.into_submission(caller, language);
+        self.take(caller, Box::new(submission)).await
+    }
+
+    /// Runs several submit calls in as few commits as possible and returns their results in order.
+    pub async fn together<F: Future>(&self, each: impl IntoIterator<Item = F>) -> Vec<F::Output> {
+        // The first poll advances each future as far as the store writer's queue.
+        let mut all = std::pin::pin!(tokio::task::unconstrained(futures_util::future::join_all(
+            each
+        )));
+        match self
+            .parts
+            .store
+            .together(|| futures_util::FutureExt::now_or_never(&mut all))
+        {
+            Some(refused) => refused,
+            None => all.await,
+        }
+    }
+
+    /// Returns the caller's remaining allowance under each submission limit.
+    pub fn allowances(&self, caller: &Caller) -> Vec<LimitStatus> {
+        let gate = self.parts.reception.gate();
+        gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
+    }
+
+    /// Whether the disk has room for more submissions.
+    pub fn has_room(&self) -> bool {
+        self.parts.store.has_room()
+    }
+
+    /// Whether an id is certainly new, so that a draft with it needs disk space.
+    pub fn is_new(&self, id: SubmissionId) -> bool {
+        matches!(self.parts.store.has_submission(id), Ok(false))
+    }
+
+    fn under_the_id_of(&self, own: &Envelope) -> Result<Option<Receipt>, Refusal> {
+        let (store, id) = (&self.parts.store, own.id());
+        let Some(known) = Envelope::stored(store, id)? else {
+            return Ok(None);
+        };
+        let repeated = known.head().received_at != own.head().received_at;
+        if !known.repeats(own) {
+            return Err(Refusal::NotNow(admission::Refusal {
+                code: "id_conflict",
+                kind: RefusalKind::Conflict,
+                message: format!("submission {id} already exists with different content"),
+                retry_after: None,
+            }));
+        }
+        Ok(Some(Receipt {
+            submission: id,
+            seq: store.view(id)?.map_or(0, |view| view.seq),
+            repeated,
+        }))
+    }
+
+    /// Passes a submission to admission. It is boxed because every nested future would otherwise
+    /// hold a copy.
+    pub(crate) async fn take(
+        &self,
+        caller: &Caller,
+        submission: Box<Submission>,
+    ) -> Result<Receipt, Refusal> {
+        if submission.is_snippet() || submission.extras.webhook.is_some() {
+            Box::pin(self.get_ready_for(&submission)).await?;
+        }
+        if submission.extras.samples_only || submission.extras.rerun_with.is_some() {
+            Box::pin(self.check_testcase_selection()).await?;
+        }
+        if submission.contest.is_some() {
+            Box::pin(self.enter(caller, &submission)).await?;
+        }
+        let client = Client {
+            pools_back_in: self.pools_back_in(&submission),
+            is_run: submission.is_awaited(),
+            ..caller.limits.clone()
+        };
+        Ok(self.parts.reception.accept(submission, &client).await?)
+    }
+
+    /// Checks that all gateways support runs and webhooks, and starts webhook delivery if needed.
+    /// An older gateway would drop a submission's extras and send runs to judgehosts that cannot
+    /// handle them.
+    async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
+        let members = self.parts.availability.members.as_ref();
+        if let Some(name) = members.and_then(|all| all.gateway_ignoring(judging::records::WEBHOOK))
+        {
+            return Err(Refusal::UpgradeUnfinished(format!(
+                "gateway {name} does not support runs or webhooks: upgrade it or stop it"
+            )));
+        }
+        if let Some(webhook) = &submission.extras.webhook {
+            self.check_events(webhook).await?;
+            self.begin_delivering().await?;
+        }
+        Ok(())
+    }
+
+    /// Checks that a new submission is allowed: the problem exists, the language is available and
+    /// the team may take part. These checks do not apply to submissions that were already accepted.
+    fn may_be_new(
+        &self,
+        caller: &Caller,
+        submission: &Submission,
+        package: Option<&ProblemPackage>,
+    ) -> Result<(), Refusal> {
+        let problem = &submission.problem;
+        let Some(package) = package else {
+            self.may_take_part_blindly(caller, submission)?;
+            return Err(self.unknown(caller, problem));
+        };
+        if !package.kind.submit_answer {
+            self.parts.availability.check(&submission.language)?;
+        }
+        if submission.extras.samples_only {
+            return super::samples::check_samples(package);
+        }
+        self.may_take_part(caller, submission)
+    }
+
+    fn unknown(&self, caller: &Caller, problem: &ProblemId) -> Refusal {
+        if self.parts.problems.expects(problem) && self.shows(caller, problem) {
+            return ProblemError::Arriving.into();
+        }
+        let sentence = "there is no problem with this id; see /api/v1/problems";
+        drafts::Refusal::new(Code::UnknownProblem, sentence).into()
+    }
+}

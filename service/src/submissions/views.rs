@@ -1,0 +1,8 @@
+//! The JSON representations of submissions and their events.
+
+pub mod feed;
+pub mod lists;
+pub mod messages;
+pub(crate) mod return_value;
+pub mod shapes;
+pub mod subtasks;

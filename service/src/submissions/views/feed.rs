@@ -1,0 +1,242 @@
+//! The JSON representation of events: `{"type", "seq", "at", "payload"}`. All sessions of one
+//! audience receive the same bytes.
+
+use judging::audiences::Audience;
+use judging::events::{Event, Sequenced};
+use judging::ids::{JudgementId, SubmissionId};
+use judging::judgements::VerdictReport;
+use judging::snippets::Head;
+use judging::submissions::Submission;
+use serde::Serialize;
+use store::Amended;
+use utoipa::ToSchema;
+
+use super::shapes::{CancelledView, CompileView, PlaceView, ProvenanceView, RunView};
+use crate::views::{Seen, times};
+
+/// One message from the server.
+#[derive(Serialize)]
+struct Envelope<P> {
+    r#type: &'static str,
+    seq: u64,
+    at: String,
+    payload: P,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Queued<'a> {
+    submission_id: String,
+    problem: &'a str,
+    language: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contest_id: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    team_id: Option<&'a str>,
+    /// True if only the samples are judged, so that `AC` does not mean solved.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    samples_only: bool,
+    #[schema(required = false)]
+    priority: &'static str,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Of<P> {
+    submission_id: String,
+    generation: u32,
+    #[serde(flatten)]
+    what: P,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Started<'a> {
+    #[schema(required = false)]
+    judgehost: &'a str,
+    #[schema(required = false)]
+    attempt: u32,
+    #[schema(required = false)]
+    testcase_count: u32,
+}
+
+/// The verdict of a submission. Runs and compiler output are sent as separate events. A cluster
+/// does not store those events, so there the verdict also includes both.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Verdict<'a> {
+    verdict: &'static str,
+    score: Option<f64>,
+    /// The outcome of a run without a problem. `runs` then contains its output.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outcome: Option<&'static str>,
+    #[schema(required = false)]
+    message: &'a str,
+    #[schema(required = false)]
+    run_count: usize,
+    #[schema(required = false)]
+    testcase_count: u32,
+    #[schema(required = false)]
+    time_limit_ms: f64,
+    #[schema(required = false)]
+    memory_limit_bytes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    staff_message: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    provenance: Option<ProvenanceView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    compile: Option<CompileView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    runs: Option<Vec<RunView>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cancelled: Option<CancelledView>,
+}
+
+/// A rejudging or a decision of the jury has begun a new generation. Read the submission for its
+/// runs.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Rejudged<'a> {
+    verdict: &'static str,
+    score: Option<f64>,
+    previous_verdict: &'static str,
+    ignored: bool,
+    #[schema(required = false)]
+    message: &'a str,
+}
+
+/// Serialises an amendment. `message` is what the audience's feedback level allows.
+pub(crate) fn amended(
+    one: &Sequenced,
+    audience: Audience,
+    amended: &Amended,
+    message: &str,
+) -> String {
+    let Amended { previous, summary } = amended;
+    let what = Rejudged {
+        verdict: summary.verdict.code(),
+        score: summary.score,
+        previous_verdict: previous.code(),
+        ignored: summary.ignored,
+        message,
+    };
+    let payload = of(summary.judgement, Seen::by(audience, what));
+    envelope("rejudged", one.seq, one.at, payload)
+}
+
+/// Serialises an event for an audience. The public gets no progress events, which would reveal how
+/// far a program got. An amendment needs the store, and is serialised by [`amended`].
+pub(crate) fn event(
+    sequenced: &Sequenced,
+    audience: Audience,
+    in_cluster: bool,
+    snippet: Option<Head>,
+) -> Option<String> {
+    let (seq, at) = (sequenced.seq, sequenced.at);
+    Some(match &sequenced.event {
+        Event::SubmissionAccepted(submission) => envelope(
+            "submission_queued",
+            seq,
+            at,
+            Seen::by(audience, queued(submission)),
+        ),
+        Event::Judged(report) => {
+            let what = Seen::by(audience, verdict(report, in_cluster, snippet));
+            envelope("verdict", seq, at, of(report.judgement, what))
+        }
+        Event::Amended(_) => return None,
+        _ if audience == Audience::Public => return None,
+        Event::JudgingStarted {
+            judgement,
+            judgehost,
+            attempt,
+            testcase_count,
+        } => {
+            let what = Started {
+                judgehost,
+                attempt: *attempt,
+                testcase_count: *testcase_count,
+            };
+            let what = Seen::by(audience, what);
+            envelope("judging_started", seq, at, of(*judgement, what))
+        }
+        Event::Compiled { judgement, compile } => {
+            let what = Seen::part(audience, "compile.", CompileView::from(compile));
+            envelope("compiled", seq, at, of(*judgement, what))
+        }
+        Event::RunJudged { judgement, run } => {
+            let what = Seen::part(audience, "runs.", RunView::from(run.as_ref()));
+            envelope("run_judged", seq, at, of(*judgement, what))
+        }
+    })
+}
+
+/// Serialises a queue position. It is not an event in the log and has no sequence number.
+pub(crate) fn position(submission: SubmissionId, place: PlaceView) -> String {
+    let judgement = JudgementId {
+        submission,
+        generation: 1,
+    };
+    envelope("queue_position", 0, times::now(), of(judgement, place))
+}
+
+/// Serialises any message of the feed.
+pub fn envelope(
+    kind: &'static str,
+    seq: u64,
+    at: judging::ids::Timestamp,
+    payload: impl Serialize,
+) -> String {
+    let message = Envelope {
+        r#type: kind,
+        seq,
+        at: times::iso(at),
+        payload,
+    };
+    // Serialisation fails only for maps with non-string keys, and no payload has one.
+    serde_json::to_string(&message).unwrap_or_default()
+}
+
+fn of<P>(judgement: JudgementId, what: P) -> Of<P> {
+    Of {
+        submission_id: judgement.submission.to_string(),
+        generation: judgement.generation,
+        what,
+    }
+}
+
+fn queued(submission: &Submission) -> Queued<'_> {
+    Queued {
+        submission_id: submission.id.to_string(),
+        problem: submission.problem_name(),
+        language: submission.language.as_str(),
+        contest_id: submission.contest.as_ref().map(|id| id.as_str()),
+        team_id: submission.team.as_ref().map(|id| id.as_str()),
+        samples_only: submission.extras.samples_only,
+        priority: submission.priority.name(),
+    }
+}
+
+fn verdict(report: &VerdictReport, in_cluster: bool, snippet: Option<Head>) -> Verdict<'_> {
+    let is_whole = in_cluster || snippet.is_some();
+    let run = |run| match snippet {
+        Some(_) => RunView::from(run),
+        None => RunView::from(run).without_outputs(),
+    };
+    let compile = report.compile.as_ref().filter(|_| is_whole);
+    Verdict {
+        verdict: report.verdict.code(),
+        score: report.score,
+        outcome: snippet.map(|head| head.outcome(report.verdict)),
+        cancelled: report.cancellation().map(Into::into),
+        message: &report.message,
+        run_count: report.runs.len(),
+        testcase_count: report.testcase_count,
+        time_limit_ms: times::millis(report.time_limit),
+        memory_limit_bytes: report.memory_limit_bytes,
+        staff_message: report.staff_message.as_deref(),
+        provenance: report.provenance.as_ref().map(ProvenanceView::from),
+        compile: compile.map(CompileView::from),
+        runs: is_whole.then(|| report.runs.iter().map(run).collect()),
+    }
+}

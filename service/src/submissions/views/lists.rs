@@ -1,0 +1,174 @@
+//! JSON representations of submission lists and sources.
+
+use contests::Feedback;
+use judging::audiences::Audience;
+use judging::submissions::Submission;
+use serde::Serialize;
+use store::{State, Store, StoreError};
+use utoipa::ToSchema;
+
+use super::shapes::{CancelledView, Status};
+use crate::access::rights::Visibility;
+use crate::views::{Seen, times};
+
+/// The maximum length of `testcaseVerdicts`.
+const STRIP_LENGTH: usize = 500;
+
+/// One page of submissions, newest first.
+#[derive(Serialize, ToSchema)]
+pub struct SubmissionPage {
+    #[schema(value_type = Vec<SubmissionLine>)]
+    pub submissions: Vec<Seen<SubmissionLine>>,
+    /// Pass this as `before` to get the next page. Null on the last page.
+    pub next: Option<String>,
+}
+
+/// The summary of a submission in a list.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SubmissionLine {
+    id: String,
+    status: Status,
+    problem: String,
+    /// The tenant that owns the problem. Absent for the operator's problems.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem_owner: Option<String>,
+    language: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contest: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    team: Option<String>,
+    /// True if only the samples are judged, so that `AC` does not mean solved.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    samples_only: bool,
+    #[schema(required = false)]
+    user: String,
+    /// The owning tenant. Absent until accounts exist.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<String>,
+    received_at: String,
+    verdict: Option<&'static str>,
+    score: Option<f64>,
+    /// Staff only: true if the jury has set the verdict.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    overridden: bool,
+    /// True if the jury has taken the submission off the scoreboards.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    ignored: bool,
+    /// CPU time of the slowest run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cpu_ms: Option<f64>,
+    /// Peak memory of any run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_bytes: Option<u64>,
+    /// Staff only: the first letter of each testcase's verdict, or `-` if it was not run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    testcase_verdicts: Option<String>,
+    /// Staff only: the number of testcases.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    testcase_count: Option<u32>,
+    /// Staff only: the CPU time limit applied to each run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_limit_ms: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cancelled: Option<CancelledView>,
+}
+
+/// The sources of a submission.
+#[derive(Serialize, ToSchema)]
+pub struct Sources {
+    pub files: Vec<SourceView>,
+}
+
+/// One source file. It has `content` if it is valid UTF-8, and `contentBase64` otherwise.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SourceView {
+    name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content_base64: Option<String>,
+}
+
+/// Builds the line for an audience. For staff, this reads the runs from the store.
+pub(crate) fn line_for(
+    store: &Store,
+    Visibility {
+        audience, feedback, ..
+    }: Visibility,
+    view: store::SubmissionView,
+) -> Result<Seen<SubmissionLine>, StoreError> {
+    let (State::Judged(summary), true) = (&view.state, audience >= Audience::Staff) else {
+        return Ok(Seen::by(audience, line(view, feedback)));
+    };
+    let mut strip = vec!["-"; (summary.testcase_count as usize).min(STRIP_LENGTH)];
+    for (ordinal, verdict) in store.run_verdicts(summary.judgement, STRIP_LENGTH)? {
+        if let Some(place) = strip.get_mut((ordinal as usize).wrapping_sub(1)) {
+            *place = &verdict.code()[..1];
+        }
+    }
+    let whole = SubmissionLine {
+        testcase_verdicts: Some(strip.concat()),
+        testcase_count: Some(summary.testcase_count),
+        time_limit_ms: Some(times::millis(summary.time_limit)),
+        ..line(view, feedback)
+    };
+    Ok(Seen::by(audience, whole))
+}
+
+fn line(view: store::SubmissionView, feedback: Feedback) -> SubmissionLine {
+    let Submission {
+        id,
+        problem,
+        language,
+        contest,
+        team,
+        user,
+        received_at,
+        tenant,
+        extras,
+        ..
+    } = view.submission;
+    let summary = match &view.state {
+        State::Judged(summary) => Some(summary),
+        State::Queued | State::Judging { .. } => None,
+    };
+    let measured = summary.filter(|_| feedback == Feedback::Full);
+    SubmissionLine {
+        id: id.to_string(),
+        status: match view.state {
+            State::Queued => Status::Queued,
+            State::Judging { .. } => Status::Judging,
+            State::Judged(_) => Status::Done,
+        },
+        problem: problem.name_for(tenant.owner()).to_owned(),
+        problem_owner: problem.split().map(|(owner, _)| owner.to_owned()),
+        language: language.0,
+        contest: contest.map(|id| id.0),
+        team: team.map(|id| id.0),
+        samples_only: extras.samples_only,
+        user: user.0,
+        tenant: tenant.name().map(str::to_owned),
+        received_at: times::iso(received_at),
+        verdict: summary.map(|summary| summary.verdict.code()),
+        score: summary.and_then(|summary| summary.score),
+        overridden: summary.is_some_and(|summary| summary.overridden),
+        ignored: summary.is_some_and(|summary| summary.ignored),
+        cpu_ms: measured.map(|summary| times::millis(summary.longest_cpu)),
+        memory_bytes: measured.map(|summary| summary.peak_memory_bytes),
+        testcase_verdicts: None,
+        testcase_count: None,
+        time_limit_ms: None,
+        cancelled: summary.and_then(|summary| summary.cancelled.clone().map(Into::into)),
+    }
+}
+
+pub(crate) fn source_view(name: String, content: Vec<u8>) -> SourceView {
+    let (content, content_base64) = crate::runs::views::snippets::text_or_base64(&content);
+    SourceView {
+        name,
+        content,
+        content_base64,
+    }
+}

@@ -1,0 +1,42 @@
+//! The results that replies and feeds carry over RabbitMQ.
+
+use cluster::intake::Outcome;
+use cluster::outbound::Outputs;
+use judging::audiences::Audience;
+use judging::judgements::VerdictReport;
+use serde_json::{Map, Value};
+use store::SubmissionView as Stored;
+
+use crate::RunState;
+use crate::runs::views::snippets::SnippetView;
+
+/// The maximum size of a run's standard output in a message, and of its standard error. Even with
+/// every byte escaped, both fit into the 16 MiB that RabbitMQ 4 allows.
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
+/// A message that would be larger loses the contents of its files and its lists of unit tests.
+const MAX_MESSAGE_BYTES: usize = 14 << 20;
+
+/// Describes a finished submission or run, without anything that only staff may see.
+pub fn outcome(found: Stored, report: VerdictReport, outputs: Outputs) -> Outcome {
+    if !found.submission.is_snippet() {
+        return Outcome::of_submission(&found.submission, &report);
+    }
+    let (run, judgement) = (found.submission.clone(), report.judgement);
+    let mut view = SnippetView::from(&RunState::of(found, Some(report), Audience::Owner));
+    let share = MAX_OUTPUT_BYTES / view.contents().count();
+    for (streams, artifacts) in view.contents() {
+        match outputs {
+            Outputs::Included => streams.truncate(share),
+            Outputs::Omitted => (*streams, *artifacts) = Default::default(),
+        }
+    }
+    if serde_json::to_vec(&view).is_ok_and(|json| json.len() > MAX_MESSAGE_BYTES) {
+        view.contents()
+            .for_each(|(_, artifacts)| artifacts.omit_contents());
+    }
+    let fields = match serde_json::to_value(view) {
+        Ok(Value::Object(fields)) => fields,
+        _ => Map::new(),
+    };
+    Outcome::of_run(&run, judgement, fields)
+}

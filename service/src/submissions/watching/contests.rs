@@ -1,0 +1,84 @@
+//! Encodes the frames about contests. Each is authorised again, because an edit can make a contest
+//! private or delete it.
+
+use actors::scoreboard::{Table, View};
+use actors::sessions::{Frame, Notice, Topic};
+use bytestring::ByteString;
+use judging::ids::ContestId;
+use serde_json::json;
+
+use super::Watch;
+use crate::Refusal;
+use crate::contests::views::ContestChanged;
+use crate::submissions::views::feed;
+use crate::views::times;
+
+impl Watch {
+    pub(super) fn board_messages(
+        &mut self,
+        frame: &Frame,
+        table: &Table,
+        after: u64,
+    ) -> Vec<ByteString> {
+        let id = &table.contest.id;
+        if !self.caller.watches(&table.contest) {
+            return self.leave_contest(id);
+        }
+        let feed = self.boards.get_mut(&(id.clone(), table.view));
+        feed.map(|feed| feed.shared_messages(frame, table, after))
+            .unwrap_or_default()
+    }
+
+    pub(super) fn contest_messages(&mut self, id: &ContestId, notice: &Notice) -> Vec<ByteString> {
+        let Ok(contest) = self.service.watched(&self.caller, id, View::Public) else {
+            return self.leave_contest(id);
+        };
+        let is_staff = self.caller.is_staff_of(&contest);
+        let mut parts = match notice {
+            Notice::Edited => vec!["contest"],
+            Notice::Balloons => vec!["balloons"],
+            Notice::Everything => vec!["contest", "clarifications", "balloons"],
+            Notice::Clarification(which) => {
+                match self
+                    .service
+                    .clarification_for(&self.caller, &contest, which)
+                {
+                    Some(Some(view)) => {
+                        return vec![feed::envelope("clarification", 0, times::now(), view).into()];
+                    }
+                    Some(None) => Vec::new(),
+                    None => vec!["clarifications"],
+                }
+            }
+        };
+        parts.retain(|part| is_staff || *part != "balloons");
+        if parts.is_empty() {
+            return Vec::new();
+        }
+        let contest_id = id.as_str();
+        let payload = ContestChanged { contest_id, parts };
+        vec![feed::envelope("contest_changed", 0, times::now(), payload).into()]
+    }
+
+    /// Ends all subscriptions to a contest that the caller can no longer see.
+    fn leave_contest(&mut self, id: &ContestId) -> Vec<ByteString> {
+        let before = self.session.topics().len();
+        for topic in [
+            Topic::Contest(id.clone()),
+            Topic::Submissions(id.clone()),
+            Topic::Board(id.clone(), View::Public),
+            Topic::Board(id.clone(), View::Jury),
+        ] {
+            self.unsubscribe(&topic);
+        }
+        if self.session.topics().len() == before {
+            return Vec::new();
+        }
+        let error = json!({
+            "code": Refusal::NoContest.code(),
+            "message": Refusal::NoContest.to_string(),
+            "subscription": {"contestId": id},
+        });
+        vec![feed::envelope("error", 0, times::now(), error).into()]
+    }
+}

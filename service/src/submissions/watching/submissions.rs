@@ -1,0 +1,161 @@
+//! Encodes the frames about submissions, once for each audience.
+
+use std::sync::Arc;
+
+use actors::sessions::{Content, Frame};
+use bytestring::ByteString;
+use contests::Feedback;
+use futures_util::future::BoxFuture;
+use judging::audiences::Audience;
+use judging::events::{Event, Sequenced};
+use judging::ids::SubmissionId;
+use judging::outputs::Kept;
+use store::{Fetch, SubmissionView as Stored, block_start, progress_number};
+
+use super::Watch;
+use crate::access::rights::Visibility;
+use crate::submissions::views::{feed, lists};
+use crate::views::times;
+use crate::{Refusal, Service};
+
+/// A subscription to one submission.
+pub(super) struct Followed {
+    /// `None` until the submission has reached this replica.
+    found: Option<Box<Stored>>,
+    /// The last sequence number that the client has.
+    since: u64,
+    /// Whether its progress gets numbers that count only its own steps; see `store/numbering.rs`.
+    is_renumbered: bool,
+}
+
+impl Followed {
+    pub(super) fn new(service: &Service, found: Option<(Stored, Visibility)>, since: u64) -> Self {
+        let is_renumbered = found.as_ref().is_some_and(|(found, visibility)| {
+            let is_contestant = visibility.audience == Audience::Owner;
+            is_contestant && found.submission.contest.is_some() && !service.is_replica()
+        });
+        Self {
+            found: found.map(|(found, _)| Box::new(found)),
+            since,
+            is_renumbered,
+        }
+    }
+
+    /// Returns the position in the log after which the events that the client lacks begin.
+    pub(super) fn replay_from(&self) -> u64 {
+        match self.renumbers(self.since) {
+            true => block_start(self.since),
+            false => self.since,
+        }
+    }
+
+    /// Returns the number that the client sees on an event, or `None` if it has the event already.
+    fn number(&self, one: &Sequenced) -> Option<u64> {
+        let step = match &one.event {
+            Event::Compiled { .. } if self.renumbers(one.seq) => 1,
+            Event::RunJudged { run, .. } if self.renumbers(one.seq) => {
+                run.ordinal.saturating_add(1)
+            }
+            _ => return Some(one.seq),
+        };
+        Some(progress_number(one.seq, step)).filter(|seq| *seq > self.since)
+    }
+
+    /// Older versions numbered progress consecutively, in the block of the acceptance.
+    fn renumbers(&self, seq: u64) -> bool {
+        let accepted = self.found.as_ref().map(|found| found.seq);
+        self.is_renumbered && accepted.is_some_and(|accepted| accepted < block_start(seq))
+    }
+}
+
+/// A frame whose outputs are being downloaded from the object store.
+type Download = BoxFuture<'static, Result<Arc<Frame>, Refusal>>;
+
+impl Watch {
+    /// If a frame has the verdict of a run and may lack evicted outputs, returns the run's id and
+    /// the frame to send instead.
+    pub fn with_outputs(&self, frame: &Frame) -> Option<(SubmissionId, Download)> {
+        let Content::Event(one) = &frame.content else {
+            return None;
+        };
+        let Event::Judged(report) = &one.event else {
+            return None;
+        };
+        let (seq, at, judgement) = (one.seq, one.at, report.judgement);
+        let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
+        outputs.find(|(_, output)| output.kept == Kept::Expired)?;
+        let (found, _) = self.service.find(&self.caller, judgement.submission).ok()?;
+        if !found.submission.is_snippet() {
+            return None;
+        }
+        let service = Arc::clone(&self.service);
+        let download = async move {
+            let report = service.blocking(move |it| it.judgement(judgement)).await?;
+            let event = Event::Judged(Box::new(report.ok_or(Refusal::NoSubmission)?));
+            let content = Content::Event(Arc::new(Sequenced { seq, at, event }));
+            Ok(Frame::new(seq, content))
+        };
+        Some((judgement.submission, Box::pin(download)))
+    }
+
+    pub(super) fn event_message(&mut self, frame: &Frame, one: &Sequenced) -> Option<ByteString> {
+        let (service, id) = (&self.service, one.event.submission());
+        let followed = self.followed.get_mut(&id)?;
+        if followed.found.is_none() {
+            followed.found = Some(Box::new(service.find(&self.caller, id).ok()?.0));
+        }
+        let head = &followed.found.as_ref()?.submission;
+        // An edit of the contest can change the visibility at any time.
+        let visibility = service.visibility(&self.caller, head)?;
+        if visibility.frozen && !matches!(one.event, Event::SubmissionAccepted(_)) {
+            return None;
+        }
+        let (seq, audience) = (followed.number(one)?, visibility.audience);
+        frame.encoded(audience, |_| {
+            if let Event::Amended(amendment) = &one.event {
+                let store = &service.parts.store;
+                let amended = store.amended(amendment).ok()??;
+                let judgement = amended.summary.judgement;
+                let report = store.judgement_with(judgement, Fetch::Nothing).ok()??;
+                let message = visibility.feedback.report(report).message;
+                return Some(feed::amended(one, audience, &amended, &message).into());
+            }
+            let encode =
+                |one| feed::event(one, audience, service.is_replica(), head.extras.snippet);
+            let text = match seq == one.seq && visibility.feedback == Feedback::Full {
+                true => encode(one),
+                false => {
+                    let event = limited(one.event.clone(), visibility.feedback)?;
+                    encode(&Sequenced {
+                        seq,
+                        at: one.at,
+                        event,
+                    })
+                }
+            };
+            text.map(ByteString::from)
+        })
+    }
+
+    pub(super) fn change_message(&self, frame: &Frame, found: &Stored) -> Option<ByteString> {
+        let visibility = self.service.visibility(&self.caller, &found.submission)?;
+        let audience = Some(visibility.audience).filter(|it| *it != Audience::Public)?;
+        frame.encoded(audience, |frame| {
+            let line =
+                lists::line_for(&self.service.parts.store, visibility, found.clone()).ok()?;
+            Some(feed::envelope("submission_changed", frame.seq, times::now(), line).into())
+        })
+    }
+}
+
+/// Returns what a feedback level leaves of an event.
+fn limited(event: Event, feedback: Feedback) -> Option<Event> {
+    Some(match event {
+        Event::RunJudged { judgement, run } => Event::RunJudged {
+            judgement,
+            run: Box::new(feedback.run(*run)?),
+        },
+        Event::Judged(report) => Event::Judged(Box::new(feedback.report(*report))),
+        other => other,
+    })
+}

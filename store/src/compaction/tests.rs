@@ -1,0 +1,122 @@
+//! Compaction of a store that is in use. `tests/program/data/growth.rs` has the crashes.
+
+use std::cell::Cell;
+
+use judging::events::Event;
+use judging::ids::Timestamp;
+use judging::verdicts::Verdict;
+
+use super::*;
+use crate::event_log::EventLog;
+use crate::samples::{accepted, id, judged, submission};
+use crate::tests::{open, temporary};
+use crate::{Filter, StoppedStore};
+
+struct OnProgress<F>(F);
+
+impl<F: Fn(&str)> Progress for OnProgress<F> {
+    fn report(&self, step: &str, _: u64, _: Option<u64>) {
+        self.0(step);
+    }
+}
+
+fn append(store: &Store, events: Vec<Event>) {
+    store
+        .shared
+        .enqueue(events)
+        .unwrap()
+        .blocking_recv()
+        .unwrap()
+        .unwrap();
+}
+
+#[tokio::test]
+async fn space_is_returned_and_concurrent_commits_are_kept() {
+    let (dir, store) = temporary();
+    let large = |n| {
+        let mut one = submission(n, "user");
+        one.files[0].content = vec![b'x'; 3400];
+        [
+            Event::SubmissionAccepted(Box::new(one)),
+            judged(n, Verdict::Ac),
+        ]
+    };
+    for first in (0..2000).step_by(100) {
+        store
+            .log()
+            .append((first..first + 100).flat_map(large).collect())
+            .await
+            .unwrap();
+    }
+    while store.delete_before(Timestamp(1_001_950), 1000).await > 0 {}
+    let mut count = 2000;
+    let compacted = std::thread::scope(|scope| {
+        let compaction = scope.spawn(|| store.compact(&()).unwrap());
+        let writer = scope.spawn(|| {
+            while !compaction.is_finished() && count < 2400 {
+                append(
+                    &store,
+                    vec![accepted(count), judged(count - 1, Verdict::Wa)],
+                );
+                count += 1;
+            }
+            compaction.join().unwrap()
+        });
+        writer.join().unwrap()
+    });
+    assert!(
+        compacted.bytes_after < compacted.bytes_before / 2,
+        "{compacted:?}"
+    );
+    store.close();
+    let report = StoppedStore::lock(dir.path()).unwrap().check(&()).unwrap();
+    assert_eq!(report.damage, [""; 0]);
+    let listed = open(dir.path())
+        .list(&Filter::default(), None, usize::MAX)
+        .unwrap();
+    let listed = listed.items.iter().map(|it| it.submission.id);
+    assert!(listed.eq((1950..count).rev().map(id)));
+}
+
+#[test]
+fn a_compaction_waits_for_an_export_and_refuses_a_second_one() {
+    let (_dir, store) = temporary();
+    let changes = new_changes(&store.shared).unwrap();
+    store
+        .shared
+        .with(|db| db.copy_commits_to(&changes))
+        .unwrap();
+    let (export, reports) = (Cell::new(Some(changes)), Cell::new(0));
+    let progress = OnProgress(|_: &str| {
+        assert!(matches!(store.compact(&()), Err(StoreError::Compaction(_))));
+        reports.set(reports.get() + 1);
+        append(&store, vec![accepted(reports.get())]);
+        if reports.get() == 4 {
+            export.set(None);
+        }
+    });
+    store.compact(&progress).unwrap();
+    assert!((1..=4).all(|n| store.has_submission(id(n)).unwrap()));
+}
+
+#[test]
+fn a_store_is_worth_compacting_once_after_it_has_halved() {
+    let (_dir, store) = temporary();
+    for (submissions, peak, expected) in [
+        (0, 9_999, false),
+        (20_000, 39_000, false),
+        (20_000, 40_000, true),
+    ] {
+        let counts = encode(&IndexedRecord {
+            seq: 0,
+            submissions,
+            peak,
+        })
+        .unwrap();
+        let writes = [(Table::Meta.key(keys::INDEXED), Some(counts))];
+        store.shared.with(|db| db.commit(writes.into())).unwrap();
+        assert_eq!(store.is_worth_compacting().unwrap(), expected);
+    }
+    store.compact(&()).unwrap();
+    assert!(!store.is_worth_compacting().unwrap());
+}

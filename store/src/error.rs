@@ -1,0 +1,186 @@
+//! The errors of the store, and their classification.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::CodecError;
+use crate::bucket::BucketError;
+use crate::room;
+
+/// An error of the store.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    /// A directory cannot be created, opened or synced.
+    #[error("failed to prepare directory {path}")]
+    Directory {
+        /// The directory.
+        path: PathBuf,
+        /// The cause.
+        #[source]
+        source: io::Error,
+    },
+    /// Another process uses the data directory.
+    #[error("data directory {path} is in use by another process")]
+    InUse {
+        /// The data directory.
+        path: PathBuf,
+    },
+    /// A file of the store cannot be read or written.
+    #[error("failed to access {path}")]
+    File {
+        /// The file or its directory.
+        path: PathBuf,
+        /// The cause.
+        #[source]
+        source: io::Error,
+    },
+    /// The store has lost data or has changed on disk.
+    #[error(
+        "the store in {data} is damaged: {reason}. Nothing was deleted. Run `gavel admin recover \
+         --data {data}` while the server is stopped, or restore a backup"
+    )]
+    Damaged {
+        /// The data directory.
+        data: PathBuf,
+        /// A description of the damage.
+        reason: String,
+    },
+    /// A restore or a recovery did not finish.
+    #[error("{data} is incomplete: run `gavel admin {command} --data {data}` again")]
+    Interrupted {
+        /// The data directory.
+        data: PathBuf,
+        /// The subcommand that was interrupted.
+        command: &'static str,
+    },
+    /// The directory is not a data directory.
+    #[error("{data} has no store: name the server's data directory with --data")]
+    NoStore {
+        /// The directory.
+        data: PathBuf,
+    },
+    /// A restore would overwrite files.
+    #[error("{data} is not empty: restore into a new or empty directory")]
+    NotEmpty {
+        /// The directory.
+        data: PathBuf,
+    },
+    /// Only one export runs at a time.
+    #[error("another backup or check of this server is running")]
+    ExportRunning,
+    /// A compaction cannot be done now. The store is unchanged.
+    #[error("the store was not compacted: {0}")]
+    Compaction(&'static str),
+    /// The receiver of an export has failed, or its temporary file has.
+    #[error("failed to write the export")]
+    Export(#[source] io::Error),
+    /// A peer's snapshot or a write into sled has failed.
+    #[error("database is broken: {0}")]
+    Broken(String),
+    /// A snapshot comes from a replica that is not ahead of this store.
+    #[error("the snapshot is not newer than this store")]
+    Behind,
+    /// Reading the database failed.
+    #[error("failed to read from the database")]
+    Read(#[source] sled::Error),
+    /// Writing the database failed.
+    #[error("failed to write to the database")]
+    Write(#[source] sled::Error),
+    /// Syncing to disk failed.
+    #[error("failed to sync to disk")]
+    Sync(#[source] io::Error),
+    /// An artifact cannot be read or written.
+    #[error("failed to access artifact {path}")]
+    Artifact {
+        /// The artifact's file.
+        path: PathBuf,
+        /// The cause.
+        #[source]
+        source: io::Error,
+    },
+    /// An artifact's content does not match its name.
+    #[error("content of artifact {path} does not match its name")]
+    ArtifactContent {
+        /// The artifact's file.
+        path: PathBuf,
+    },
+    /// The content is in the object store, which cannot be used now.
+    #[error("the object store is unavailable")]
+    ObjectStore(#[from] BucketError),
+    /// A record cannot be encoded or decoded.
+    #[error("failed to decode a record")]
+    Codec(#[from] CodecError),
+    /// The store thread cannot be spawned.
+    #[error("failed to start the store thread")]
+    Thread(#[source] io::Error),
+    /// The store is closed, or restarting after a failure.
+    #[error("store is not open")]
+    NotOpen,
+}
+
+impl StoreError {
+    /// Wraps I/O errors of a path.
+    pub(crate) fn file(path: &Path) -> impl Fn(io::Error) -> Self + '_ {
+        move |source| Self::File {
+            path: path.to_owned(),
+            source,
+        }
+    }
+
+    /// Reports damage in `part`, a directory directly below the data directory.
+    pub(crate) fn damaged(part: &Path, reason: impl Into<String>) -> Self {
+        Self::Damaged {
+            data: part.parent().unwrap_or(part).to_owned(),
+            reason: reason.into(),
+        }
+    }
+
+    /// Describes the damage if sled has met a page that it cannot read.
+    pub(crate) fn unreadable_page(&self) -> Option<String> {
+        let is_bad_block =
+            |error: &io::Error| error.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error());
+        let is_damage = match self {
+            Self::Read(sled::Error::Io(error)) if is_bad_block(error) => true,
+            Self::Read(error) | Self::Write(error) => match error {
+                sled::Error::Corruption { .. } => true,
+                sled::Error::Io(error) => error.kind() == io::ErrorKind::UnexpectedEof,
+                _ => false,
+            },
+            _ => false,
+        };
+        is_damage.then(|| "a page of the database cannot be read".to_owned())
+    }
+
+    /// Whether the error was caused by a full disk.
+    pub(crate) fn is_disk_full(&self) -> bool {
+        match self {
+            Self::Directory { source, .. }
+            | Self::File { source, .. }
+            | Self::Artifact { source, .. }
+            | Self::Sync(source)
+            | Self::Read(sled::Error::Io(source))
+            | Self::Write(sled::Error::Io(source)) => room::is_lacking(source),
+            _ => false,
+        }
+    }
+
+    /// Whether the error concerns a single damaged or missing record or artifact, rather than the
+    /// whole store.
+    #[must_use]
+    pub fn is_of_a_record(&self) -> bool {
+        match self {
+            Self::ArtifactContent { .. } | Self::Codec(_) => true,
+            Self::Artifact { source, .. } => {
+                let is_lost = source.kind() == io::ErrorKind::NotFound;
+                is_lost || source.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error())
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Formats an error with all its causes.
+pub(crate) fn in_full(error: &dyn std::error::Error) -> String {
+    let chain = std::iter::successors(Some(error), |error| error.source());
+    Vec::from_iter(chain.map(ToString::to_string)).join(": ")
+}

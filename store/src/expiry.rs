@@ -1,0 +1,206 @@
+//! Finds the submissions and outputs that may have expired.
+//!
+//! A cursor visits each submission once, when it is as old as the shortest retention period. What
+//! is kept longer gets a row in the *expiry index*, which is ordered by kind, tenant and time. The
+//! index contains no periods, so it stays valid when they change.
+//!
+//! **Invariant**: the cursor never passes a submission before it is deleted or indexed.
+
+use std::ops::Range;
+
+use judging::ids::{SubmissionId, Timestamp};
+use judging::outputs::Kept;
+use judging::submissions::Submission;
+
+use super::arrivals::oldest_first;
+use super::codec::{decode_among, encode};
+use super::fold::Batch;
+use super::heads::Head;
+use super::reads::read;
+use super::retention::rows;
+use super::tables::Table;
+use super::{Store, StoreError, keys};
+use crate::layouts::{AppliedRecord, Body, RunEntry};
+
+/// Submissions per read. A repaired log or a wrong clock can put old submissions behind newer
+/// ones, and this is how far the cursor looks for them.
+const CHUNK: usize = 256;
+/// The first byte of the rows of copies that wait for the deletion of their original.
+const COPIES: u8 = 3;
+
+/// The kinds of data that have a retention period of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Kind {
+    /// Submissions outside contests.
+    Practice = 0,
+    /// Submissions to contests.
+    Contest = 1,
+    /// Large outputs.
+    Outputs = 2,
+}
+
+/// What a cleanup deletes. Each has its own cursor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Target {
+    /// Whole submissions.
+    Submissions,
+    /// Only their large outputs.
+    Outputs,
+}
+
+impl Target {
+    /// Returns the kinds of data that it covers.
+    pub fn kinds(self) -> &'static [Kind] {
+        match self {
+            Self::Submissions => &[Kind::Practice, Kind::Contest],
+            Self::Outputs => &[Kind::Outputs],
+        }
+    }
+
+    /// Returns the kind whose period applies to a submission.
+    pub fn kind_of(self, submission: &Submission) -> Kind {
+        match self {
+            Self::Outputs => Kind::Outputs,
+            Self::Submissions if submission.contest.is_some() => Kind::Contest,
+            Self::Submissions => Kind::Practice,
+        }
+    }
+
+    /// The key of the cursor in [`Table::Meta`]. A recovery drops it together with the index.
+    pub(crate) fn cursor(self) -> Vec<u8> {
+        match self {
+            Self::Submissions => b"expiry/submissions".to_vec(),
+            Self::Outputs => b"expiry/outputs".to_vec(),
+        }
+    }
+
+    /// The key of a submission's row in the index.
+    pub(crate) fn key(self, submission: &Submission) -> Vec<u8> {
+        let (kind, owner) = (self.kind_of(submission), submission.tenant.data_owner());
+        let start = index_key(kind, owner, submission.received_at);
+        [start, keys::submission(submission.id)].concat()
+    }
+}
+
+/// Tenant names contain no zero byte. Flipping the sign bit makes times sort as bytes.
+fn index_key(kind: Kind, owner: &str, at: Timestamp) -> Vec<u8> {
+    let time = (at.0 ^ i64::MIN).to_be_bytes();
+    [&[kind as u8][..], owner.as_bytes(), &[0], &time].concat()
+}
+
+/// The prefix of the rows of a submission's copies. Each holds the copy's key in the index.
+pub(crate) fn copies_of(original: SubmissionId) -> Vec<u8> {
+    [vec![COPIES], keys::submission(original)].concat()
+}
+
+/// The unread part of a range of the index.
+#[derive(Debug)]
+pub struct IndexRange(Range<Vec<u8>>);
+
+impl IndexRange {
+    /// Selects an owner's entries of one kind within a range of times.
+    pub fn new(kind: Kind, owner: &str, times: Range<Timestamp>) -> Self {
+        Self(index_key(kind, owner, times.start)..index_key(kind, owner, times.end))
+    }
+}
+
+impl Store {
+    /// Returns the sequence number of the last submission that the cursor has passed.
+    pub fn expiry_cursor(&self, target: Target) -> Result<u64, StoreError> {
+        let key = target.cursor();
+        let row = self
+            .shared
+            .with(|db| read::<AppliedRecord>(db, Table::Meta, &key))?;
+        Ok(row.map_or(0, |row| row.seq))
+    }
+
+    /// Returns the next submissions of all tenants after a sequence number.
+    pub fn heads_after(&self, after: u64) -> Result<Vec<Head>, StoreError> {
+        self.heads_in(&keys::everybody(), after)
+    }
+
+    /// Returns the next submissions of a list. The result is empty only at its end.
+    pub(crate) fn heads_in(&self, list: &[u8], after: u64) -> Result<Vec<Head>, StoreError> {
+        self.shared.with(|db| {
+            let all = oldest_first(db, list, after).map(|id| super::heads::readable(db, id?));
+            all.filter_map(Result::transpose)
+                .filter(|head| !head.as_ref().is_ok_and(|it| it.seq <= after))
+                .take(CHUNK)
+                .collect()
+        })
+    }
+
+    /// Returns the tenants that have rows of this kind in the index.
+    pub fn indexed_owners(&self, kind: Kind) -> Result<Vec<String>, StoreError> {
+        self.shared.with(|db| {
+            let (mut owners, mut from) = (Vec::new(), vec![kind as u8]);
+            while let Some(row) = db.range(Table::Expiry, &from, &[kind as u8 + 1]).next() {
+                let key = row?.0;
+                let owner = key[1..].split(|byte| *byte == 0).next().unwrap_or_default();
+                from = [&key[..1], owner, &[1]].concat();
+                owners.push(String::from_utf8_lossy(owner).into_owned());
+            }
+            Ok(owners)
+        })
+    }
+
+    /// Takes the next submissions from a range of the index. The result is empty only at its end.
+    pub fn indexed(&self, range: &mut IndexRange) -> Result<Vec<Head>, StoreError> {
+        let mut heads = Vec::new();
+        if range.0.is_empty() {
+            return Ok(heads);
+        }
+        self.shared.with(|db| {
+            for row in db.range(Table::Expiry, &range.0.start, &range.0.end) {
+                let key = row?.0;
+                range.0.start = [&key[..], &[0]].concat();
+                if let Some(id) = keys::last_id(&key) {
+                    heads.extend(super::heads::readable(db, id)?);
+                }
+                if heads.len() == CHUNK {
+                    break;
+                }
+            }
+            Ok(heads)
+        })
+    }
+
+    /// Counts the outputs of a submission that can expire before it.
+    pub fn large_outputs(&self, id: SubmissionId) -> Result<usize, StoreError> {
+        self.shared.with(|db| {
+            let mut count = 0;
+            for row in db.prefix(Table::Runs, &keys::submission(id)) {
+                let entry = decode_among::<RunEntry>("runs", &row?.1);
+                count += entry.map_or(0, |mut entry| take_outputs(&mut entry).len());
+            }
+            Ok(count)
+        })
+    }
+}
+
+/// Deletes the outputs of a submission that are stored as artifacts.
+pub(crate) fn drop_outputs(batch: &mut Batch<'_>, id: SubmissionId) -> Result<(), StoreError> {
+    for (key, value) in rows(batch, Table::Runs, &keys::submission(id))? {
+        let Some(mut entry) = decode_among::<RunEntry>("runs", &value) else {
+            continue;
+        };
+        let dropped = take_outputs(&mut entry);
+        if !dropped.is_empty() {
+            batch.release(&dropped)?;
+            batch.writes.insert(key, Some(encode(&entry)?));
+        }
+    }
+    Ok(())
+}
+
+fn take_outputs(entry: &mut RunEntry) -> Vec<Body> {
+    let mut taken = Vec::new();
+    for (name, body) in &mut entry.attachments {
+        if let (Some((_, output)), Body::Artifact { .. }) = (Kept::of(name), &body) {
+            *name = Kept::Expired.name(output);
+            taken.push(std::mem::replace(body, Body::Inline(Vec::new())));
+        }
+    }
+    taken
+}

@@ -1,0 +1,278 @@
+//! The handle to an open store, and the state that its thread shares with readers.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use judging::ids::JudgementId;
+use parking_lot::{Mutex, RwLock};
+use supervision::Supervision;
+use supervision::clock::Clock;
+use tokio::sync::{Notify, watch};
+
+use crate::artifacts::{Artifacts, ObjectTier};
+use crate::damage::ensure_complete;
+use crate::database::Database;
+use crate::error::StoreError;
+use crate::event_log::EmbeddedEventLog;
+use crate::excuses::InterruptedAttempts;
+use crate::intake::Intake;
+use crate::recent::Recent;
+use crate::retention_guard::Guard;
+use crate::{arrivals, compaction, damage, journal, lock, reads, room, unlogged, writer};
+
+/// The store's location and resource limits.
+#[derive(Clone, Debug)]
+pub struct StoreConfig {
+    /// The data directory: the database in `store/`, artifacts in `artifacts/`.
+    pub dir: PathBuf,
+    /// Size of sled's cache. Its actual memory use is about twice this.
+    pub cache_bytes: u64,
+    /// Bytes of commits to collect in the redo files before moving them into sled. With larger
+    /// batches, sled writes each page only once and never writes rows that were already deleted.
+    pub redo_bytes: u64,
+    /// Disk space reserved for the verdicts of accepted submissions, at most a twentieth of the
+    /// disk.
+    pub reserve_bytes: u64,
+    /// Whether the store can be rebuilt from a cluster. If so, a damaged store is replaced with an
+    /// empty one.
+    pub is_replica: bool,
+    /// The object store for old sources and outputs.
+    pub object_tier: Option<ObjectTier>,
+    /// Raises the scheduling priority of the calling thread. The thread that writes calls it.
+    pub raise_priority: fn() -> std::io::Result<()>,
+}
+
+impl StoreConfig {
+    /// Returns the defaults. The cache is only 4 MiB to keep an idle server small, since the kernel
+    /// caches the file anyway.
+    pub fn new(dir: impl Into<PathBuf>) -> Self {
+        Self {
+            dir: dir.into(),
+            cache_bytes: 4 << 20,
+            redo_bytes: 4 << 20,
+            reserve_bytes: room::RESERVE,
+            is_replica: false,
+            object_tier: None,
+            raise_priority: || Ok(()),
+        }
+    }
+}
+
+/// A handle to the store. It is cheap to clone.
+#[derive(Clone)]
+pub struct Store {
+    pub(crate) shared: Arc<Shared>,
+}
+
+/// State shared between the store thread and readers.
+pub(crate) struct Shared {
+    pub(crate) config: StoreConfig,
+    /// `None` during a restart and after the store was closed.
+    pub(crate) database: RwLock<Option<Database>>,
+    pub(crate) artifacts: Artifacts,
+    pub(crate) intake: Intake,
+    pub(crate) recent: Recent,
+    /// The newest durable sequence number.
+    pub(crate) durable: watch::Sender<u64>,
+    /// Counts changes of records.
+    pub(crate) records: watch::Sender<u64>,
+    pub(crate) journal: journal::Journal,
+    /// Workspaces change often, and would push the contests out of their journal.
+    pub(crate) workspace_journal: journal::Journal,
+    /// Held during a compaction.
+    pub(crate) compacting: Mutex<()>,
+    /// The running judgements whose progress is not counted; see `numbering.rs`.
+    pub(crate) concealed: Mutex<HashSet<JudgementId>>,
+    /// Notified after each group commit.
+    pub(crate) wakes: Mutex<Vec<Arc<Notify>>>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) supervision: Supervision,
+    /// How many times the store thread has started.
+    pub(crate) begun: AtomicU64,
+    /// Whether the disk has room for more submissions.
+    pub(crate) has_room: AtomicBool,
+    /// Whether the store was closed because the disk was full.
+    pub(crate) ran_full: AtomicBool,
+    /// Whether damage was found since it was opened.
+    pub(crate) is_damaged: AtomicBool,
+    pub(crate) excuses: InterruptedAttempts,
+    pub(crate) retention_guard: OnceLock<Arc<Guard>>,
+    /// Judgements running on other machines.
+    pub(crate) begun_elsewhere: unlogged::BegunElsewhere,
+    /// Recently stored artifacts that no row refers to yet.
+    pub(crate) kept: unlogged::Kept,
+    pub(crate) lock: Mutex<Option<File>>,
+    pub(crate) thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+/// How long startup waits for free disk space. Waiting keeps a service manager from treating the
+/// restarts as a crash loop.
+const DISK_SPACE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Opens the database and brings its submission indexes up to date.
+fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
+    let dir = config.dir.join("store");
+    let began = Instant::now();
+    let database = loop {
+        match Database::open(&dir, config.cache_bytes) {
+            Err(error) if error.is_disk_full() && began.elapsed() < DISK_SPACE_TIMEOUT => {
+                tracing::error!("the disk is full: waiting for room to open the store");
+                std::thread::sleep(Duration::from_secs(1));
+            }
+            opened => break opened?,
+        }
+    };
+    arrivals::complete(&database).map_err(|error| damage::classify(&dir, error))?;
+    Ok(database)
+}
+
+/// Opens the database. A replica's damaged database is moved aside for an empty one.
+fn open_or_replace(config: &StoreConfig, stamp: i64) -> Result<Database, StoreError> {
+    ensure_complete(&config.dir)?;
+    compaction::files::resume(&config.dir)?;
+    let opened = match damage::missing_database(&config.dir) {
+        Some(reason) => Err(StoreError::damaged(&config.dir.join("store"), reason)),
+        None => open_database(config),
+    };
+    match opened {
+        Err(StoreError::Damaged { reason, .. }) if config.is_replica => {
+            let aside = damage::move_aside(&config.dir, stamp);
+            let aside = aside.map_err(StoreError::file(&config.dir))?;
+            tracing::error!(
+                aside = %aside.display(),
+                "the store is damaged and will be rebuilt from the cluster: {reason}"
+            );
+            metrics::counter!("gavel_store_corruptions_total").increment(1);
+            open_database(config)
+        }
+        opened => opened,
+    }
+}
+
+impl Store {
+    /// Opens the store in `config.dir` and starts its thread under `supervision`.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the directory cannot be used or another process holds it, and
+    /// [`StoreError::Damaged`] unless the store [is a replica](StoreConfig::is_replica).
+    pub fn open(
+        config: StoreConfig,
+        supervision: &Supervision,
+        clock: Arc<dyn Clock>,
+    ) -> Result<Self, StoreError> {
+        let lock = lock::lock_dir(&config.dir)?;
+        let database = open_or_replace(&config, clock.now().0)?;
+        let artifacts = Artifacts::create(&config.dir, config.object_tier.clone())?;
+        artifacts.protect_for_damaged_database();
+        let excuses = InterruptedAttempts::open(&config.dir);
+        let kept = unlogged::Kept::new(&database)?;
+        let shared = Arc::new(Shared {
+            durable: watch::Sender::new(reads::applied(&database)?),
+            database: RwLock::new(Some(database)),
+            artifacts,
+            records: watch::Sender::new(0),
+            journal: journal::Journal::default(),
+            workspace_journal: journal::Journal::default(),
+            compacting: Mutex::default(),
+            concealed: Mutex::default(),
+            intake: Intake::default(),
+            recent: Recent::default(),
+            wakes: Mutex::default(),
+            clock,
+            supervision: supervision.clone(),
+            begun: AtomicU64::new(0),
+            has_room: AtomicBool::new(true),
+            ran_full: AtomicBool::new(false),
+            is_damaged: AtomicBool::new(false),
+            excuses,
+            retention_guard: OnceLock::new(),
+            begun_elsewhere: unlogged::BegunElsewhere::default(),
+            kept,
+            lock: Mutex::new(Some(lock)),
+            thread: Mutex::default(),
+            config,
+        });
+        let own = Arc::clone(&shared);
+        let body = move |beat: &supervision::Heartbeat| writer::run(&own, beat);
+        let thread = supervision
+            .supervise_thread("store", body)
+            .map_err(StoreError::Thread)?;
+        *shared.thread.lock() = Some(thread);
+        Ok(Self { shared })
+    }
+
+    /// Returns the event log that this store is built from.
+    #[must_use]
+    pub fn log(&self) -> EmbeddedEventLog {
+        EmbeddedEventLog::new(Arc::clone(&self.shared))
+    }
+
+    /// Whether the disk has room for more submissions. Verdicts can still use the reserved space.
+    #[must_use]
+    pub fn has_room(&self) -> bool {
+        self.shared.has_room.load(Ordering::Relaxed)
+    }
+
+    /// Groups the appends that the closure makes into as few commits as the size limits allow. The
+    /// closure must not wait for any of them.
+    pub fn together<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {
+        self.shared.intake.gather(enqueue_all)
+    }
+
+    /// Records that a shutdown was requested, so that interrupted attempts do not count against
+    /// their submissions.
+    pub fn excuse(&self) {
+        self.shared.excuses.keep();
+    }
+
+    /// Returns how many attempts of a judgement were interrupted by a requested shutdown.
+    pub fn excused(&self, judgement: JudgementId) -> u32 {
+        self.shared.excuses.of(judgement)
+    }
+
+    /// Writes queued requests, closes the database and unlocks the directory. Blocks. Later appends
+    /// and reads fail.
+    pub fn close(&self) {
+        self.shared.intake.close();
+        if let Some(thread) = self.shared.thread.lock().take()
+            && thread.join().is_err()
+        {
+            tracing::error!("the store thread ended in a panic");
+        }
+        self.shared.excuses.end();
+        drop(self.shared.database.write().take());
+        drop(self.shared.lock.lock().take());
+    }
+
+    /// Returns the guard that [`Guard::install`] has created.
+    #[must_use]
+    pub fn retention_guard(&self) -> Option<&Arc<Guard>> {
+        self.shared.retention_guard.get()
+    }
+
+    pub(crate) fn set_retention_guard(&self, guard: Arc<Guard>) {
+        self.shared.retention_guard.get_or_init(|| guard);
+    }
+
+    /// Whether nothing may be deleted because of its age. Read the time before calling this.
+    #[must_use]
+    pub fn is_retention_held(&self) -> bool {
+        self.retention_guard()
+            .is_some_and(|it| !it.holds().is_empty())
+    }
+
+    /// Returns the clock used to timestamp records.
+    pub fn clock(&self) -> &dyn Clock {
+        &*self.shared.clock
+    }
+
+    /// Registers a `Notify` to be signalled after each group commit.
+    pub fn add_wake(&self, wake: Arc<Notify>) {
+        self.shared.wakes.lock().push(wake);
+    }
+}

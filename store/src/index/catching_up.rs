@@ -1,0 +1,79 @@
+//! Indexes what an older version, a recovery or an older gateway's snapshot has left unindexed.
+
+use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use uuid::Uuid;
+
+use super::{IndexedRecord, judgement_in};
+use crate::amendments::AmendmentRecord;
+use crate::codec::decode_among;
+use crate::database::Database;
+use crate::fold::Batch;
+use crate::layouts::{EventBody, EventEntry, EventRecord};
+use crate::reads::applied;
+use crate::tables::Table;
+use crate::{StoreError, keys};
+
+/// Acceptances and verdicts per commit. An interrupted start continues after the last commit.
+const CHUNK: usize = 1024;
+
+/// Brings the index up to date with the log. The database must not be in use.
+pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
+    let (mut reached, end) = (IndexedRecord::read(database)?.seq, applied(database)?);
+    if reached < end {
+        tracing::info!("indexing the stored submissions; this is done once");
+    }
+    while reached < end {
+        let (mut batch, mut count) = (Batch::new(database, end, Timestamp(0)), 0);
+        for row in database.from(Table::Events, &keys::event(reached + 1)) {
+            let (key, value) = row?;
+            let record = decode_among::<EventRecord>("events", &value);
+            let Some((last, record)) = keys::last_u64(&key).zip(record) else {
+                continue;
+            };
+            for (_, entry) in record.entries(last).filter(|(seq, _)| *seq > reached) {
+                count += usize::from(index(&mut batch, &entry)?);
+            }
+            if count >= CHUNK {
+                batch.seq = last;
+                break;
+            }
+        }
+        batch.write_index()?;
+        reached = batch.seq;
+        database.commit(batch.writes)?;
+        database.sync()?;
+    }
+    Ok(())
+}
+
+/// Returns false for an event that does not concern the index.
+fn index(batch: &mut Batch<'_>, entry: &EventEntry) -> Result<bool, StoreError> {
+    let submission = SubmissionId(Uuid::from_bytes(entry.submission));
+    let key = |generation| {
+        keys::judgement(JudgementId {
+            submission,
+            generation,
+        })
+    };
+    match entry.event {
+        EventBody::Accepted => {
+            if let Some(record) = batch.indexed_submission(submission)? {
+                batch.index.accepted(&record);
+            }
+        }
+        EventBody::Judged { generation: 1 } => {
+            if let Some(body) = judgement_in(batch.value(Table::Judgements, &key(1))?.as_deref()) {
+                batch.index_verdict(submission, &body)?;
+            }
+        }
+        EventBody::Judged { generation } => {
+            let row = batch.value(Table::Amendments, &key(generation))?;
+            let row = row.and_then(|it| decode_among::<AmendmentRecord>("amendments", &it));
+            if let Some(Ok(amendment)) = row.map(|it| it.amendment()) {
+                batch.index_amendment(&amendment)?;
+            }
+        }
+        _ => return Ok(false),
+    }
+    Ok(true)
+}

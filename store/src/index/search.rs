@@ -1,0 +1,257 @@
+//! Finds the submissions that may match a filter, newest first, by intersecting lists. Each list
+//! skips ahead to the number that the others have reached, so the shortest one decides the cost.
+
+use judging::ids::{ContentHash, SubmissionId, UserId};
+use uuid::Uuid;
+
+use super::numbers_in;
+use super::terms::Term;
+use crate::codec::decode_among;
+use crate::convert::{VERDICTS, verdict_code};
+use crate::database::Database;
+use crate::layouts::{ArrivalsRecord, EventRecord, SubmissionRecord};
+use crate::reads::read;
+use crate::tables::Table;
+use crate::{Filter, Phase, Store, StoreError, keys};
+
+/// A search in progress.
+pub(crate) struct Search<'a> {
+    database: &'a Database,
+    /// A candidate is in at least one list of each condition.
+    conditions: Vec<Vec<List>>,
+    /// The submissions of the event row that was read last, by sequence number.
+    events: Vec<(u64, [u8; 16])>,
+    /// Only submissions with lower sequence numbers are still to be found.
+    pub(crate) before: u64,
+    /// The number of rows read so far.
+    pub(crate) scanned: usize,
+}
+
+/// The result of a bounded piece of a search.
+pub(crate) enum Step {
+    Candidate(SubmissionId),
+    Skipped,
+    End,
+}
+
+/// A term of the index or a list of `arrivals.rs`, and the row of it that was read last.
+struct List {
+    table: Table,
+    prefix: Vec<u8>,
+    row: Vec<u8>,
+    numbers: Vec<u64>,
+    has_ended: bool,
+}
+
+impl<'a> Search<'a> {
+    pub(crate) fn new(
+        database: &'a Database,
+        filter: &Filter,
+        before: u64,
+    ) -> Result<Self, StoreError> {
+        Ok(Self {
+            database,
+            conditions: conditions(database, filter)?,
+            events: Vec::new(),
+            before,
+            scanned: 0,
+        })
+    }
+
+    /// Moves each list once.
+    pub(crate) fn step(&mut self) -> Result<Step, StoreError> {
+        let (mut seq, mut first) = (self.before.saturating_sub(1), None);
+        for lists in &mut self.conditions {
+            let mut newest = None;
+            for list in lists {
+                newest = newest.max(list.seek(self.database, seq, &mut self.scanned)?);
+            }
+            let Some(newest) = newest else {
+                return Ok(Step::End);
+            };
+            (seq, first) = (newest, first.or(Some(newest)));
+        }
+        if first != Some(seq) {
+            self.before = seq + 1;
+            return Ok(Step::Skipped);
+        }
+        self.before = seq;
+        self.scanned += 1;
+        Ok(self
+            .accepted_at(seq)?
+            .map_or(Step::Skipped, Step::Candidate))
+    }
+
+    fn accepted_at(&mut self, seq: u64) -> Result<Option<SubmissionId>, StoreError> {
+        if self.events.first().is_none_or(|(first, _)| seq < *first)
+            && let Some(row) = self.database.from(Table::Events, &keys::event(seq)).next()
+        {
+            let (key, value) = row?;
+            let row = decode_among::<EventRecord>("events", &value).zip(keys::last_u64(&key));
+            let entries = row.into_iter().flat_map(|(row, last)| row.entries(last));
+            self.events = entries.map(|(seq, it)| (seq, it.submission)).collect();
+        }
+        let found = self.events.iter().find(|(it, _)| *it == seq);
+        Ok(found.map(|(_, id)| SubmissionId(Uuid::from_bytes(*id))))
+    }
+}
+
+impl List {
+    fn new(table: Table, prefix: Vec<u8>) -> Self {
+        Self {
+            table,
+            prefix,
+            row: Vec::new(),
+            numbers: Vec::new(),
+            has_ended: false,
+        }
+    }
+
+    fn of(term: Term) -> Self {
+        Self::new(Table::Index, term.key())
+    }
+
+    /// Returns the highest number up to `seq`, which must not grow from call to call.
+    fn seek(
+        &mut self,
+        database: &Database,
+        seq: u64,
+        scanned: &mut usize,
+    ) -> Result<Option<u64>, StoreError> {
+        let highest = |all: &[u64]| all[..all.partition_point(|it| *it <= seq)].last().copied();
+        let known = highest(&self.numbers);
+        if known.is_some() || self.has_ended {
+            return Ok(known);
+        }
+        let from = keys::in_list(&self.prefix, seq);
+        let end = [&self.prefix[..], &[u8::MAX; 9]].concat();
+        let around = database.range(self.table, &from, &end).take(1);
+        for row in around.chain(database.range(self.table, &self.prefix, &from).rev()) {
+            let (key, value) = row?;
+            if key == self.row {
+                continue;
+            }
+            *scanned += 1;
+            self.row = key;
+            self.numbers = match self.table {
+                Table::Index => numbers_in(&value),
+                _ => numbers_of_arrivals(database, &value, scanned)?,
+            };
+            if let Some(found) = highest(&self.numbers) {
+                return Ok(Some(found));
+            }
+        }
+        self.has_ended = true;
+        Ok(None)
+    }
+}
+
+fn numbers_of_arrivals(
+    database: &Database,
+    row: &[u8],
+    scanned: &mut usize,
+) -> Result<Vec<u64>, StoreError> {
+    let mut numbers = Vec::new();
+    for id in decode_among::<ArrivalsRecord>("arrivals", row)
+        .into_iter()
+        .flat_map(|it| it.ids)
+    {
+        let record = read::<SubmissionRecord>(database, Table::Submissions, &id)?;
+        numbers.extend(record.map(|it| it.seq));
+        *scanned += 1;
+    }
+    Ok(numbers)
+}
+
+fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, StoreError> {
+    let verdict = |it| Term::Verdict(verdict_code(it));
+    let kind = |is_run| {
+        if is_run {
+            Term::Problem("")
+        } else {
+            Term::AnyProblem
+        }
+    };
+    let terms = [
+        filter.verdict.map(verdict),
+        filter
+            .phase
+            .filter(|it| *it != Phase::Judged)
+            .map(|_| Term::Unjudged),
+        filter
+            .samples_only
+            .filter(|it| *it)
+            .map(|_| Term::SamplesOnly),
+        filter.team.as_ref().map(|it| Term::Team(it.as_str())),
+        filter.contest.as_ref().map(|it| Term::Contest(it.as_str())),
+        filter.problem.as_ref().map(|it| Term::Problem(it.as_str())),
+        filter.tenant.as_ref().map(|it| Term::tenant(it.as_str())),
+        filter
+            .language
+            .as_ref()
+            .map(|it| Term::Language(it.as_str())),
+        filter.snippets.map(kind),
+    ];
+    let mut all = Vec::from_iter(terms.into_iter().flatten().map(|it| vec![List::of(it)]));
+    if filter.phase == Some(Phase::Judged) {
+        all.push(VERDICTS.map(verdict).map(List::of).into());
+    }
+    if let Some(tenant) = &filter.tenant_or_none {
+        all.push([tenant.as_str(), ""].map(Term::tenant).map(List::of).into());
+    }
+    if let Some(user) = &filter.user {
+        all.push(lists_of_user(database, filter, user)?);
+    }
+    if let Some(user) = &filter.user_or_contest {
+        let mut lists = lists_of_user(database, filter, user)?;
+        lists.push(List::of(Term::AnyContest));
+        all.push(lists);
+    }
+    if all.is_empty() {
+        all.push([true, false].map(kind).map(List::of).into());
+    }
+    Ok(all)
+}
+
+/// Returns a user's lists. Unless the filter names a tenant, this takes two lookups for each.
+fn lists_of_user(
+    database: &Database,
+    filter: &Filter,
+    user: &UserId,
+) -> Result<Vec<List>, StoreError> {
+    if let Some(tenant) = &filter.tenant {
+        let list = keys::of_user(tenant.as_str(), user.as_str());
+        return Ok(vec![List::new(Table::Arrivals, list)]);
+    }
+    let mut lists = Vec::new();
+    let (mut from, end) = keys::all_users();
+    while let Some(row) = database.range(Table::Arrivals, &from, &end).next() {
+        let key = row?.0;
+        let Some(tenant) = keys::tenant_of_list(&key) else {
+            break;
+        };
+        let list = keys::of_user_at(tenant, user.as_str());
+        if database
+            .prefix(Table::Arrivals, &list)
+            .next()
+            .transpose()?
+            .is_some()
+        {
+            lists.push(List::new(Table::Arrivals, list));
+        }
+        from = keys::behind_tenant(tenant);
+    }
+    Ok(lists)
+}
+
+impl Store {
+    /// Whether a stored submission was judged with this version of a package.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn uses_version(&self, version: ContentHash) -> Result<bool, StoreError> {
+        let term = Term::Version(version).key();
+        self.shared
+            .with(|db| Ok(db.prefix(Table::Index, &term).next().transpose()?.is_some()))
+    }
+}

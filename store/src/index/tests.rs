@@ -1,0 +1,158 @@
+//! Lists agree with a scan of all submissions, and read little more than they return.
+
+use judging::events::Event;
+use judging::ids::{ContentHash, TenantId, Timestamp};
+use judging::verdicts::Verdict;
+
+use super::*;
+use crate::event_log::EventLog;
+use crate::samples::{id, judged, started, submission};
+use crate::tables::Writes;
+use crate::tests::{open, temporary};
+use crate::{Filter, Phase, Store};
+
+const COUNT: u64 = 900;
+
+/// Adds submissions, and judges most of them in reverse order.
+async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
+    let accepted = |n: &u64| {
+        let mut one = submission(*n, ["ada", "bob", "eve"][*n as usize % 3]);
+        one.tenant = TenantId::named(if n % 400 == 7 { "small" } else { "large" });
+        one.problem = ["hello", "bells"][*n as usize % 2].into();
+        one.contest = (n % 50 == 1).then(|| "final".into());
+        one.team = (n % 100 == 1).then(|| "otters".into());
+        Event::SubmissionAccepted(Box::new(one))
+    };
+    let verdict = |n: &u64| match n % 90 {
+        0 => None,
+        1 => Some(started(*n, 1)),
+        2 | 3 => Some(judged(*n, Verdict::Wa)),
+        _ => Some(judged(*n, Verdict::Ac)),
+    };
+    let numbers = Vec::from_iter(numbers);
+    for group in numbers.chunks(30) {
+        store
+            .log()
+            .append(group.iter().map(accepted).collect())
+            .await
+            .unwrap();
+    }
+    for group in numbers.rchunks(70) {
+        store
+            .log()
+            .append(group.iter().filter_map(verdict).collect())
+            .await
+            .unwrap();
+    }
+    let overridden = Amendment {
+        id: format!("decision{}", numbers[5]),
+        submission: id(numbers[5]),
+        action: Action::Override {
+            verdict: Verdict::Mle,
+            score: None,
+        },
+        at: Timestamp(3_000_000),
+        by: "jury".into(),
+        reason: None,
+    };
+    store
+        .log()
+        .append(vec![Event::Amended(Box::new(overridden))])
+        .await
+        .unwrap();
+}
+
+fn check(store: &Store) {
+    let filters: [fn(&mut Filter); 11] = [
+        |_| {},
+        |it| it.tenant = Some(TenantId::named("small")),
+        |it| it.problem = Some("bells".into()),
+        |it| it.language = Some("cobol".into()),
+        |it| it.verdict = Some(Verdict::Tle),
+        |it| it.verdict = Some(Verdict::Mle),
+        |it| (it.verdict, it.problem) = (Some(Verdict::Wa), Some("hello".into())),
+        |it| (it.contest, it.team) = (Some("final".into()), Some("otters".into())),
+        |it| (it.contest, it.phase) = (Some("final".into()), Some(Phase::Judged)),
+        |it| (it.user, it.verdict) = (Some("eve".into()), Some(Verdict::Mle)),
+        |it| it.phase = Some(Phase::Queued),
+    ];
+    let stored = |n| {
+        let view = store.view(id(n)).unwrap()?;
+        let key = keys::submission(id(n));
+        let record = store
+            .shared
+            .with(|db| crate::reads::read(db, Table::Submissions, &key));
+        Some((view, record.unwrap()?))
+    };
+    let all: Vec<(_, SubmissionRecord)> = (0..COUNT).rev().filter_map(stored).collect();
+    for narrow in filters {
+        let (mut filter, mut found, mut before, mut scanned) =
+            (Filter::default(), Vec::new(), None, 0);
+        narrow(&mut filter);
+        loop {
+            let page = store.list(&filter, before, 100).unwrap();
+            found.extend(page.items.iter().map(|it| it.seq));
+            (before, scanned) = (page.next, scanned + page.scanned);
+            if before.is_none() {
+                break;
+            }
+        }
+        let expected = all
+            .iter()
+            .filter(|it| filter.fits_record(&it.1) && filter.fits_state(&it.0.state));
+        assert_eq!(
+            found,
+            Vec::from_iter(expected.map(|it| it.0.seq)),
+            "{filter:?}"
+        );
+        assert!(scanned < found.len() + 50, "{scanned} rows for {filter:?}");
+    }
+}
+
+fn index_rows(store: &Store) -> Writes {
+    let rows = store.shared.with(|db| {
+        let own = |table: Table, prefix| {
+            let rows = db.prefix(table, prefix).map(Result::unwrap);
+            rows.map(move |(key, value)| (table.key(&key), Some(value.to_vec())))
+        };
+        Ok(own(Table::Index, &[][..])
+            .chain(own(Table::Meta, keys::INDEXED))
+            .collect())
+    });
+    rows.unwrap()
+}
+
+#[tokio::test]
+async fn lists_are_right_and_cheap_after_an_upgrade_and_after_retention() {
+    let (dir, mut store) = temporary();
+    fill(&store, 0..300).await;
+    let outdated = index_rows(&store);
+    fill(&store, 300..COUNT).await;
+    check(&store);
+    // An older version has continued the store, or has written all of it.
+    for left in [outdated, Writes::new()] {
+        let removed = index_rows(&store).into_keys().map(|key| (key, None));
+        store.close();
+        let database = Database::open(&dir.path().join("store"), 1 << 20).unwrap();
+        database.commit(removed.chain(left).collect()).unwrap();
+        database.sync().unwrap();
+        drop(database);
+        store = open(dir.path());
+        check(&store);
+    }
+    while store.delete_before(Timestamp(1_000_500), 200).await > 0 {}
+    check(&store);
+    let version = ContentHash::of(b"package");
+    assert!(store.uses_version(version).unwrap());
+    assert_eq!(store.was_applied("decision5").unwrap(), None);
+
+    let unjudged = (0..COUNT)
+        .filter(|n| n % 90 < 2)
+        .map(|n| judged(n, Verdict::Ce));
+    store.log().append(unjudged.collect()).await.unwrap();
+    while store.delete_before(Timestamp(i64::MAX), 200).await > 0 {}
+    assert!(!store.uses_version(version).unwrap());
+    assert_eq!(index_rows(&store).len(), 1, "only the counts remain");
+    let counts = store.shared.with(IndexedRecord::read).unwrap();
+    assert_eq!((counts.submissions, counts.peak), (0, COUNT));
+}

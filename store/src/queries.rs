@@ -1,0 +1,366 @@
+//! Queries on the store.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use judging::events::Sequenced;
+use judging::ids::{
+    ContentHash, ContestId, JudgementId, SubmissionId, TeamId, TenantId, Timestamp, UserId,
+};
+use judging::judgements::VerdictReport;
+use judging::submissions::Submission;
+use tokio::sync::oneshot;
+use uuid::Uuid;
+
+use super::amendments::{self, durable_rows};
+use super::arrivals::{newest_first, oldest_first};
+use super::artifacts::{Artifacts, Found};
+use super::bodies::{Fetch, Prefetched};
+use super::codec::{decode, decode_among};
+use super::convert::{cancellation, priority_from, submission_from, verdict_from};
+use super::database::Database;
+use super::reads::{event_at, read, state};
+use super::requests::{Cleanup, Request};
+use super::tables::Table;
+use super::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
+use super::{Store, StoreError, keys};
+use crate::event_log::LogError;
+use crate::layouts::{
+    IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
+};
+
+impl Store {
+    /// One submission with its sources. Blocks while it downloads evicted ones.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn submission(&self, id: SubmissionId) -> Result<Option<Submission>, StoreError> {
+        let shared = &self.shared;
+        let record = shared
+            .with(|db| read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id)))?;
+        let record = record.filter(|record| record.seq <= shared.last_seq());
+        let Some(record) = record else {
+            return Ok(None);
+        };
+        let bodies = Prefetched::new(&shared.artifacts, record.files.iter().map(|it| &it.1))?;
+        submission_from(id, record, Some(&bodies)).map(Some)
+    }
+
+    /// One submission as lists show it.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn view(&self, id: SubmissionId) -> Result<Option<SubmissionView>, StoreError> {
+        let newest = self.shared.last_seq();
+        self.shared.with(|db| {
+            match read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))? {
+                Some(record) if record.seq <= newest => {
+                    self.view_of(db, id, record, newest).map(Some)
+                }
+                _ => Ok(None),
+            }
+        })
+    }
+
+    pub(crate) fn view_of(
+        &self,
+        db: &Database,
+        id: SubmissionId,
+        record: SubmissionRecord,
+        newest: u64,
+    ) -> Result<SubmissionView, StoreError> {
+        let seq = record.seq;
+        let mut state = state(db, &self.shared.artifacts, id, newest)?;
+        if state == State::Queued
+            && let Some(attempt) = self.shared.begun_elsewhere.attempt(id)
+        {
+            state = State::Judging { attempt };
+        }
+        Ok(SubmissionView {
+            seq,
+            submission: submission_from(id, record, None::<&Artifacts>)?,
+            state,
+        })
+    }
+
+    /// Whether a judgement was cancelled. Returns false if the store cannot be read.
+    #[must_use]
+    pub fn is_cancelled(&self, id: JudgementId) -> bool {
+        let key = keys::judgement(id);
+        let record = self
+            .shared
+            .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key));
+        matches!(record, Ok(Some(record)) if cancellation(&record.body).is_some())
+    }
+
+    /// A verdict with its runs; `None` when there is none yet. Blocks while it downloads outputs.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn judgement(&self, id: JudgementId) -> Result<Option<VerdictReport>, StoreError> {
+        self.judgement_with(id, Fetch::Everything)
+    }
+
+    /// Returns the sequence number of a submission's first verdict, or `None` if it has none yet.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn verdict_seq(&self, id: SubmissionId) -> Result<Option<u64>, StoreError> {
+        let newest = self.shared.last_seq();
+        self.shared.with(|db| {
+            for item in db.prefix(Table::Judgements, &keys::submission(id)).rev() {
+                let JudgementRecord { body, .. } = decode(&item?.1)?;
+                if body.seq <= newest {
+                    return Ok(Some(body.seq));
+                }
+            }
+            Ok(None)
+        })
+    }
+
+    /// The current judgement of a submission with its runs.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn latest_judgement(&self, id: SubmissionId) -> Result<Option<VerdictReport>, StoreError> {
+        let newest = self.shared.last_seq();
+        let current = self.shared.with(|db| amendments::current(db, id, newest))?;
+        self.report_of(&current)
+    }
+
+    /// Up to `limit` events of one submission after `since`, in order and without evicted
+    /// content.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn events_of(
+        &self,
+        id: SubmissionId,
+        since: u64,
+        limit: usize,
+    ) -> Result<Vec<Arc<Sequenced>>, StoreError> {
+        let (newest, artifacts) = (self.shared.last_seq(), &self.shared.artifacts);
+        self.shared.with(|db| {
+            let accepted = read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
+            let accepted = accepted
+                .map(|record| record.seq)
+                .filter(|seq| *seq > since && *seq <= newest);
+            let mut seqs: BTreeSet<u64> = accepted.into_iter().collect();
+            for item in db.prefix(Table::Judgements, &keys::submission(id)) {
+                let record = decode_among::<JudgementRecord>("judgements", &item?.1);
+                let seq = record.map(|record| record.body.seq);
+                seqs.extend(seq.filter(|seq| *seq > since && *seq <= newest));
+            }
+            let amended = durable_rows(db, id, newest)?.into_iter();
+            seqs.extend(amended.map(|row| row.seq).filter(|seq| *seq > since));
+            // Add the progress events. Older versions also indexed verdicts in this table.
+            let (from, below) = (
+                keys::topic(id, since.saturating_add(1)),
+                keys::topic(id, newest.saturating_add(1)),
+            );
+            if from < below {
+                for item in db.range(Table::Topics, &from, &below).take(limit) {
+                    seqs.extend(keys::last_u64(&item?.0));
+                }
+            }
+            let mut found = Vec::with_capacity(seqs.len());
+            for seq in seqs.into_iter().take(limit) {
+                found.extend(event_at(db, artifacts, seq)?.map(Arc::new));
+            }
+            Ok(found)
+        })
+    }
+
+    /// Returns all queued and running judgements, in log order.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn pending(&self) -> Result<Vec<PendingJudgement>, StoreError> {
+        let newest = self.shared.last_seq();
+        let mut all = self.shared.with(|db| {
+            let mut all = Vec::new();
+            for item in db.prefix(Table::Pending, &[]) {
+                let (key, value) = item?;
+                let Some(record) = decode_among::<PendingRecord>("pending", &value) else {
+                    continue;
+                };
+                let Some(judgement) = keys::judgement_of(&key).filter(|_| record.seq <= newest)
+                else {
+                    continue;
+                };
+                all.push(PendingJudgement {
+                    judgement,
+                    attempts: record.attempts,
+                    priority: priority_from(record.priority)?,
+                    tenant: TenantId(record.tenant),
+                    user: UserId(record.user),
+                    seq: record.seq,
+                });
+            }
+            for item in db.prefix(Table::Queued, &[]) {
+                let Some(record) = decode_among::<QueuedRecord>("owed", &item?.1) else {
+                    continue;
+                };
+                for entry in record.entries.into_iter().filter(|one| one.seq <= newest) {
+                    all.push(PendingJudgement {
+                        judgement: first_judgement(entry.submission),
+                        attempts: 0,
+                        priority: priority_from(entry.priority)?,
+                        tenant: TenantId(entry.tenant),
+                        user: UserId(entry.user),
+                        seq: entry.seq,
+                    });
+                }
+            }
+            Ok(all)
+        })?;
+        all.sort_by_key(|pending| pending.seq);
+        Ok(all)
+    }
+
+    /// The submission an idempotency key was used for.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, StoreError> {
+        let newest = self.shared.last_seq();
+        let found = self.shared.with(|db| {
+            read::<IdempotencyRecord>(db, Table::Idempotency, &keys::idempotency(tenant, key))
+        })?;
+        Ok(found
+            .filter(|record| record.seq <= newest)
+            .map(|record| Known {
+                submission: SubmissionId(Uuid::from_bytes(record.submission)),
+                seq: record.seq,
+                content: ContentHash(record.content),
+            }))
+    }
+
+    /// When a user's newest submissions were received, newest first: at most `limit`, none older
+    /// than `since`.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn received_since(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        since: Timestamp,
+        limit: usize,
+    ) -> Result<Vec<(Timestamp, SubmissionId)>, StoreError> {
+        self.shared.with(|db| {
+            let mut times = Vec::new();
+            let list = keys::of_user(tenant.as_str(), user.as_str());
+            for id in newest_first(db, &list, None).take(limit) {
+                let id = id?;
+                let key = keys::submission(id);
+                let record = read::<SubmissionRecord>(db, Table::Submissions, &key)?;
+                let Some(record) = record.filter(|record| record.received_at >= since.0) else {
+                    break;
+                };
+                times.push((Timestamp(record.received_at), id));
+            }
+            Ok(times)
+        })
+    }
+
+    /// Bytes of the database on disk.
+    #[must_use]
+    pub fn bytes_on_disk(&self) -> u64 {
+        self.shared.with(|db| Ok(db.bytes_on_disk())).unwrap_or(0)
+    }
+
+    /// Returns the number of requests queued for the store thread.
+    #[must_use]
+    pub fn waiting_appends(&self) -> usize {
+        self.shared.intake.len()
+    }
+
+    /// Every submission of a contest that is neither cancelled nor ignored, in log order.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn contest_entries(&self, contest: &ContestId) -> Result<Vec<ContestEntry>, StoreError> {
+        let newest = self.shared.last_seq();
+        self.shared.with(|db| {
+            let mut entries = Vec::new();
+            for submission in oldest_first(db, &keys::of_contest(contest.as_str()), 0) {
+                let submission = submission?;
+                let record = db.get(Table::Submissions, &keys::submission(submission))?;
+                let record = record
+                    .and_then(|value| decode_among::<SubmissionRecord>("submissions", &value));
+                let Some(record) = record.filter(|record| record.seq <= newest) else {
+                    continue;
+                };
+                let Some(team) = record.team.map(TeamId) else {
+                    continue;
+                };
+                let current = amendments::current(db, submission, newest)?;
+                let judged = db.get(Table::Judgements, &keys::judgement(current.measured))?;
+                let judged = judged
+                    .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))
+                    .map(|record| record.body)
+                    .filter(|judged| judged.seq <= newest);
+                if current.ignored || judged.as_ref().is_some_and(|it| cancellation(it).is_some()) {
+                    continue;
+                }
+                let result = match judged {
+                    Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
+                    None => None,
+                };
+                let judgement = (current.overridden.or(result))
+                    .map(|(verdict, score)| (current.judgement, verdict, score.is_some()));
+                let (problem, received_at) = (
+                    record.problem.as_str().into(),
+                    Timestamp(record.received_at),
+                );
+                entries.push(ContestEntry {
+                    submission,
+                    team,
+                    problem,
+                    received_at,
+                    judgement,
+                });
+            }
+            Ok(entries)
+        })
+    }
+
+    /// Applies steps of a cleanup in one commit. Returns the number of deleted submissions.
+    pub async fn clean(&self, steps: Vec<Cleanup>) -> Result<usize, LogError> {
+        let (reply, answer) = oneshot::channel();
+        self.ask(Request::Clean { steps, reply }, answer).await
+    }
+
+    /// Removes the unreferenced artifacts among `names`.
+    pub(crate) async fn sweep(&self, names: Vec<Found>) -> Result<usize, LogError> {
+        let kept =
+            |found: &Found| matches!(found, Found::Artifact(hash) if self.shared.kept.has(hash));
+        let names = names.into_iter().filter(|found| !kept(found)).collect();
+        let (reply, answer) = oneshot::channel();
+        self.ask(Request::Sweep { names, reply }, answer).await
+    }
+
+    async fn ask<T>(
+        &self,
+        request: Request,
+        answer: oneshot::Receiver<Result<T, LogError>>,
+    ) -> Result<T, LogError> {
+        self.shared
+            .intake
+            .push(request, 0)
+            .map_err(|_| LogError::Busy)?;
+        answer.await.unwrap_or_else(|_| {
+            Err(LogError::Failed(
+                "the store thread failed before it responded".to_owned(),
+            ))
+        })
+    }
+}
+
+fn first_judgement(submission: [u8; 16]) -> JudgementId {
+    JudgementId {
+        submission: SubmissionId(Uuid::from_bytes(submission)),
+        generation: 1,
+    }
+}

@@ -1,0 +1,188 @@
+//! The table of [records](judging::records). It holds the winning write for each kind and key.
+//! Deletions are kept as tombstones, so that an older write cannot reappear. `purging.rs` removes
+//! those that guard nothing.
+//!
+//! **Invariants**: records get no sequence number, so gateways number events identically whether or
+//! not they read records. Records of unknown kinds are stored like any other.
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use judging::ids::ContentHash;
+use judging::records::{
+    AUDIT, DELIVERY, ERASURE, IMPORT, KINDS, RUN_FILE, RecordSet, SIGN_IN, WORKSPACE,
+};
+use tokio::sync::watch;
+
+use super::codec::decode_among;
+use super::fold::Batch;
+use super::reads::read;
+use super::requests::Replication;
+use super::tables::Table;
+use super::{Store, StoreError, journal, keys};
+use crate::event_log::LogError;
+use crate::layouts::{RecordRow, add_to_digest};
+
+/// Applies one write. Returns whether it wins over the stored one.
+pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
+    let key = keys::record(&set.kind, &set.key);
+    let known = batch.value(Table::Records, &key)?;
+    let known = known.and_then(|value| among(&value));
+    if !set.replaces(known.as_ref()) {
+        return Ok(false);
+    }
+    if !KINDS.contains(&set.kind.as_str()) {
+        tracing::warn!(
+            kind = set.kind,
+            "a record of an unknown kind is kept for a newer version"
+        );
+        metrics::counter!("gavel_records_unknown_total").increment(1);
+    }
+    let mut all = digest(batch.value(Table::Meta, keys::RECORDS)?.as_deref());
+    for record in known.iter().chain([&set]) {
+        add_to_digest(&mut all, record);
+    }
+    batch
+        .writes
+        .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
+    if set.kind == ERASURE {
+        batch.begin_erasure(&set.key);
+    }
+    let row = RecordRow::from(set);
+    batch.put(Table::Records, key, &row)?;
+    batch.changes_records |=
+        ![DELIVERY, WORKSPACE, AUDIT, SIGN_IN, RUN_FILE, IMPORT].contains(&row.kind.as_str());
+    let kind = journal::KINDS
+        .into_iter()
+        .chain([WORKSPACE])
+        .find(|kind| *kind == row.kind);
+    batch.journaled.extend(kind.map(|kind| (kind, row.key)));
+    Ok(true)
+}
+
+/// Removes a record without a tombstone if it satisfies `is_meant`. Returns whether it did.
+pub(crate) fn remove_if(
+    batch: &mut Batch<'_>,
+    kind: &str,
+    key: &str,
+    is_meant: impl FnOnce(&RecordSet) -> bool,
+) -> Result<bool, StoreError> {
+    let key = keys::record(kind, key);
+    let known = batch.value(Table::Records, &key)?;
+    let Some(known) = known.and_then(|value| among(&value)).filter(is_meant) else {
+        return Ok(false);
+    };
+    let mut all = digest(batch.value(Table::Meta, keys::RECORDS)?.as_deref());
+    add_to_digest(&mut all, &known);
+    batch
+        .writes
+        .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
+    batch.remove(Table::Records, key);
+    Ok(true)
+}
+
+fn among(value: &[u8]) -> Option<RecordSet> {
+    decode_among::<RecordRow>("records", value).map(Into::into)
+}
+
+fn digest(stored: Option<&[u8]>) -> [u8; 32] {
+    stored
+        .and_then(|bytes| bytes.try_into().ok())
+        .unwrap_or_default()
+}
+
+impl Store {
+    /// Applies record writes without changing the stream position: they are not from a stream, or
+    /// from a part that was already read. Resolves when they are durable.
+    pub fn keep_records(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
+        let bytes = sets.iter().map(RecordSet::bytes).sum();
+        let kept = self.replication(Replication::Records(sets), bytes, |_| {});
+        kept.map(|kept| kept.map(drop)).boxed()
+    }
+
+    /// Returns the current write for a kind and key, which may be a deletion.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn record(&self, kind: &str, key: &str) -> Result<Option<RecordSet>, StoreError> {
+        let key = keys::record(kind, key);
+        let row = self
+            .shared
+            .with(|db| read::<RecordRow>(db, Table::Records, &key));
+        Ok(row?.map(Into::into))
+    }
+
+    /// Returns the current writes in key order, including deletions. `only` restricts them to a
+    /// kind and a key prefix.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records(&self, only: Option<(&str, &str)>) -> Result<Vec<RecordSet>, StoreError> {
+        let prefix = only.map_or_else(Vec::new, |(kind, key)| keys::record(kind, key));
+        self.shared.with(|db| {
+            let rows = db.prefix(Table::Records, &prefix);
+            rows.filter_map(|row| row.map(|(_, value)| among(&value)).transpose())
+                .collect()
+        })
+    }
+
+    /// Returns up to `limit` of the [records](Store::records) that follow `after`, of one kind or
+    /// of all.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records_after(
+        &self,
+        kind: Option<&str>,
+        after: Option<&RecordSet>,
+        limit: usize,
+    ) -> Result<Vec<RecordSet>, StoreError> {
+        let prefix = kind.map_or_else(Vec::new, |kind| keys::record(kind, ""));
+        // No text contains this byte.
+        let end = [&prefix[..], &[u8::MAX]].concat();
+        let from = after.map_or(prefix, |it| {
+            keys::record(&it.kind, &format!("{}\0", it.key))
+        });
+        self.shared.with(|db| {
+            let rows = db.range(Table::Records, &from, &end);
+            let sets = rows.filter_map(|row| row.map(|(_, value)| among(&value)).transpose());
+            sets.take(limit).collect()
+        })
+    }
+
+    /// Returns the last `limit` undeleted records of a kind with keys in a range, highest first.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn last_records(
+        &self,
+        kind: &str,
+        range: std::ops::Range<&str>,
+        limit: usize,
+    ) -> Result<Vec<RecordSet>, StoreError> {
+        let [from, end] = [range.start, range.end].map(|key| keys::record(kind, key));
+        let undeleted = |value: &[u8]| among(value).filter(|it| !it.value.is_empty());
+        self.shared.with(|db| {
+            let rows = db.range(Table::Records, &from, &end).rev();
+            let sets = rows.filter_map(|row| row.map(|(_, value)| undeleted(&value)).transpose());
+            sets.take(limit).collect()
+        })
+    }
+
+    /// Returns a 16-character digest that is equal for stores with the same records.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records_digest(&self) -> Result<String, StoreError> {
+        let stored = self.shared.with(|db| db.get(Table::Meta, keys::RECORDS))?;
+        let mut text = ContentHash(digest(stored.as_deref())).to_string();
+        text.truncate(16);
+        Ok(text)
+    }
+
+    /// Returns a counter that increases whenever records may have changed, before the write is
+    /// acknowledged.
+    #[must_use]
+    pub fn watch_records(&self) -> watch::Receiver<u64> {
+        self.shared.records.subscribe()
+    }
+}

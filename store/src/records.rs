@@ -1,0 +1,239 @@
+//! Reads and writes [records](judging::records) as typed values, on a single server or in a
+//! cluster.
+//!
+//! **Invariant**: when a write returns successfully, it is durable on this server and has taken
+//! effect.
+
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::{FutureExt, TryFutureExt};
+use judging::records::{MAX_BYTES, RecordSet, WORKSPACE};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+
+use crate::event_log::{EventLog, LogError};
+use crate::{Store, StoreError};
+
+/// The maximum number of attempts to write a value. A retry means that another writer changed the
+/// same key concurrently.
+const TRIES: usize = 16;
+/// How many writes of a batch are under way at once.
+const BATCH: usize = 256;
+
+/// The destination of writes: the store itself, or the stream that the store is built from.
+pub trait RecordLog: Send + Sync + 'static {
+    /// Resolves when the write has been durably applied to the store.
+    fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>>;
+
+    /// Like [`RecordLog::append`] for several writes, in any order. Some may fail.
+    fn append_all(&self, sets: Vec<RecordSet>) -> BoxFuture<'_, Result<(), RecordError>> {
+        let all = try_join_all(sets.into_iter().map(|set| self.append(set)));
+        all.map_ok(drop).boxed()
+    }
+}
+
+/// Why a record was not read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum RecordError {
+    /// A member of the cluster would ignore this kind of record.
+    #[error("gateway {member} does not read records of the kind {kind}: upgrade it or stop it")]
+    UpgradeUnfinished {
+        /// Its name.
+        member: String,
+        /// The kind of record that it does not read.
+        kind: String,
+    },
+    /// It has more than [`MAX_BYTES`].
+    #[error("the record is too large: it may have at most {MAX_BYTES} bytes")]
+    TooLarge,
+    /// The log refused the write or did not confirm it.
+    #[error("failed to write a record")]
+    Write(#[source] LogError),
+    /// The store failed.
+    #[error("failed to read a record")]
+    Read(#[source] StoreError),
+    /// The value does not match the type for its kind.
+    #[error("a record's value does not match its kind")]
+    Value(#[source] serde_json::Error),
+}
+
+/// The records; cheap to clone.
+#[derive(Clone)]
+pub struct Records {
+    store: Store,
+    log: Arc<dyn RecordLog>,
+}
+
+impl Records {
+    /// Accesses the records of a store that is built from `log`.
+    pub fn new(store: &Store, log: impl RecordLog) -> Self {
+        Self {
+            store: store.clone(),
+            log: Arc::new(log),
+        }
+    }
+
+    /// The value under a kind and a key.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn get<T: DeserializeOwned>(
+        &self,
+        kind: &str,
+        key: &str,
+    ) -> Result<Option<T>, RecordError> {
+        let set = self.known(kind, key)?.filter(|set| !set.value.is_empty());
+        set.as_ref().map(value).transpose()
+    }
+
+    /// Returns the values of a kind whose keys start with `beginning`, ordered by key.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn all<T: DeserializeOwned>(
+        &self,
+        kind: &str,
+        beginning: &str,
+    ) -> Result<Vec<(String, T)>, RecordError> {
+        let sets = self.store.records(Some((kind, beginning)));
+        let sets = sets.map_err(RecordError::Read)?.into_iter();
+        sets.filter(|set| !set.value.is_empty())
+            .map(|set| value(&set).map(|value| (set.key, value)))
+            .collect()
+    }
+
+    /// Returns the values of the workspaces that were written since the call that returned
+    /// `cursor`, or of all, and the next cursor.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn changed_workspaces<T: DeserializeOwned>(
+        &self,
+        cursor: Option<u64>,
+    ) -> Result<(Vec<T>, u64), RecordError> {
+        let (next, keys) = self.store.workspaces_since(cursor.unwrap_or(0));
+        let Some(keys) = cursor.and(keys) else {
+            let all = self.all(WORKSPACE, "")?.into_iter();
+            return Ok((all.map(|(_, value)| value).collect(), next));
+        };
+        let values = keys
+            .iter()
+            .filter_map(|(kind, key)| self.get(kind, key).transpose());
+        Ok((values.collect::<Result<_, _>>()?, next))
+    }
+
+    /// Writes a value.
+    ///
+    /// # Errors
+    /// [`RecordError`]. After [`RecordError::Write`], the write may still take effect.
+    pub async fn set(
+        &self,
+        kind: &str,
+        key: &str,
+        value: &impl Serialize,
+    ) -> Result<(), RecordError> {
+        let value = serde_json::to_string(value).map_err(RecordError::Value)?;
+        self.write(kind, key, value).await
+    }
+
+    /// Deletes a value.
+    ///
+    /// # Errors
+    /// As [`Records::set`].
+    pub async fn delete(&self, kind: &str, key: &str) -> Result<(), RecordError> {
+        self.write(kind, key, String::new()).await
+    }
+
+    /// Writes values that are JSON already, by key. An empty one deletes its record. A value that
+    /// loses against a concurrent write is not written again, as if it had been replaced at once.
+    ///
+    /// # Errors
+    /// As [`Records::set`]. Nothing is written if one value is too large.
+    pub async fn write_all(
+        &self,
+        kind: &str,
+        values: Vec<(String, String)>,
+    ) -> Result<(), RecordError> {
+        let mut sets = Vec::with_capacity(values.len());
+        for (key, value) in values {
+            let known = self.known(kind, &key)?;
+            let set = RecordSet {
+                revision: RecordSet::revision_after(known.as_ref(), self.store.clock().now()),
+                kind: kind.to_owned(),
+                key,
+                value,
+            };
+            if set.bytes() > MAX_BYTES {
+                return Err(RecordError::TooLarge);
+            }
+            sets.push(set);
+        }
+        for batch in sets.chunks(BATCH) {
+            self.log.append_all(batch.to_vec()).await?;
+        }
+        Ok(())
+    }
+
+    /// The sequence number of the newest event in the store, for records that refer to the log.
+    #[must_use]
+    pub fn last_seq(&self) -> u64 {
+        self.store.log().last_seq()
+    }
+
+    /// Returns the store that holds the records.
+    #[must_use]
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// As [`Store::watch_records`].
+    #[must_use]
+    pub fn watch(&self) -> watch::Receiver<u64> {
+        self.store.watch_records()
+    }
+
+    fn known(&self, kind: &str, key: &str) -> Result<Option<RecordSet>, RecordError> {
+        self.store.record(kind, key).map_err(RecordError::Read)
+    }
+
+    async fn write(&self, kind: &str, key: &str, value: String) -> Result<(), RecordError> {
+        let mut set = RecordSet {
+            kind: kind.to_owned(),
+            key: key.to_owned(),
+            value,
+            revision: 0,
+        };
+        if set.bytes() > MAX_BYTES {
+            return Err(RecordError::TooLarge);
+        }
+        let mut known = self.known(kind, key)?;
+        for _ in 0..TRIES {
+            set.revision = RecordSet::revision_after(known.as_ref(), self.store.clock().now());
+            self.log.append(set.clone()).await?;
+            known = self.known(kind, key)?;
+            if known.as_ref().is_some_and(|known| known.value == set.value) {
+                return Ok(());
+            }
+        }
+        Err(RecordError::Write(LogError::Busy))
+    }
+}
+
+impl RecordLog for Store {
+    fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
+        self.append_all(vec![set])
+    }
+
+    fn append_all(&self, sets: Vec<RecordSet>) -> BoxFuture<'_, Result<(), RecordError>> {
+        self.keep_records(sets).map_err(RecordError::Write).boxed()
+    }
+}
+
+fn value<T: DeserializeOwned>(set: &RecordSet) -> Result<T, RecordError> {
+    serde_json::from_str(&set.value).map_err(RecordError::Value)
+}

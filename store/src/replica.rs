@@ -1,0 +1,331 @@
+//! Replication: builds the store from an external log and tracks how far that log has been read.
+//!
+//! **Invariants**: events and the new position are written in one transaction, so a restarted
+//! replica resumes exactly where its state ends. Entries at or before the position are skipped.
+//! Events are applied by the same code as for the embedded log.
+
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
+use judging::events::{Event, Sequenced};
+use judging::ids::{ContentHash, JudgementId, SubmissionId};
+use tokio::sync::oneshot;
+
+use super::codec::{Record, decode};
+use super::database::Database;
+use super::deferred::has_turn;
+use super::fold::Batch;
+use super::reads::read;
+use super::recent::weight;
+use super::requests::{Aside, Folded, Position, Replicated, Replication, Request};
+use super::tables::Table;
+use super::{Store, StoreError, keys, record_sets};
+use crate::event_log::LogError;
+
+/// `meta/position`.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct PositionRecord {
+    pub(crate) offset: u64,
+    pub(crate) anchor: String,
+}
+
+impl Record for PositionRecord {
+    const VERSION: u8 = 1;
+}
+
+/// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
+/// Version 1 added records, and version 2 amendments.
+const READER: u32 = 2;
+
+/// `meta/understood`: written with each position. The first release does not write it, so a
+/// mismatch shows that this release has advanced the position.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct UnderstoodRecord {
+    pub(crate) position: PositionRecord,
+    pub(crate) reader: u32,
+}
+
+impl Record for UnderstoodRecord {
+    const VERSION: u8 = 1;
+}
+
+/// `meta/repairing`: the newest sequence number when the repair began. Older versions write an
+/// empty value.
+#[derive(Encode, Decode)]
+struct RepairRecord {
+    seq: u64,
+}
+
+impl Record for RepairRecord {
+    const VERSION: u8 = 1;
+}
+
+/// Applies a request to a batch. Returns a result for each entry and adds the new events to `new`.
+pub(crate) fn replicate(
+    batch: &mut Batch<'_>,
+    replication: Replication,
+    new: &mut Vec<Arc<Sequenced>>,
+) -> Result<Vec<Folded>, StoreError> {
+    match replication {
+        Replication::Fold(entries) => return fold(batch, entries, new),
+        Replication::Forget => {
+            batch.remove(Table::Meta, keys::POSITION.to_vec());
+            if !batch.has(Table::Meta, keys::REPAIRING)? {
+                let record = RepairRecord { seq: batch.seq };
+                batch.put(Table::Meta, keys::REPAIRING.to_vec(), &record)?;
+            }
+            // These rows depend on the order of entries in the old log.
+            for item in batch.database.prefix(Table::Repetitions, &[]) {
+                batch.remove(Table::Repetitions, item?.0);
+            }
+        }
+        Replication::Repaired => batch.remove(Table::Meta, keys::REPAIRING.to_vec()),
+        Replication::Records(sets) => {
+            for set in sets {
+                record_sets::fold(batch, set)?;
+            }
+        }
+        Replication::Purge(purge) => batch.purge(purge)?,
+        Replication::Understood => {
+            if let Some(position) = batch.read(Table::Meta, keys::POSITION)? {
+                understood(batch, position)?;
+            }
+        }
+    }
+    Ok(Vec::new())
+}
+
+fn understood(batch: &mut Batch<'_>, position: PositionRecord) -> Result<(), StoreError> {
+    let record = UnderstoodRecord {
+        position,
+        reader: READER,
+    };
+    batch.put(Table::Meta, keys::UNDERSTOOD.to_vec(), &record)
+}
+
+fn fold(
+    batch: &mut Batch<'_>,
+    entries: Vec<Replicated>,
+    new: &mut Vec<Arc<Sequenced>>,
+) -> Result<Vec<Folded>, StoreError> {
+    let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
+    let mut reached = stored.map(|stored| stored.offset);
+    let mut last = None;
+    let mut folded = Vec::with_capacity(entries.len());
+    for entry in entries {
+        let is_new = reached.is_none_or(|reached| entry.position.offset > reached);
+        let mut applied = false;
+        if is_new {
+            batch.now = entry.at;
+            (batch.restoring, batch.deciding) = (entry.restored, entry.decides);
+            for event in entry.events {
+                if batch.concerns_erased(&event)? {
+                    continue;
+                }
+                if let Event::Judged(report) = &event {
+                    has_turn(batch, report.judgement.submission)?;
+                }
+                let sequenced = batch.apply(event)?;
+                applied = sequenced.is_some();
+                new.extend(sequenced);
+            }
+            if let Some(deferral) = entry.deferral {
+                deferral.fold(batch, applied)?;
+            }
+            match entry.aside {
+                Some(Aside::Record(set)) => applied = record_sets::fold(batch, set)?,
+                Some(Aside::Note(id, note)) if applied => {
+                    let key = Table::Notes.key(&keys::submission(id));
+                    if !batch.has(Table::Notes, &keys::submission(id))? {
+                        batch.writes.insert(key, Some(note));
+                    }
+                }
+                Some(Aside::Results(rows)) => batch.merge_kept_rows(rows)?,
+                Some(Aside::Note(..)) | None => {}
+            }
+            reached = Some(entry.position.offset);
+            last = Some(entry.position);
+        }
+        folded.push(Folded {
+            seq: batch.seq,
+            applied,
+        });
+    }
+    if let Some(Position { offset, anchor }) = last {
+        let record = PositionRecord { offset, anchor };
+        batch.put(Table::Meta, keys::POSITION.to_vec(), &record)?;
+        understood(batch, record)?;
+    }
+    Ok(folded)
+}
+
+pub(crate) fn position(database: &Database) -> Result<Option<Position>, StoreError> {
+    let record = database.get(Table::Meta, keys::POSITION)?;
+    let record = record
+        .as_deref()
+        .map(decode::<PositionRecord>)
+        .transpose()?;
+    Ok(record.map(|PositionRecord { offset, anchor }| Position { offset, anchor }))
+}
+
+impl Store {
+    /// Returns how far this replica has read its log, or `None` before the first entry.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn position(&self) -> Result<Option<Position>, StoreError> {
+        self.shared.with(position)
+    }
+
+    /// Applies log entries in order. Resolves when they are durable.
+    pub fn replicate(
+        &self,
+        entries: Vec<Replicated>,
+    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        self.replicate_with_callback(entries, |_| {})
+    }
+
+    /// Applies log entries in order. Once they are durable, the callback runs on the store thread
+    /// and then the future resolves. The callback lets other threads continue without waiting for
+    /// the caller to wake up. On failure it is dropped.
+    pub fn replicate_with_callback(
+        &self,
+        entries: Vec<Replicated>,
+        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
+    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        let events = entries.iter().flat_map(|entry| &entry.events);
+        let bytes = events.map(weight).sum();
+        self.replication(Replication::Fold(entries), bytes, on_durable)
+    }
+
+    /// Resets the read position because the log was replaced. The store keeps its data, and
+    /// remembers until [`Store::repaired`] that the data must be republished to the log.
+    pub fn forget_position(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        self.replication(Replication::Forget, 0, |_| {})
+    }
+
+    /// Returns the newest sequence number from before the unfinished repair, or 0 if it is unknown.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn seq_before_repair(&self) -> Result<u64, StoreError> {
+        self.shared.with(
+            |database| match database.get(Table::Meta, keys::REPAIRING)? {
+                Some(value) if !value.is_empty() => Ok(decode::<RepairRecord>(&value)?.seq),
+                _ => Ok(0),
+            },
+        )
+    }
+
+    /// Records that the log again contains everything that this store has.
+    pub fn repaired(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        self.replication(Replication::Repaired, 0, |_| {})
+    }
+
+    /// Whether this store may have data that the log lacks, because a repair is unfinished or the
+    /// store was used before it followed a log.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn is_ahead(&self) -> Result<bool, StoreError> {
+        self.shared.with(|database| {
+            let begun = database.get(Table::Meta, keys::REPAIRING)?.is_some();
+            let has_records = database.get(Table::Meta, keys::RECORDS)?.is_some();
+            let is_filled = has_records || super::reads::applied(database)? > 0;
+            let own = is_filled && position(database)?.is_none();
+            Ok(begun || own)
+        })
+    }
+
+    /// Whether an older version has read part of the log into this store and may have skipped
+    /// entries that this version understands.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_skipped_entries(&self) -> Result<bool, StoreError> {
+        self.shared.with(|db| {
+            let position = read::<PositionRecord>(db, Table::Meta, keys::POSITION)?;
+            let known = read::<UnderstoodRecord>(db, Table::Meta, keys::UNDERSTOOD)?;
+            let known = known.filter(|known| known.reader >= READER);
+            Ok(position.is_some() && position != known.map(|known| known.position))
+        })
+    }
+
+    /// Records that the skipped entries have now been applied.
+    pub fn understood(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        self.replication(Replication::Understood, 0, |_| {})
+    }
+
+    pub(crate) fn replication(
+        &self,
+        replication: Replication,
+        bytes: usize,
+        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
+    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        let (sender, answer) = oneshot::channel();
+        let reply = Box::new(move |folded: Vec<Folded>| {
+            on_durable(&folded);
+            // The caller may have stopped waiting.
+            let _ = sender.send(folded);
+        });
+        let request = Request::Replicate { replication, reply };
+        if self.shared.intake.push(request, bytes).is_err() {
+            return ready(Err(LogError::Busy)).boxed();
+        }
+        let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
+        answer.map(move |answer| answer.map_err(|_| lost())).boxed()
+    }
+
+    /// Whether the store has this submission.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_submission(&self, id: SubmissionId) -> Result<bool, StoreError> {
+        let key = keys::submission(id);
+        self.shared
+            .with(|database| Ok(database.get(Table::Submissions, &key)?.is_some()))
+    }
+
+    /// Whether a submission was discarded because it reused another one's idempotency key.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn is_repetition(&self, id: SubmissionId) -> Result<bool, StoreError> {
+        let key = keys::submission(id);
+        self.shared
+            .with(|database| Ok(database.get(Table::Repetitions, &key)?.is_some()))
+    }
+
+    /// Whether a judgement has its verdict.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_verdict(&self, id: JudgementId) -> Result<bool, StoreError> {
+        let key = keys::judgement(id);
+        self.shared
+            .with(|database| Ok(database.get(Table::Judgements, &key)?.is_some()))
+    }
+
+    /// Stores content that later events will refer to by hash. Blocks until it is durable.
+    ///
+    /// # Errors
+    /// [`StoreError`] when it cannot be written.
+    pub fn keep_artifact(&self, content: Vec<u8>) -> Result<ContentHash, StoreError> {
+        let hash = ContentHash::of(&content);
+        self.shared.kept.note(hash);
+        self.shared
+            .artifacts
+            .write(std::iter::once((&hash, &content)))?;
+        Ok(hash)
+    }
+
+    /// Records that a judgement is running on another machine. This is kept in memory only.
+    pub fn note_begun(&self, judgement: JudgementId, attempt: u32) {
+        self.shared.begun_elsewhere.note(judgement, attempt);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,171 @@
+//! Tests of a store that replicates an external log.
+
+use judging::ids::Timestamp;
+use judging::verdicts::Verdict;
+use supervision::clock::ManualClock;
+use supervision::{Faults, Supervision};
+
+use super::*;
+use crate::event_log::EventLog;
+use crate::samples::{accepted, first, id, judged};
+use crate::{State, StoreConfig};
+
+fn open(dir: &std::path::Path) -> Store {
+    let tree = Supervision::new(Faults::off(), |_| {});
+    let clock = Arc::new(ManualClock::new(Timestamp(9)));
+    Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
+}
+
+fn entry(offset: u64, events: Vec<Event>) -> Replicated {
+    let anchor = format!("m{offset}");
+    Replicated {
+        position: Position { offset, anchor },
+        at: Timestamp(i64::try_from(offset).unwrap()),
+        events,
+        deferral: None,
+        aside: None,
+        restored: false,
+        decides: false,
+    }
+}
+
+#[tokio::test]
+async fn entries_are_folded_once_and_the_position_survives() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    assert_eq!(store.position().expect("it reads"), None);
+    let entries = vec![entry(0, vec![accepted(1)]), entry(7, vec![accepted(1)])];
+    let folded = store.replicate(entries).await.expect("it folds");
+    let seen: Vec<_> = folded.iter().map(|one| (one.seq, one.applied)).collect();
+    assert_eq!(seen, [(1, true), (1, false)]);
+    store.close();
+    let store = open(dir.path());
+    let at = store.position().expect("it reads").expect("it was read");
+    assert_eq!((at.offset, at.anchor.as_str()), (7, "m7"));
+    // Rereading from an earlier offset applies nothing twice.
+    let again = vec![
+        entry(7, vec![accepted(2)]),
+        entry(9, vec![judged(1, Verdict::Ac)]),
+    ];
+    let folded = store.replicate(again).await.expect("it folds");
+    assert_eq!(
+        folded.iter().map(|one| one.applied).collect::<Vec<_>>(),
+        [false, true]
+    );
+    assert!(store.has_verdict(first(1)).expect("it reads"));
+    assert!(!store.has_submission(id(2)).expect("it reads"));
+    assert_eq!(store.log().last_seq(), 2);
+    assert!(!store.is_ahead().expect("it reads"));
+    store.forget_position().await.expect("it forgets");
+    assert_eq!(store.position().expect("it reads"), None);
+    // The unfinished repair is remembered if the replica restarts while rereading the log.
+    let again = vec![entry(0, vec![accepted(1)])];
+    store.replicate(again).await.expect("it folds");
+    store.close();
+    let store = open(dir.path());
+    assert!(store.is_ahead().expect("it reads"));
+    store.repaired().await.expect("it takes note");
+    assert!(!store.is_ahead().expect("it reads"));
+}
+
+#[tokio::test]
+async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let with_key = |n| {
+        let mut one = crate::samples::submission(n, "user");
+        one.idempotency_key = Some("once".to_owned());
+        vec![Event::SubmissionAccepted(Box::new(one))]
+    };
+    let restored = Replicated {
+        restored: true,
+        ..entry(2, with_key(3))
+    };
+    let entries = vec![entry(0, with_key(1)), entry(1, with_key(2)), restored];
+    let folded = store.replicate(entries).await.expect("it folds");
+    let applied: Vec<bool> = folded.iter().map(|one| one.applied).collect();
+    assert_eq!(applied, [true, false, true]);
+    let there = |n| store.has_submission(id(n)).expect("it reads");
+    assert_eq!([1, 2, 3].map(there), [true, false, true]);
+    let repeats = |n| store.is_repetition(id(n)).expect("it reads");
+    assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
+    // Another replica republishes the submission after the log lost the original order.
+    let restored = Replicated {
+        restored: true,
+        ..entry(3, with_key(2))
+    };
+    let folded = store.replicate(vec![restored]).await.expect("it folds");
+    assert!(folded[0].applied);
+    assert_eq!([1, 2, 3].map(repeats), [false; 3]);
+    // Duplicates recorded for one log do not carry over to the next.
+    let repeated = vec![entry(4, with_key(4))];
+    store.replicate(repeated).await.expect("it folds");
+    assert!(repeats(4));
+    store.forget_position().await.expect("it forgets");
+    assert!(!repeats(4));
+    let known = store
+        .known(&crate::samples::submission(1, "user").tenant, "once")
+        .expect("it reads")
+        .expect("the key was used");
+    assert_eq!(known.submission, id(1));
+}
+
+#[tokio::test]
+async fn content_outlives_a_restart_until_what_names_it_comes() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let content = store.keep_artifact(vec![7; 9000]).expect("it keeps");
+    let entries = vec![entry(0, Vec::new())];
+    store.replicate(entries).await.expect("it folds");
+    store.close();
+    let store = open(dir.path());
+    let found = crate::artifacts::Found::Artifact(content);
+    assert_eq!(store.sweep(vec![found]).await, Ok(0));
+    assert!(store.artifact(content).expect("it reads").is_some());
+}
+
+#[tokio::test]
+async fn a_store_that_was_filled_alone_is_ahead_of_any_log() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    assert!(!store.is_ahead().expect("it reads"));
+    let appended = store.log().append(vec![accepted(1)]).await;
+    appended.expect("it appends");
+    assert!(store.is_ahead().expect("it reads"));
+}
+
+#[tokio::test]
+async fn a_verdict_brings_its_submission_along() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let both = vec![accepted(1), judged(1, Verdict::Wa)];
+    let entries = vec![entry(3, both)];
+    let folded = store.replicate(entries).await.expect("it folds");
+    assert_eq!(
+        folded,
+        [Folded {
+            seq: 2,
+            applied: true
+        }]
+    );
+    // A late acceptance changes nothing.
+    let late = entry(4, vec![accepted(1)]);
+    assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);
+    assert!(store.pending().expect("it reads").is_empty());
+}
+
+#[tokio::test]
+async fn what_is_under_way_elsewhere_is_seen_until_its_verdict() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let state = |store: &Store| store.view(id(1)).expect("it reads").expect("there").state;
+    let entries = vec![entry(0, vec![accepted(1)])];
+    store.replicate(entries).await.expect("it folds");
+    assert_eq!(state(&store), State::Queued);
+    store.note_begun(first(1), 2);
+    assert_eq!(state(&store), State::Judging { attempt: 2 });
+    let verdict = entry(1, vec![judged(1, Verdict::Ac)]);
+    store.replicate(vec![verdict]).await.expect("it folds");
+    assert!(matches!(state(&store), State::Judged(_)));
+    assert_eq!(store.shared.begun_elsewhere.attempt(id(1)), None);
+}

@@ -1,0 +1,291 @@
+//! Applies the steps of a cleanup, and deletes submissions with all their data.
+
+use std::collections::BTreeMap;
+
+use judging::ids::{JudgementId, SubmissionId};
+
+use super::amendments::AmendmentRecord;
+use super::artifacts::{Artifacts, Found};
+use super::codec::decode_among;
+use super::expiry::{Target, copies_of, drop_outputs};
+use super::fold::Batch;
+use super::requests::{Cleanup, Deletion};
+use super::tables::Table;
+use super::{StoreError, keys};
+use crate::layouts::{
+    AppliedRecord, EventRecord, IdempotencyRecord, JudgementRecord, RunEntry, SubmissionRecord,
+    entry_bodies, judgement_bodies, run_entry_bodies,
+};
+
+/// Returns the number of deleted submissions.
+pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize, StoreError> {
+    let mut deleted = 0;
+    for step in steps {
+        match step {
+            Cleanup::Delete(deletion) => deleted += usize::from(retire(batch, *deletion)?),
+            Cleanup::DropOutputs(submission) => {
+                drop_outputs(batch, submission.id)?;
+                unindex(batch, Target::Outputs.key(&submission))?;
+            }
+            Cleanup::Index(target, submission) => {
+                if batch.has(Table::Submissions, &keys::submission(submission.id))? {
+                    batch.put_empty(Table::Expiry, target.key(&submission));
+                }
+            }
+            Cleanup::Advance(target, seq) => {
+                batch.put(Table::Meta, target.cursor(), &AppliedRecord { seq })?;
+            }
+            Cleanup::EraseTallies(tenant, user) => batch.erase_tallies(&tenant, &user)?,
+            Cleanup::FinishErasure(key, erasure) => batch.finish_erasure(&key, erasure)?,
+        }
+    }
+    Ok(deleted)
+}
+
+/// Deletes a submission and keeps its result. Returns false if it is gone or has to wait.
+fn retire(batch: &mut Batch<'_>, deletion: Deletion) -> Result<bool, StoreError> {
+    let Deletion {
+        submission,
+        generation,
+        outcome,
+        attempt,
+    } = deletion;
+    let (id, index_key) = (submission.id, Target::Submissions.key(&submission));
+    let stored = batch.value(Table::Submissions, &keys::submission(id))?;
+    let Some(record) = stored.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it))
+    else {
+        return Ok(false);
+    };
+    let next = keys::judgement(JudgementId {
+        submission: id,
+        generation: generation + 1,
+    });
+    if is_pending(batch, id, record.seq)? || batch.has(Table::Amendments, &next)? {
+        batch.put_empty(Table::Expiry, index_key);
+        return Ok(false);
+    }
+    unindex(batch, index_key.clone())?;
+    // A submission may need the verdict of its copy. The copy returns to the index after it.
+    if let Some(original) = &submission.extras.original
+        && batch.has(Table::Submissions, &keys::submission(original.submission))?
+    {
+        let key = [copies_of(original.submission), keys::submission(id)].concat();
+        batch
+            .writes
+            .insert(Table::Expiry.key(&key), Some(index_key));
+        return Ok(false);
+    }
+    for (key, index_key) in rows(batch, Table::Expiry, &copies_of(id))? {
+        batch.writes.insert(key, None);
+        batch.put_empty(Table::Expiry, index_key);
+    }
+    unindex(batch, Target::Outputs.key(&submission))?;
+    if let Some(outcome) = outcome {
+        batch.keep_result(&submission, generation, outcome)?;
+    }
+    if let Some(attempt) = attempt
+        && !batch.is_erased(&submission.tenant, &submission.user, submission.received_at)?
+    {
+        batch.keep_attempt(&submission, attempt)?;
+    }
+    delete(batch, id, &record).map(|()| true)
+}
+
+fn unindex(batch: &mut Batch<'_>, key: Vec<u8>) -> Result<(), StoreError> {
+    if batch.has(Table::Expiry, &key)? {
+        batch.remove(Table::Expiry, key);
+    }
+    Ok(())
+}
+
+/// Removes unreferenced artifacts and files left by a crash. None of them is being written, because
+/// the names were read before the batch began and only the store thread writes artifacts.
+pub(crate) fn sweep(
+    batch: &Batch<'_>,
+    artifacts: &Artifacts,
+    names: Vec<Found>,
+) -> Result<usize, StoreError> {
+    let mut removed = 0;
+    for name in names.into_iter().take_while(|_| artifacts.may_remove()) {
+        match name {
+            Found::Artifact(hash) if batch.names_artifact(&hash)? => continue,
+            Found::Artifact(hash) => artifacts.remove(&hash)?,
+            Found::Leftover(path) => artifacts.remove_leftover(path)?,
+        }
+        removed += 1;
+    }
+    Ok(removed)
+}
+
+fn is_pending(batch: &Batch<'_>, id: SubmissionId, seq: u64) -> Result<bool, StoreError> {
+    // A submission changed in this batch is left for the next pass, which sees all of its rows.
+    let is_written = |table: Table| {
+        let first = table.key(&keys::submission(id));
+        let mut written = batch.writes.range(first.clone()..);
+        written
+            .next()
+            .is_some_and(|(key, _)| key.starts_with(&first))
+    };
+    let tables = [Table::Submissions, Table::Judgements, Table::Amendments];
+    if tables.into_iter().any(is_written) {
+        return Ok(true);
+    }
+    let mut pending = batch.database.prefix(Table::Pending, &keys::submission(id));
+    Ok(pending.next().transpose()?.is_some() || batch.queued_row(id, seq)?.is_some())
+}
+
+fn delete(
+    batch: &mut Batch<'_>,
+    id: SubmissionId,
+    record: &SubmissionRecord,
+) -> Result<(), StoreError> {
+    let prefix = keys::submission(id);
+    batch.release(Batch::bodies_of(record))?;
+    batch.delete_judgements(&prefix)?;
+    for (key, value) in rows(batch, Table::Amendments, &prefix)? {
+        if let Some(row) = decode_among::<AmendmentRecord>("amendments", &value) {
+            delete_event(batch, row.seq)?;
+        }
+        batch.writes.insert(key, None);
+    }
+    delete_event(batch, record.seq)?;
+    for item in batch.database.prefix(Table::Topics, &prefix) {
+        let (key, _) = item?;
+        if let Some(seq) = keys::last_u64(&key) {
+            delete_event(batch, seq)?;
+        }
+        batch.remove(Table::Topics, key.to_vec());
+    }
+    batch.departed(id, record)?;
+    if let Some(key) = &record.idempotency_key {
+        let key = keys::idempotency(&record.tenant.as_str().into(), key);
+        // The key may refer to another submission, because both are kept if the log lost their
+        // order.
+        let stands_for = batch.value(Table::Idempotency, &key)?;
+        let stands_for =
+            stands_for.and_then(|value| decode_among::<IdempotencyRecord>("idempotency", &value));
+        if stands_for.is_none_or(|known| known.submission == *id.0.as_bytes()) {
+            batch.remove(Table::Idempotency, key);
+        }
+    }
+    if batch.has(Table::Notes, &prefix)? {
+        batch.remove(Table::Notes, prefix.clone());
+    }
+    batch.remove(Table::Submissions, prefix);
+    Ok(())
+}
+
+impl Batch<'_> {
+    /// Deletes the judgements whose keys begin with `prefix`, with their runs and the events of
+    /// their verdicts.
+    pub(crate) fn delete_judgements(&mut self, prefix: &[u8]) -> Result<(), StoreError> {
+        for (key, value) in rows(self, Table::Judgements, prefix)? {
+            if let Some(record) = decode_among::<JudgementRecord>("judgements", &value) {
+                self.release(judgement_bodies(&record))?;
+                delete_event(self, record.body.seq)?;
+            }
+            self.writes.insert(key, None);
+        }
+        for (key, value) in rows(self, Table::Runs, prefix)? {
+            if let Some(record) = decode_among::<RunEntry>("runs", &value) {
+                self.release(run_entry_bodies(&record))?;
+            }
+            self.writes.insert(key, None);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the rows with this prefix, by prefixed key and including the batch's writes.
+pub(crate) fn rows(
+    batch: &Batch<'_>,
+    table: Table,
+    prefix: &[u8],
+) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StoreError> {
+    let mut rows = BTreeMap::new();
+    for item in batch.database.prefix(table, prefix) {
+        let (key, value) = item?;
+        rows.insert(table.key(&key), value.to_vec());
+    }
+    let first = table.key(prefix);
+    let written = batch.writes.range(first.clone()..);
+    for (key, value) in written.take_while(|(key, _)| key.starts_with(&first)) {
+        match value {
+            Some(value) => rows.insert(key.clone(), value.clone()),
+            None => rows.remove(key),
+        };
+    }
+    Ok(rows)
+}
+
+/// Deletes the event with this sequence number, and its row if no other events remain in it.
+fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
+    const NIL: [u8; 16] = [0; 16];
+    let row = batch.database.from(Table::Events, &keys::event(seq)).next();
+    let Some((key, value)) = row.transpose()? else {
+        return Ok(());
+    };
+    let Some(last) = keys::last_u64(&key) else {
+        return Ok(());
+    };
+    if decode_among::<EventRecord>("events", &value).is_none() {
+        if last == seq {
+            batch.remove(Table::Events, key);
+        }
+        return Ok(());
+    }
+    // Read through the batch, which may already have deleted other events of this row.
+    let Some(mut record) = batch.read::<EventRecord>(Table::Events, &key)? else {
+        return Ok(());
+    };
+    if seq == last {
+        batch.release(entry_bodies(&record.entry))?;
+        record.entry.submission = NIL;
+    } else {
+        let back = usize::try_from(last - seq).unwrap_or(usize::MAX);
+        let Some(at) = record.before.len().checked_sub(back) else {
+            return Ok(());
+        };
+        record.before[at].submission = NIL;
+    }
+    if record.entry.submission == NIL
+        && record
+            .before
+            .iter()
+            .all(|grouped_event| grouped_event.submission == NIL)
+    {
+        batch.remove(Table::Events, key);
+        return Ok(());
+    }
+    batch.put(Table::Events, key, &record)
+}
+
+#[cfg(test)]
+mod tests {
+    use judging::ids::Timestamp;
+    use judging::verdicts::Verdict;
+
+    use super::super::database::Database;
+    use super::super::samples::{accepted, deletion, judged, submission};
+    use super::*;
+
+    /// Otherwise the verdict would remain forever without its submission.
+    #[test]
+    fn who_is_judged_in_a_commit_is_not_deleted_in_the_same_one() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
+        let all = || vec![deletion(submission(1, "user"), 1)];
+        for (event, deleted) in [(accepted(1), 0), (judged(1, Verdict::Ac), 0)] {
+            let seq = super::super::reads::applied(&database).expect("it reads");
+            let mut batch = Batch::new(&database, seq, Timestamp(7));
+            batch.apply(event).expect("it folds");
+            let retired = clean(&mut batch, all()).expect("it reads");
+            assert_eq!(retired, deleted);
+            batch.seal().expect("it seals");
+            database.commit(batch.writes).expect("it commits");
+        }
+        let mut batch = Batch::new(&database, 2, Timestamp(7));
+        let retired = clean(&mut batch, all()).expect("it reads");
+        assert_eq!(retired, 1);
+    }
+}

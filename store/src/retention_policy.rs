@@ -1,0 +1,211 @@
+//! Retention periods: the server's, and the exceptions for tenants.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
+
+use judging::ids::Timestamp;
+use judging::records::{RETENTION, SITE};
+use judging::submissions::Submission;
+use judging::units::{Span, parse_span};
+use serde::{Deserialize, Serialize};
+
+use crate::{Kind, Store, StoreError, Target};
+
+const BEGINNING: Timestamp = Timestamp(i64::MIN);
+
+pub(crate) const DAY_SECONDS: u64 = 86_400;
+
+/// Retention periods.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RetentionConfig {
+    /// How many days results are kept; 0 means forever.
+    pub keep_days: u32,
+    /// If not 0, replaces `keep_days` with this many seconds.
+    pub keep_seconds: u32,
+    /// How many days the results of contest submissions are kept; 0 means forever.
+    pub keep_contest_days: u32,
+    /// How many seconds outputs larger than 4 kB are kept; 0 means as long as their verdicts.
+    pub keep_output_seconds: u32,
+    /// The interval between two cleanup passes, in seconds.
+    pub every_seconds: u64,
+    /// Deletion needs a confirmation after the clock has jumped ahead, or the server was off, for
+    /// more than this many days; 0 means never.
+    pub max_clock_jump_days: u32,
+}
+
+impl Default for RetentionConfig {
+    fn default() -> Self {
+        Self {
+            keep_days: 7,
+            keep_seconds: 0,
+            keep_contest_days: 365,
+            keep_output_seconds: 86_400,
+            every_seconds: 600,
+            max_clock_jump_days: 3,
+        }
+    }
+}
+
+impl RetentionConfig {
+    pub(crate) fn periods(&self) -> Periods {
+        let practice = match self.keep_seconds {
+            0 => u64::from(self.keep_days) * DAY_SECONDS,
+            seconds => seconds.into(),
+        };
+        let contests = u64::from(self.keep_contest_days) * DAY_SECONDS;
+        [practice, contests, self.keep_output_seconds.into()].map(Period::of_seconds)
+    }
+}
+
+/// How long something is kept. It is written as `30d` or `forever`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Period {
+    /// For this time.
+    Limited(Span),
+    /// It is never deleted.
+    Forever,
+}
+
+impl Period {
+    /// Converts a configured number of seconds, where 0 means forever.
+    pub(crate) fn of_seconds(seconds: u64) -> Self {
+        match seconds {
+            0 => Self::Forever,
+            _ => Self::Limited(Span::secs(seconds)),
+        }
+    }
+
+    /// Returns the time before which everything has expired.
+    pub fn cutoff(self, now: Timestamp) -> Timestamp {
+        match self {
+            Self::Forever => BEGINNING,
+            Self::Limited(span) => {
+                let millis = i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX);
+                Timestamp(now.0.saturating_sub(millis))
+            }
+        }
+    }
+}
+
+impl fmt::Display for Period {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Limited(span) => span.fmt(f),
+            Self::Forever => f.write_str("forever"),
+        }
+    }
+}
+
+impl FromStr for Period {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text {
+            "forever" => Ok(Self::Forever),
+            _ => parse_span(text).map(Self::Limited),
+        }
+    }
+}
+
+impl TryFrom<String> for Period {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl From<Period> for String {
+    fn from(period: Period) -> Self {
+        period.to_string()
+    }
+}
+
+/// The periods of practice submissions and runs, of contest submissions, and of large outputs.
+pub type Periods<T = Period> = [T; 3];
+
+/// The names of the [`Periods`] in the keys of records, which are `TENANT/NAME`.
+pub const PERIOD_NAMES: Periods<&str> = ["practice", "contests", "outputs"];
+
+/// The part of the site record that says who owns the data from before the first account.
+#[derive(Clone, Debug, Deserialize)]
+struct Adoption {
+    since: Timestamp,
+    heir: String,
+}
+
+/// All retention periods.
+#[derive(Clone, Debug)]
+pub struct Policy {
+    /// The configured periods.
+    pub defaults: Periods,
+    /// The periods that are set for tenants.
+    pub tenants: BTreeMap<String, Periods<Option<Period>>>,
+    adoption: Option<Adoption>,
+}
+
+impl Policy {
+    /// Reads the periods of the tenants. One that cannot be parsed counts as forever.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn read(store: &Store, defaults: Periods) -> Result<Self, StoreError> {
+        let mut tenants = BTreeMap::<_, Periods<_>>::new();
+        for record in store.records(Some((RETENTION, "")))? {
+            if let Some((tenant, name)) = record.key.split_once('/')
+                && let Some(index) = PERIOD_NAMES.iter().position(|it| *it == name)
+                && !record.value.is_empty()
+            {
+                let period = serde_json::from_str(&record.value).unwrap_or(Period::Forever);
+                tenants.entry(tenant.to_owned()).or_default()[index] = Some(period);
+            }
+        }
+        let site = store.record(SITE, "")?;
+        Ok(Self {
+            defaults,
+            tenants,
+            adoption: site.and_then(|it| serde_json::from_str(&it.value).ok()),
+        })
+    }
+
+    fn period(&self, tenant: &str, kind: Kind) -> Period {
+        let own = self.tenants.get(tenant).and_then(|it| it[kind as usize]);
+        own.unwrap_or(self.defaults[kind as usize])
+    }
+
+    /// Returns the tenant whose periods apply to a submission. It is empty if there is none.
+    pub fn tenant_of<'a>(&'a self, submission: &'a Submission) -> &'a str {
+        match (submission.tenant.data_owner(), &self.adoption) {
+            ("", Some(adoption)) if submission.received_at < adoption.since => &adoption.heir,
+            (owner, _) => owner,
+        }
+    }
+
+    /// Whether the retention period of a submission has ended.
+    pub fn has_expired(&self, target: Target, submission: &Submission, now: Timestamp) -> bool {
+        let period = self.period(self.tenant_of(submission), target.kind_of(submission));
+        submission.received_at < period.cutoff(now)
+    }
+
+    /// Returns the times of an owner's data that has expired.
+    pub fn expired(&self, owner: &str, kind: Kind, now: Timestamp) -> Vec<Range<Timestamp>> {
+        let (mut ranges, mut from) = (Vec::new(), BEGINNING);
+        if let ("", Some(adoption)) = (owner, &self.adoption) {
+            from = adoption.since;
+            ranges.push(BEGINNING..self.period(&adoption.heir, kind).cutoff(now).min(from));
+        }
+        ranges.push(from..self.period(owner, kind).cutoff(now));
+        ranges
+    }
+
+    /// Returns the shortest period that applies to any tenant.
+    pub fn shortest(&self, target: Target) -> Period {
+        let tenants = self.tenants.keys().map(String::as_str).chain([""]);
+        let all = tenants.flat_map(|it| target.kinds().iter().map(|kind| self.period(it, *kind)));
+        all.min().unwrap_or(Period::Forever)
+    }
+}

@@ -1,0 +1,66 @@
+//! Checks free disk space. Judging an accepted submission needs more writes, so new submissions are
+//! refused before the disk is full.
+
+use std::io;
+use std::path::Path;
+
+/// The bytes reserved for the verdicts of accepted submissions, capped at a twentieth of the disk.
+pub const RESERVE: u64 = 128 << 20;
+
+/// The free space relative to the reserve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Room {
+    /// Too little to open a database, which must write before it can be read.
+    None,
+    /// Only enough to finish the accepted submissions.
+    Little,
+    /// Enough to accept new submissions.
+    Plenty,
+}
+
+/// Compares the free space on the disk of `dir` with `reserve`. A file system that reports nothing
+/// counts as having plenty.
+pub fn at(dir: &Path, reserve: u64) -> Room {
+    free_and_reserved(dir, reserve).map_or(Room::Plenty, |(free, reserved)| of(free, reserved))
+}
+
+/// Whether twice the server's reserve is left on the disk of `dir` after writing `bytes` to it.
+#[must_use]
+pub fn remains_after(dir: &Path, bytes: u64) -> bool {
+    free_and_reserved(dir, RESERVE).is_none_or(|(free, reserved)| free >= bytes + 2 * reserved)
+}
+
+fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
+    let disk = rustix::fs::statvfs(dir).ok()?;
+    let (free, whole) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
+    Some((free, reserve.min(whole / 20)))
+}
+
+fn of(free: u64, reserve: u64) -> Room {
+    if free < reserve / 4 {
+        Room::None
+    } else if free < reserve {
+        Room::Little
+    } else {
+        Room::Plenty
+    }
+}
+
+/// Whether the error is caused by a full disk or an exceeded disk quota.
+pub fn is_lacking(error: &io::Error) -> bool {
+    use io::ErrorKind::{QuotaExceeded, StorageFull};
+    matches!(error.kind(), StorageFull | QuotaExceeded)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn verdicts_have_a_reserve_that_submissions_do_not_take() {
+        assert_eq!(of(1 << 30, RESERVE), Room::Plenty);
+        assert_eq!(of(100 << 20, RESERVE), Room::Little);
+        assert_eq!(of(10 << 20, RESERVE), Room::None);
+        assert_eq!(of(0, 0), Room::Plenty, "without a reserve");
+    }
+}

@@ -1,0 +1,342 @@
+//! sled's log: the file `db`, which consists of numbered segments of checksummed messages.
+//!
+//! Segments are reused, so their order in the file differs from their order in the log. A position
+//! in the log is the segment's number times [`SEGMENT_BYTES`] plus the offset in the segment.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+/// The size of a segment.
+pub(crate) const SEGMENT_BYTES: u64 = 512 * 1024;
+const SEGMENT: usize = SEGMENT_BYTES as usize;
+const SEGMENT_HEADER: usize = 20;
+/// The longest message header. No message starts closer than this to the end of a segment.
+const MESSAGE_HEADER: usize = 32;
+/// The unit in which a disk fails to read.
+const BLOCK: usize = 4096;
+/// The reflected generator polynomial of CRC-32.
+const POLYNOMIAL: u32 = 0xEDB8_8320;
+
+/// What a message does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Replaces a page. A large one is a blob: the message names a file in `blobs/`.
+    Node { is_blob: bool },
+    /// Changes one row of a page.
+    Link { is_blob: bool },
+    /// Frees a page.
+    Free,
+    /// Pads the rest of the segment.
+    Padding,
+    /// Holds no rows.
+    Other,
+}
+
+impl Kind {
+    fn of(byte: u8) -> Option<Self> {
+        Some(match byte {
+            2 => Self::Padding,
+            4 => Self::Free,
+            8 | 9 => Self::Node { is_blob: byte == 9 },
+            10 | 11 => Self::Link {
+                is_blob: byte == 11,
+            },
+            1 | 3 | 5..=7 => Self::Other,
+            _ => return None,
+        })
+    }
+}
+
+/// One message of a segment.
+#[derive(Clone, Debug)]
+pub(super) struct Message {
+    pub(super) kind: Kind,
+    pub(super) page: u64,
+    segment: u64,
+    /// Where its header starts in the segment.
+    pub(super) start: usize,
+    pub(super) body: Range<usize>,
+    pub(super) state: State,
+}
+
+/// Whether a message matches its checksum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum State {
+    Intact,
+    /// One bit was wrong, and [`Contents::bytes`] has the corrected message.
+    Corrected,
+    /// Only its header is plausible.
+    Unreadable,
+}
+
+/// What a segment holds.
+pub(crate) struct Contents {
+    pub(crate) bytes: Vec<u8>,
+    pub(super) messages: Vec<Message>,
+    /// The first offset without an intact message, where sled stops reading the segment.
+    pub(crate) first_flaw: Option<usize>,
+    /// Whether something unreadable is followed by a readable message.
+    pub(super) has_gap: bool,
+    /// Whether the messages end before the segment does.
+    pub(super) is_cut_short: bool,
+}
+
+impl Contents {
+    /// Whether a message at or after this offset can be read.
+    pub(crate) fn has_message_from(&self, offset: usize) -> bool {
+        let mut messages = self.messages.iter();
+        messages.any(|it| it.start >= offset && it.state != State::Unreadable)
+    }
+}
+
+/// Where a segment is.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Segment {
+    pub(crate) offset: u64,
+    /// False if its header is damaged. sled ignores such a segment.
+    pub(crate) has_header: bool,
+}
+
+/// The segments of a database.
+pub(crate) struct Log {
+    dir: PathBuf,
+    file: Option<File>,
+    /// The size of the file.
+    pub(crate) bytes: u64,
+    /// The segments by their numbers.
+    pub(crate) segments: BTreeMap<u64, Segment>,
+    /// The highest position that a segment header declares to be on disk.
+    pub(crate) stable: u64,
+    /// The offsets of the parts of the file that belong to no segment.
+    pub(crate) blank_segments: Vec<u64>,
+}
+
+impl Log {
+    /// Reads the segment headers of the database in `dir`. A missing file is an empty log.
+    pub(crate) fn open(dir: &Path) -> io::Result<Self> {
+        let file = match File::open(dir.join("db")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            file => Some(file?),
+        };
+        let metadata = file.as_ref().map(File::metadata).transpose()?;
+        let mut log = Self {
+            dir: dir.to_owned(),
+            file,
+            bytes: metadata.map_or(0, |it| it.len()),
+            segments: BTreeMap::new(),
+            stable: 0,
+            blank_segments: Vec::new(),
+        };
+        for offset in (0..log.bytes).step_by(SEGMENT) {
+            let header = segment_header(&log.read(offset, SEGMENT_HEADER)?);
+            let segment = Segment {
+                offset,
+                has_header: header.is_some(),
+            };
+            if let Some((position, stable)) = header {
+                log.stable = log.stable.max(stable);
+                log.segments.insert(position / SEGMENT_BYTES, segment);
+                continue;
+            }
+            // Each message repeats the number of its segment.
+            let bytes = log.read(offset, SEGMENT)?;
+            match (SEGMENT_HEADER..used(&bytes)).find_map(|at| intact(&bytes, at, None)) {
+                Some(message) => drop(log.segments.entry(message.segment).or_insert(segment)),
+                None => log.blank_segments.push(offset),
+            }
+        }
+        Ok(log)
+    }
+
+    /// Reads a segment, and continues after damaged messages.
+    pub(crate) fn contents(&self, number: u64, at: Segment) -> io::Result<Contents> {
+        let mut bytes = self.read(at.offset, SEGMENT)?;
+        let mut first_flaw = (!at.has_header).then_some(0);
+        let (mut messages, mut at) = (Vec::new(), SEGMENT_HEADER);
+        let (mut has_gap, mut is_cut_short) = (false, false);
+        while at <= SEGMENT - MESSAGE_HEADER {
+            let next = intact(&bytes, at, Some(number)).or_else(|| {
+                first_flaw.get_or_insert(at);
+                correct_one_bit(&mut bytes, at, number).or_else(|| {
+                    let damaged = header(&bytes, at).filter(|it| it.segment == number);
+                    let declared_end = damaged.as_ref().map(|it| it.body.end);
+                    messages.extend(damaged);
+                    let mut starts = declared_end.into_iter().chain(at + 1..used(&bytes));
+                    starts.find_map(|start| intact(&bytes, start, Some(number)))
+                })
+            });
+            has_gap |= next.as_ref().is_some_and(|it| it.start > at);
+            is_cut_short = next.is_none();
+            let Some(message) = next.filter(|it| it.kind != Kind::Padding) else {
+                break;
+            };
+            at = message.body.end;
+            messages.push(message);
+        }
+        Ok(Contents {
+            bytes,
+            messages,
+            first_flaw,
+            has_gap,
+            is_cut_short,
+        })
+    }
+
+    /// Reads up to `length` bytes of the file. Blocks that the disk cannot read become zeros.
+    pub(super) fn read(&self, offset: u64, length: usize) -> io::Result<Vec<u8>> {
+        let available = usize::try_from(self.bytes.saturating_sub(offset)).unwrap_or(usize::MAX);
+        let mut bytes = vec![0; length.min(available)];
+        let Some(file) = &self.file else {
+            return Ok(bytes);
+        };
+        let is_bad_block = |error: &io::Error| error.raw_os_error() == Some(BAD_BLOCK);
+        match file.read_exact_at(&mut bytes, offset) {
+            Err(error) if is_bad_block(&error) => {
+                for (block, at) in bytes.chunks_mut(BLOCK).zip((offset..).step_by(BLOCK)) {
+                    if file.read_exact_at(block, at).is_err() {
+                        block.fill(0);
+                    }
+                }
+            }
+            result => result?,
+        }
+        Ok(bytes)
+    }
+
+    /// The content of the blob that a message body names.
+    pub(super) fn blob(&self, pointer: &[u8]) -> io::Result<Vec<u8>> {
+        let name = pointer.try_into().map(i64::from_le_bytes);
+        let name = name.map_err(|_| io::ErrorKind::InvalidData)?;
+        let mut bytes = fs::read(self.dir.join("blobs").join(name.to_string()))?;
+        // A checksum and the kind of the message precede the content.
+        if bytes.len() < 5 || crc32fast::hash(&bytes[4..]).to_le_bytes() != bytes[..4] {
+            return Err(io::ErrorKind::InvalidData.into());
+        }
+        Ok(bytes.split_off(5))
+    }
+}
+
+const BAD_BLOCK: i32 = rustix::io::Errno::IO.raw_os_error();
+
+/// The log position that sled's snapshot in `dir` summarises: 0 without a snapshot, and `None` if
+/// the snapshot is damaged. sled writes one when it opens a database, and reads the log from there.
+pub(crate) fn snapshot_position(dir: &Path) -> io::Result<Option<u64>> {
+    let entries = match fs::read_dir(dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Some(0)),
+        entries => entries?,
+    };
+    let mut newest = None;
+    for entry in entries {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if name.starts_with("snap.") && !name.ends_with(".generating") {
+            newest = newest.max(Some(name));
+        }
+    }
+    let Some(name) = newest else {
+        return Ok(Some(0));
+    };
+    let bytes = fs::read(dir.join(name))?;
+    // The content is followed by its length (8 bytes) and its checksum (4 bytes).
+    let (content, trailer) = bytes.split_at(bytes.len().saturating_sub(12));
+    let is_intact = trailer.get(8..) == Some(&crc32fast::hash(content).to_le_bytes()[..]);
+    let position = content.first_chunk().filter(|_| is_intact);
+    Ok(position.map(|it| u64::from_le_bytes(*it).saturating_sub(1)))
+}
+
+/// The length of a segment without the blocks of zeros at its end, in which no message starts.
+fn used(bytes: &[u8]) -> usize {
+    let last = bytes
+        .chunks(BLOCK)
+        .rposition(|it| it != &[0; BLOCK][..it.len()]);
+    last.map_or(0, |last| bytes.len().min((last + 1) * BLOCK))
+}
+
+/// The position of a segment and the stable position that its header declares.
+fn segment_header(bytes: &[u8]) -> Option<(u64, u64)> {
+    let (checksum, fields) = bytes.split_first_chunk()?;
+    if u32::from_le_bytes(*checksum) != !crc32fast::hash(fields) {
+        return None;
+    }
+    let field = |bytes: &[u8; 8]| u64::try_from(i64::from_le_bytes(*bytes) ^ i64::MAX).unwrap_or(0);
+    Some((field(fields.first_chunk()?), field(fields.last_chunk()?)))
+}
+
+/// Parses a message header without verifying the checksum.
+fn header(bytes: &[u8], start: usize) -> Option<Message> {
+    let kind = Kind::of(*bytes.get(start + 4)?)?;
+    let mut rest = &bytes[start + 5..];
+    let length = usize::try_from(varint(&mut rest)?).ok()?;
+    let (segment, page) = (varint(&mut rest)?, varint(&mut rest)?);
+    let body = bytes.len() - rest.len();
+    (length <= rest.len()).then(|| Message {
+        kind,
+        page,
+        segment,
+        start,
+        body: body..body + length,
+        state: State::Unreadable,
+    })
+}
+
+/// The message at this offset, if it matches its checksum and belongs to the segment.
+fn intact(bytes: &[u8], start: usize, segment: Option<u64>) -> Option<Message> {
+    let message = header(bytes, start).filter(|it| segment.is_none_or(|own| own == it.segment))?;
+    (checksum_difference(bytes, &message) == 0).then_some(Message {
+        state: State::Intact,
+        ..message
+    })
+}
+
+/// The stored checksum XOR the computed one, which covers the body and then the header.
+fn checksum_difference(bytes: &[u8], message: &Message) -> u32 {
+    let mut hasher = crc32fast::Hasher::new();
+    hasher.update(&bytes[message.body.clone()]);
+    hasher.update(&bytes[message.start + 4..message.body.start]);
+    let stored = bytes[message.start..].first_chunk().copied();
+    u32::from_le_bytes(stored.unwrap_or_default()) ^ !hasher.finalize()
+}
+
+/// Corrects the message at `start` in place if exactly one of its bits is wrong.
+fn correct_one_bit(bytes: &mut [u8], start: usize, segment: u64) -> Option<Message> {
+    let in_body = header(bytes, start).and_then(|message| wrong_bit_in_body(bytes, &message));
+    let in_header = start * 8..(start + MESSAGE_HEADER).min(bytes.len()) * 8;
+    in_body.into_iter().chain(in_header).find_map(|bit| {
+        bytes[bit / 8] ^= 1 << (bit % 8);
+        let Some(message) = intact(bytes, start, Some(segment)) else {
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            return None;
+        };
+        Some(Message {
+            state: State::Corrected,
+            ..message
+        })
+    })
+}
+
+/// A CRC is linear: the difference that one wrong bit causes depends only on the bit's distance
+/// from the end of the checksummed data.
+fn wrong_bit_in_body(bytes: &[u8], message: &Message) -> Option<usize> {
+    let difference = checksum_difference(bytes, message);
+    let step = |crc: &u32| Some((crc >> 1) ^ if crc & 1 == 1 { POLYNOMIAL } else { 0 });
+    let header_bits = (message.body.start - message.start - 4) * 8;
+    let differences = std::iter::successors(Some(POLYNOMIAL), step).skip(header_bits);
+    let bits = (message.body.start * 8..message.body.end * 8).rev();
+    let found = bits.zip(differences).find(|(_, it)| *it == difference);
+    found.map(|(bit, _)| bit)
+}
+
+/// Reads one of sled's variable-length integers.
+pub(super) fn varint(rest: &mut &[u8]) -> Option<u64> {
+    let first = *rest.split_off_first()?;
+    let mut next = || rest.split_off_first().map(|byte| u64::from(*byte));
+    match first {
+        0..=240 => Some(first.into()),
+        241..=248 => Some(240 + 256 * u64::from(first - 241) + next()?),
+        249 => Some(2288 + 256 * next()? + next()?),
+        _ => (0..first - 247).try_fold(0, |value, byte| Some(value | next()? << (8 * byte))),
+    }
+}

@@ -1,0 +1,307 @@
+//! The store thread: group commit, durability and publication.
+//!
+//! A batch consists of the requests queued when the previous batch finishes, up to 100 records and
+//! 128 kB. The thread only waits for more under heavy load. An idle store therefore responds after
+//! one fdatasync, and a busy one shares it between requests.
+//!
+//! Each batch syncs its artifacts, writes the transaction, flushes and calls fdatasync, becomes
+//! visible to readers, sends the replies, and wakes the followers of the log, in that order.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use judging::events::{Event, Sequenced};
+use judging::ids::ContentHash;
+use judging::records::{DECISION, WORKSPACE};
+use supervision::Heartbeat;
+use tokio::sync::oneshot;
+
+use super::database::Database;
+use super::fold::Batch;
+use super::intake::Taken;
+use super::news::{WakeSchedule, reach, records_changed, wake};
+use super::reads::applied;
+use super::requests::Request;
+use super::rush::{LINGER, LoadEstimate};
+use super::{Shared, StoreError, arrivals, replica, retention, snapshot};
+use crate::error::in_full;
+use crate::event_log::LogError;
+use crate::room::{self, Room};
+
+/// Maximum number of records per group commit.
+const MAX_RECORDS: usize = 100;
+/// Maximum bytes per group commit. sled can hang permanently on a deep queue of unflushed writes.
+const MAX_BYTES: usize = 128 * 1024;
+/// How long the thread waits for requests before it counts as idle.
+const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
+/// The heartbeat interval of an idle thread: two heartbeats per check of the root supervisor.
+const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The body of the store thread. Returns when the store is closed.
+///
+/// # Panics
+/// When the database fails. The supervisor then calls this again, and the database is reopened.
+pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
+    if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
+        return;
+    }
+    // Every reply waits for this thread, and the clients it has just replied to would otherwise
+    // compete with it for the CPU.
+    if let Err(error) = (shared.config.raise_priority)() {
+        tracing::debug!(%error, "failed to raise the store thread's scheduling priority");
+    }
+    let (mut news, mut rush) = (WakeSchedule::default(), LoadEstimate::default());
+    let mut is_idle = false;
+    loop {
+        beat.tick();
+        let has_room = room(shared) == Room::Plenty;
+        shared.has_room.store(has_room, Ordering::Relaxed);
+        if let Some(wanted) = rush.wanted() {
+            rush.got(shared.intake.await_many(wanted, LINGER));
+        }
+        let usual = if std::mem::take(&mut is_idle) {
+            IDLE_HEARTBEAT_INTERVAL
+        } else {
+            IDLE_TIMEOUT
+        };
+        let max_wait = news.max_wait().unwrap_or(usual);
+        match shared.intake.take(MAX_RECORDS, MAX_BYTES, max_wait) {
+            Taken::Requests(mut requests) => {
+                if let Some(Request::Snapshot { snapshot, reply }) =
+                    requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
+                {
+                    snapshot::answer(shared, snapshot, reply, beat);
+                }
+                let group = requests.len();
+                let committed = commit(shared, requests, &mut rush);
+                let has_events = or_fail(shared, "group commit", committed);
+                if news.is_due(has_events, group) {
+                    wake(shared);
+                }
+                or_fail(shared, "settling", settle(shared, false));
+            }
+            Taken::Nothing if news.is_due(false, 0) => wake(shared),
+            // Settling when idle frees memory and makes the next start fast.
+            Taken::Nothing => {
+                or_fail(shared, "settling", settle(shared, true));
+                // Check a full disk more often.
+                is_idle = has_room;
+            }
+            Taken::Closed => {
+                if let Err(error) = settle(shared, true) {
+                    let error = in_full(&error);
+                    tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
+                }
+                return;
+            }
+        }
+    }
+}
+
+/// # Panics
+/// When the database failed.
+fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
+    done.unwrap_or_else(|error| {
+        let error = shared.stop_if_damaged(error);
+        let is_full = error.is_disk_full();
+        shared.ran_full.store(is_full, Ordering::Relaxed);
+        panic!("{what} failed: {}", in_full(&error));
+    })
+}
+
+/// Moves commits from the redo files into sled: all of them, or in the background if enough have
+/// accumulated.
+fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
+    shared.with(|database| {
+        if all {
+            database.settle()
+        } else {
+            database.settle_when_due(shared.config.redo_bytes)
+        }
+    })
+}
+
+fn room(shared: &Shared) -> Room {
+    room::at(&shared.config.dir, shared.config.reserve_bytes)
+}
+
+/// A reply that is held back until the commit is durable.
+enum PendingReply {
+    Append(oneshot::Sender<Result<u64, LogError>>, u64),
+    Replicate(super::requests::Reply, Vec<super::requests::Folded>),
+    Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
+    Clean(oneshot::Sender<Result<usize, LogError>>, usize),
+}
+
+impl PendingReply {
+    /// Sends the reply. The caller may have stopped waiting.
+    fn give(self) {
+        match self {
+            Self::Append(reply, seq) => drop(reply.send(Ok(seq))),
+            Self::Replicate(reply, folded) => reply(folded),
+            Self::Sweep(reply, removed) => drop(reply.send(Ok(removed))),
+            Self::Clean(reply, deleted) => drop(reply.send(Ok(deleted))),
+        }
+    }
+}
+
+fn commit(
+    shared: &Shared,
+    requests: Vec<Request>,
+    rush: &mut LoadEstimate,
+) -> Result<bool, StoreError> {
+    let began = Instant::now();
+    let guard = shared.database.read();
+    let database = guard.as_ref().ok_or(StoreError::NotOpen)?;
+    let faults = shared.supervision.faults();
+    let mut batch = Batch::new(database, *shared.durable.borrow(), shared.clock.now());
+    batch.concealed = std::mem::take(&mut shared.concealed.lock());
+    let (mut events, mut replies) = (Vec::new(), Vec::with_capacity(requests.len()));
+    for request in requests {
+        match request {
+            Request::Append {
+                events: appended,
+                reply,
+            } => {
+                for event in appended {
+                    events.extend(batch.apply(event)?);
+                }
+                replies.push(PendingReply::Append(reply, batch.seq));
+            }
+            Request::Replicate { replication, reply } => {
+                let folded = replica::replicate(&mut batch, replication, &mut events)?;
+                replies.push(PendingReply::Replicate(reply, folded));
+            }
+            Request::Snapshot { reply, .. } => {
+                // A snapshot request is alone in its group and was already handled.
+                drop(reply);
+            }
+            Request::Clean { steps, reply } => {
+                let deleted = retention::clean(&mut batch, steps)?;
+                replies.push(PendingReply::Clean(reply, deleted));
+            }
+            Request::Sweep { names, reply } => {
+                let removed = retention::sweep(&batch, &shared.artifacts, names)?;
+                replies.push(PendingReply::Sweep(reply, removed));
+            }
+        }
+    }
+    if !batch.writes.is_empty() {
+        batch.seal()?;
+        faults.point("store.before_artifacts");
+        write_artifacts(shared, &batch)?;
+        faults.point("store.before_commit");
+        database.write(&mut batch.writes)?;
+        faults.point("store.before_sync");
+        database.publish(std::mem::take(&mut batch.writes))?;
+        faults.point("store.before_publish");
+        remove_orphans(shared, &batch.orphans)?;
+    }
+    metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
+    metrics::histogram!("gavel_store_batch_appends").record(replies.len() as f64);
+    metrics::counter!("gavel_events_total").increment(events.len() as u64);
+    super::verdict_metrics::record(&events);
+    *shared.concealed.lock() = batch.concealed;
+    // A decision can release the jobs of a paused problem.
+    let has_decisions = batch.journaled.iter().any(|(kind, _)| *kind == DECISION);
+    let workspaces = batch.journaled.extract_if(.., |it| it.0 == WORKSPACE);
+    shared.workspace_journal.add(workspaces.collect());
+    if batch.changes_records || batch.adds_results {
+        records_changed(shared, (!batch.adds_results).then_some(batch.journaled));
+    }
+    show(shared, &events);
+    rush.saw(replies.len() + shared.intake.len());
+    // Reply before waking the followers, because clients are waiting and there may be few CPUs.
+    replies.into_iter().for_each(PendingReply::give);
+    Ok(has_decisions || !events.is_empty())
+}
+
+fn write_artifacts(shared: &Shared, batch: &Batch<'_>) -> Result<(), StoreError> {
+    let artifacts = &shared.artifacts;
+    let evicted = batch.reused.iter().filter(|it| !artifacts.reuse(it.0));
+    artifacts.write(batch.artifacts.iter().chain(evicted))
+}
+
+/// Removes artifacts without a reference. An upcoming event may refer to a recently stored one. If
+/// none does, the janitor removes it later.
+fn remove_orphans(shared: &Shared, orphans: &[ContentHash]) -> Result<(), StoreError> {
+    for orphan in orphans {
+        shared.artifacts.release(orphan, shared.kept.has(orphan))?;
+    }
+    Ok(())
+}
+
+/// Makes durable events visible to readers.
+fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
+    let Some(last) = events.last() else { return };
+    shared.recent.push(events);
+    for event in events {
+        shared.excuses.heard(&event.event);
+        if let Event::Judged(report) = &event.event {
+            shared.begun_elsewhere.ended(report.judgement);
+        }
+    }
+    reach(shared, last.seq);
+}
+
+/// Reopens the database after a failure. If the disk was full, waits for free space first, because
+/// opening writes. Returns false if the store is damaged or was closed meanwhile.
+fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
+    let mut is_logged = false;
+    while !shared.intake.is_closed() {
+        beat.tick();
+        if shared.is_damaged.load(Ordering::Relaxed) {
+            refuse_everything(shared);
+            break;
+        }
+        if !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None {
+            match reopen(shared).map_err(|error| shared.stop_if_damaged(error)) {
+                Ok(()) => return true,
+                Err(StoreError::Damaged { .. }) => continue,
+                Err(error) if error.is_disk_full() => {
+                    shared.ran_full.store(true, Ordering::Relaxed)
+                }
+                Err(error) => panic!("failed to reopen the database: {}", in_full(&error)),
+            }
+        }
+        shared.has_room.store(false, Ordering::Relaxed);
+        if !std::mem::replace(&mut is_logged, true) {
+            tracing::error!("the disk is full: the store is closed until there is room");
+        }
+        std::thread::sleep(IDLE_TIMEOUT);
+    }
+    false
+}
+
+/// Fails all queued and future requests.
+fn refuse_everything(shared: &Shared) {
+    shared.intake.close();
+    while let Taken::Requests(_) = shared.intake.take(MAX_RECORDS, MAX_BYTES, Duration::ZERO) {}
+}
+
+/// Reopens the database after a failure. Events beyond the published end are durable now, so they
+/// are published.
+fn reopen(shared: &Shared) -> Result<(), StoreError> {
+    let mut slot = shared.database.write();
+    let old = slot.take();
+    if std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| drop(old))).is_err() {
+        tracing::error!("the failed database panicked while it was closed");
+    }
+    super::compaction::files::install(&shared.config.dir, &|_| {})?;
+    let dir = shared.config.dir.join("store");
+    let opened = Database::open(&dir, shared.config.cache_bytes)?;
+    arrivals::complete(&opened)?;
+    let newest = applied(&opened)?;
+    opened.sync()?;
+    let database = slot.insert(opened);
+    let published = *shared.durable.borrow();
+    tracing::warn!(newest, published, "the store was opened again");
+    let missed = super::reads::events(database, &shared.artifacts, published, newest, usize::MAX)?;
+    drop(slot);
+    shared.recent.clear();
+    records_changed(shared, None);
+    show(shared, &missed);
+    wake(shared);
+    Ok(())
+}

@@ -1,0 +1,5 @@
+//! The jury's work: evidence, decisions and rejudgings.
+
+pub(crate) mod decisions;
+pub(crate) mod evidence;
+pub(crate) mod rejudging;

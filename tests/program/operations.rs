@@ -1,0 +1,18 @@
+//! Operating a server: its status, backups, maintenance and audit log.
+
+pub(crate) mod backends;
+pub(crate) mod body_memory;
+pub(crate) mod connections;
+pub(crate) mod crash;
+pub(crate) mod data;
+pub(crate) mod environments;
+pub(crate) mod every_backend;
+pub(crate) mod full_disk;
+pub(crate) mod monitoring;
+pub(crate) mod panics;
+pub(crate) mod pools;
+pub(crate) mod released;
+pub(crate) mod restarting;
+pub(crate) mod retention;
+pub(crate) mod serving;
+pub(crate) mod starting;

@@ -1,0 +1,85 @@
+//! When the disk is full, accepted submissions are judged, new ones are refused and reads still
+//! work. The server recovers when space is freed.
+
+use std::fs;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::common::disk::Disk;
+use crate::common::http::{Response, get, post};
+use crate::common::packages;
+use crate::common::server::{Options, Server};
+use crate::common::waiting::{until, within};
+
+const SUBMISSIONS: &str = "/api/v1/submissions";
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+fn submit(server: &Server, source: &str) -> Response {
+    let body = json!({"problem": "sum", "language": "python3", "source": source});
+    post(server.url(), SUBMISSIONS, &body, &[])
+}
+
+fn judged(server: &Server, accepted: &Response) {
+    assert_eq!(accepted.status, 202, "{accepted:?}");
+    let path = format!("{SUBMISSIONS}/{}", accepted.json()["id"].as_str().unwrap());
+    let mut last = Value::Null;
+    within("its verdict", WAIT_TIMEOUT, || {
+        let response = get(server.url(), &path);
+        last = if response.status == 200 {
+            response.json()["verdict"].clone()
+        } else {
+            Value::Null
+        };
+        !last.is_null()
+    });
+    assert_eq!(last, "AC");
+}
+
+#[test]
+fn a_disk_that_fills_up_loses_nothing() {
+    let disk = Disk::new(96);
+    let problems = tempfile::tempdir().unwrap();
+    packages::sum(problems.path());
+    let options = Options {
+        problems: vec![problems.path().to_owned()],
+        data: Some(disk.path().join("data")),
+        ..Options::default()
+    };
+    let mut server = Server::start(options.with("admission.user_bucket.burst=1000"));
+    let sum = "import time\ntime.sleep(1)\nprint(sum(map(int, input().split())))\n";
+    let early = submit(&server, sum);
+    disk.fill(3 << 20);
+    let refused = || submit(&server, "print(1)").status == 503;
+    until("nothing new is taken", refused);
+    submit(&server, "print(1)").refused(503, "store_full");
+    judged(&server, &early);
+    // Now neither verdicts nor compiled programs have room.
+    fs::remove_file(disk.filler()).unwrap();
+    let other = format!("# not compiled before\n{sum}");
+    let mut late = submit(&server, &other);
+    within("there is room", WAIT_TIMEOUT, || {
+        late = submit(&server, &other);
+        late.status == 202
+    });
+    disk.fill(0);
+    std::thread::sleep(Duration::from_secs(4));
+    assert_eq!(get(server.url(), "/healthz").status, 200);
+    fs::remove_file(disk.filler()).unwrap();
+    judged(&server, &late);
+    within("it takes more", WAIT_TIMEOUT, || {
+        submit(&server, sum).status == 202
+    });
+    assert!(server.terminate().success());
+    // A server that starts on a full disk waits and corrupts nothing.
+    disk.fill(0);
+    let filler = disk.filler();
+    let room = std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_secs(3));
+        fs::remove_file(filler).unwrap();
+    });
+    server.start_again();
+    room.join().unwrap();
+    judged(&server, &late);
+    judged(&server, &early);
+}

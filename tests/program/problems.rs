@@ -1,0 +1,14 @@
+//! Problems: uploads, imports, edits, versions and statements.
+
+pub(crate) mod bad_packages;
+pub(crate) mod built_in;
+pub(crate) mod conventions;
+pub(crate) mod formats;
+pub(crate) mod functions;
+pub(crate) mod of_tenants;
+pub(crate) mod plain_folders;
+pub(crate) mod problem_imports;
+pub(crate) mod statements;
+pub(crate) mod subtasks;
+pub(crate) mod uploads;
+pub(crate) mod verify;

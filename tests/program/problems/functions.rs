@@ -1,0 +1,171 @@
+//! Function problems: uploads, `gavel verify`, checkers, and what is refused. `languages.rs` has
+//! the solutions in every language.
+
+mod languages;
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::common::functions::identity;
+use crate::common::http::{post, post_bytes};
+use crate::common::packages::zipped;
+use crate::common::server::{GAVEL, Options, Server};
+use crate::submissions::answers::{judged, judged_within};
+
+fn serve(dir: &Path) -> Server {
+    Server::start(Options {
+        problems: vec![dir.to_owned()],
+        ..Options::default()
+    })
+}
+
+/// A Python solution of [`identity`] with this body.
+fn python(body: &str) -> String {
+    format!("class Solution:\n    def sameValue(self, value):\n        {body}\n")
+}
+
+fn judge(server: &Server, problem: &str, language: &str, source: &str) -> Value {
+    let body = json!({"problem": problem, "language": language, "source": source});
+    // An emulated virtual machine may have to test the language first.
+    judged_within(server, &body, Duration::from_secs(400))
+}
+
+/// Asserts the verdict, and that the text at `pointer` contains `expected`.
+#[track_caller]
+fn check(done: &Value, verdict: &str, pointer: &str, expected: &str) {
+    assert_eq!(done["verdict"], verdict, "{done:#}");
+    let text = done.pointer(pointer).and_then(Value::as_str);
+    let is_there = text.is_some_and(|text| text.contains(expected));
+    assert!(is_there, "{pointer} lacks {expected:?}: {done:#}");
+}
+
+fn write(root: &Path, path: &str, content: &str) {
+    let path = root.join(path);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, content).unwrap();
+}
+
+#[test]
+fn only_a_returned_value_of_the_right_type_counts() {
+    let dir = tempfile::tempdir().unwrap();
+    identity(dir.path(), "same", "int[]", &["[1]", "[77]"]);
+    let server = serve(dir.path());
+    let run = |body| judge(&server, "same", "python3", &python(body));
+    let printed = run("print(value); print('GAVEL_MARKER', value); exit(0)");
+    check(&printed, "WA", "/runs/0/message", "before the function");
+    let float = run("return [1] if value == [1] else [77.0]");
+    check(&float, "WA", "/runs/1/message", "is not of type int[]");
+    check(&float, "WA", "/runs/1/judgeMessage", "integer, found 77.0");
+    let secret = &float["runs"][1];
+    assert!(!secret["message"].to_string().contains("77"), "{secret}");
+    assert!(secret["returnValue"].is_null(), "{secret}");
+    check(&run("pass"), "WA", "/runs/0/returnValue", "null");
+    let misnamed = judge(&server, "same", "python3", "def sameValue(value): pass");
+    check(&misnamed, "RTE", "/runs/0/stderr", "the class Solution");
+}
+
+#[test]
+fn the_same_source_is_compiled_for_each_signature() {
+    let dir = tempfile::tempdir().unwrap();
+    identity(dir.path(), "long", "long", &["9007199254740993"]);
+    identity(dir.path(), "text", "string", &["\"a\""]);
+    let server = serve(dir.path());
+    for (problem, cached) in [("long", false), ("text", false), ("long", true)] {
+        let done = judge(&server, problem, "js", "const sameValue = (it) => it;");
+        assert_eq!(done["verdict"], "AC", "{done:#}");
+        assert_eq!(done["compile"]["cached"], cached, "{done:#}");
+    }
+}
+
+#[test]
+fn expected_values_are_not_in_the_sandbox() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = identity(dir.path(), "same", "string", &["\"argument\""]);
+    write(&root, "data/sample/0.ans", "\"expected-4711\"");
+    let body = "import os, glob; paths = glob.glob('/box/*') + glob.glob('/tmp/*'); \
+        print(os.environ, sys.argv, [open(it).read() for it in paths if os.path.isfile(it)]); \
+        return value";
+    let done = judge(&serve(dir.path()), "same", "python3", &python(body));
+    check(&done, "WA", "/runs/0/judgeMessage", "expected-4711");
+    check(&done, "WA", "/runs/0/stdout", "def new_module");
+    assert!(!done["runs"][0]["stdout"].to_string().contains("-4711"));
+}
+
+#[test]
+fn a_checker_gets_the_returned_value_as_json() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = identity(dir.path(), "any", "int[]", &["[1, 2, 3]"]);
+    write(&root, "problem.yaml", "name: Any\nvalidation: custom\n");
+    let checker = "import json, sys\n[wanted] = json.load(open(sys.argv[1]))\n\
+        sys.exit(42 if sorted(json.load(sys.stdin)) == wanted else 43)\n";
+    write(&root, "output_validators/any_order.py", checker);
+    let server = serve(dir.path());
+    let run = |body| judge(&server, "any", "python3", &python(body));
+    let reversed = run("print('debug'); return value[::-1]");
+    check(&reversed, "AC", "/runs/0/returnValue", "[3,2,1]");
+    check(&run("return [1]"), "WA", "/runs/0/returnValue", "[1]");
+    check(&run("return 'text'"), "WA", "/runs/0/message", "int[]");
+}
+
+#[test]
+fn unsuitable_submissions_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    identity(dir.path(), "same", "int", &["1"]);
+    let server = serve(dir.path());
+    let body = json!({"problem": "same", "language": "bash", "source": "echo 1"});
+    let refused = post(server.url(), "/api/v1/submissions", &body, &[]);
+    let text = refused.json().to_string();
+    assert_eq!(refused.status, 422, "{text}");
+    for expected in ["language_unavailable", "function problem", "python3"] {
+        assert!(text.contains(expected), "{text}");
+    }
+    let files = ["a.py", "b.py"].map(|name| json!({"name": name, "content": "pass"}));
+    let body = json!({"problem": "same", "language": "python3", "files": files});
+    let done = judged(&server, &body);
+    check(&done, "CE", "/compile/message", "one source file, not 2");
+}
+
+#[test]
+fn a_testcase_that_breaks_the_signature_is_the_fault_of_the_package() {
+    const ERROR: &str = "same/data/secret/1.in: argument 1 (value): at [1]: expected a 32-bit";
+    let dir = tempfile::tempdir().unwrap();
+    let root = identity(dir.path(), "same", "int[]", &["[1]", "[1, \"2\"]"]);
+    let server = serve(dir.path());
+    let (path, archive) = ("/api/v1/problems?id=same", zipped(&root, ""));
+    let refused = post_bytes(server.url(), path, &archive, "application/zip", &[]);
+    assert_eq!(refused.status, 422, "{refused:?}");
+    assert!(refused.json().to_string().contains(ERROR), "{refused:?}");
+    let done = judge(&server, "same", "python3", &python("return [sum(value)]"));
+    check(&done, "JE", "/runs/1/judgeMessage", ERROR);
+}
+
+#[test]
+fn verify_judges_the_jury_solutions_and_checks_the_testcases() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = identity(dir.path(), "same", "int", &["1", "2"]);
+    // The time limit is measured with the accepted solution.
+    fs::remove_file(root.join(".timelimit")).unwrap();
+    for (name, body) in [("accepted", "return value"), ("wrong_answer", "return 1")] {
+        write(&root, &format!("submissions/{name}/a.py"), &python(body));
+    }
+    let verify = || {
+        let mut command = Command::new(GAVEL);
+        command.arg("verify").arg(&root);
+        let output = command.env("XDG_CACHE_HOME", dir.path()).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.code(), text)
+    };
+    let (code, text) = verify();
+    assert_eq!(code, Some(0), "{text}");
+    assert!(text.contains("wrong_answer/a.py"), "{text}");
+    write(&root, ".timelimit", "10");
+    write(&root, "data/secret/1.in", "[]");
+    let (code, text) = verify();
+    assert_eq!(code, Some(1), "{text}");
+    let expected = "same/data/secret/1.in: argument 1 (value) is missing";
+    assert!(text.contains(expected), "{text}");
+}

@@ -1,0 +1,13 @@
+//! Submissions: accepting, reading, following and cancelling them.
+
+pub(crate) mod answers;
+pub(crate) mod bad_input;
+pub(crate) mod cancelling;
+pub(crate) mod communication;
+pub(crate) mod fork_server;
+pub(crate) mod languages;
+pub(crate) mod named_files;
+pub(crate) mod newcomer;
+pub(crate) mod samples;
+pub(crate) mod sessions;
+pub(crate) mod warm;

@@ -1,0 +1,108 @@
+//! Where the fork server is used.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use judging::ids::Timestamp;
+use judging::times::format_time;
+use serde_json::{Value, json};
+
+use super::{finished, server};
+use crate::common::http::{ask, post};
+use crate::common::server::GAVEL;
+use crate::common::waiting::until;
+use crate::submissions::answers::judged;
+
+/// Prints whether it was forked: only a parent is started without `-E`.
+const IS_FORKED: &str = "import sys\nprint('-E' not in sys.orig_argv)\n";
+
+#[test]
+fn problems_contests_and_repeated_requests_enable_it() {
+    let server = server("runs");
+    let send = |line: &str, body: Value| {
+        let response = ask(server.url(), line, &[], &body);
+        assert!(response.status < 300, "{response:?}");
+        response.json()
+    };
+    let verdict = |mut body: Value| {
+        body["problem"] = json!("p");
+        body["language"] = json!("python3");
+        body["source"] = json!(IS_FORKED);
+        judged(&server, &body)["verdict"].clone()
+    };
+    let testcases = vec![json!({"input": "1\n", "output": "True\n"}); 40];
+    let problem = json!({"id": "p", "name": "P", "timeLimitMs": 5000, "testcases": testcases});
+    send("POST /api/v1/problems", problem);
+    assert_eq!(verdict(json!({})), "WA");
+    for (is_on, expected) in [(true, "AC"), (false, "WA")] {
+        send("PATCH /api/v1/problems/p", json!({"forkServer": is_on}));
+        assert_eq!(verdict(json!({})), expected);
+    }
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    let [start, end] = [-1, 1].map(|hours| format_time(Timestamp(now + hours * 3_600_000)));
+    let contest = json!({"name": "C", "startTime": start, "endTime": end, "forkServer": true,
+        "problems": [{"id": "p"}], "teams": [{"id": "t", "name": "T"}]});
+    let contest = send("POST /api/v1/contests", contest);
+    assert_eq!(contest["forkServer"], true);
+    assert_eq!(
+        verdict(json!({"contest": contest["id"], "team": "t"})),
+        "AC"
+    );
+
+    let body = json!({"language": "python3", "source": IS_FORKED});
+    let create = || post(server.url(), "/api/v1/runs", &body, &[]).json();
+    assert_eq!(finished(&server, &create())["stdout"], "False\n");
+    until("a repeated request is forked", || {
+        let [_, second] = [create(), create()];
+        finished(&server, &second)["stdout"] == "True\n"
+    });
+}
+
+mod jury {
+    use super::*;
+
+    /// Returns the verdict of each bundled jury solution in Python.
+    fn jury_verdicts(policy: &str, cache: &std::path::Path) -> BTreeMap<String, Value> {
+        let problems = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/problems"));
+        let problems = problems.unwrap().map(|it| it.unwrap().path());
+        let output = Command::new(GAVEL)
+            .args([
+                "verify",
+                "--json",
+                "--skip-input-validators",
+                "--language",
+                "python3",
+            ])
+            .args(problems.filter(|it| it.is_dir()))
+            .env("XDG_CACHE_HOME", cache)
+            // Without PyPy, which would get a second try.
+            .env("GAVEL_LANGUAGES_ONLY", "python3,c,cpp")
+            .env("GAVEL_JUDGING_FORK_SERVER", policy)
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let lines = text
+            .lines()
+            .map(|it| serde_json::from_str::<Value>(it).unwrap());
+        lines
+            .filter(|it| it["language"] == "python3" && it["skipped"] == false)
+            // Its verdict is random.
+            .filter(|it| it["submission"] != "mixed/coin.py")
+            .map(|it| {
+                (
+                    format!("{} {}", it["problem"], it["submission"]),
+                    it["verdict"].clone(),
+                )
+            })
+            .collect()
+    }
+
+    #[test]
+    fn jury_solutions_get_the_same_verdicts_forked() {
+        let cache = tempfile::tempdir().unwrap();
+        let [on, off] = ["always", "never"].map(|policy| jury_verdicts(policy, cache.path()));
+        assert!(off.len() > 100, "{off:?}");
+        let differing = off.iter().filter(|(name, it)| on.get(*name) != Some(it));
+        assert_eq!(differing.collect::<Vec<_>>(), [], "{on:?}");
+    }
+}

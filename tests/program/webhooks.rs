@@ -1,0 +1,224 @@
+//! Webhooks against receivers that misbehave. `deploy/api-check` has their signatures verified by a
+//! library.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+
+use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
+use crate::common::waiting::until;
+use crate::runs::{Open, bash, has, merged};
+
+const BREAKS_OFF: &str = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nha";
+const REDIRECTS: &str =
+    "HTTP/1.1 302 Found\r\nlocation: /other\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+const GONE: &str = "HTTP/1.1 410 Gone\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+const BUSY: &str =
+    "HTTP/1.1 429 Busy\r\nretry-after: 4\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+
+fn subscribe(open: &Open, receiver: &Receiver) -> Value {
+    open.post(
+        "/api/v1/webhooks",
+        &json!({"url": receiver.url(), "events": ["accepted", "finished"]}),
+    )
+    .json()
+}
+
+fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
+    receiver.heard(OK, 2 * ids.len());
+    for id in ids {
+        let first = |kind: &str| {
+            receiver
+                .heard(OK, 0)
+                .iter()
+                .position(|it| it.body["data"]["id"] == *id && it.body["type"] == kind)
+        };
+        until("its end is told", || first("run.finished").is_some());
+        assert!(first("run.accepted").unwrap() < first("run.finished").unwrap());
+    }
+}
+
+/// `OUTAGE_SECONDS` sets the length of the outage. `deploy/test --full` sets it to 60.
+#[test]
+fn after_an_outage_each_event_arrives_in_order() {
+    let outage =
+        Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
+    let (open, faults) = (
+        Open::with(&["webhooks.timeout=2s"]),
+        [FAILS, HANGS, BREAKS_OFF, REDIRECTS],
+    );
+    let timed = || {
+        let began = Instant::now();
+        let ids = open.batch("runs", vec![bash("sleep 0.05"); 40]);
+        ids.iter().for_each(|id| drop(open.ended(id)));
+        (ids, began.elapsed())
+    };
+    let (_, alone) = timed();
+    let (sick, well) = (
+        Vec::from_iter(
+            faults
+                .map(Receiver::with)
+                .into_iter()
+                .chain([Receiver::down()]),
+        ),
+        Receiver::with(OK),
+    );
+    for receiver in sick.iter().chain([&well]) {
+        subscribe(&open, receiver);
+    }
+    // While these receivers accept nothing, all runs are judged and other receivers are notified.
+    let (ids, beside) = timed();
+    eprintln!("judged in {alone:?} without webhooks, in {beside:?} beside failing ones");
+    has_all_in_order(&well, &ids);
+    std::thread::sleep(outage);
+    for (receiver, fault) in sick.iter().zip(faults) {
+        assert!(
+            receiver
+                .heard(fault, 1)
+                .iter()
+                .all(|it| it.line == "POST /hook HTTP/1.1" && it.body["type"] == "run.accepted")
+        );
+    }
+    sick.iter().for_each(|it| it.answers(OK));
+    sick.iter().for_each(|it| has_all_in_order(it, &ids));
+}
+
+#[test]
+fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
+    let mut open = Open::with(&["log.filter=debug"]);
+    let [sick, well] = [FAILS, OK].map(Receiver::with);
+    let made = [&sick, &well].map(|it| subscribe(&open, it));
+    let ids = open.batch("runs", vec![bash(""); 5]);
+    well.heard(OK, 10);
+    // Wait for five attempts per run, during which the cursor is written.
+    sick.heard(FAILS, 25);
+    open.server.kill();
+    sick.answers(OK);
+    open.server.start_again();
+    has_all_in_order(&sick, &ids);
+    assert_eq!(well.heard(OK, 0).len(), 10);
+    let secret = &made[0]["secret"].as_str().unwrap()[6..];
+    let raw = judging::bytes::from_base64(secret).unwrap();
+    let stored = ["db", "redo.0", "redo.1"]
+        .map(|it| std::fs::read(open.server.data().join("store").join(it)).unwrap())
+        .concat();
+    let all = [
+        stored,
+        open.server.log().into(),
+        open.ask("GET /api/v1/webhooks").text.into(),
+    ]
+    .concat();
+    for form in [secret.as_bytes(), &raw] {
+        assert!(!all.windows(form.len()).any(|it| it == form));
+    }
+    assert_eq!(
+        open.ask(&format!(
+            "DELETE /api/v1/webhooks/{}",
+            made[0]["id"].as_str().unwrap()
+        ))
+        .status,
+        204
+    );
+    has(
+        &open.get("/api/v1/webhooks"),
+        &json!({"webhooks": [{"url": well.url()}]}),
+    );
+}
+
+#[test]
+fn a_dead_letter_is_listed_and_sent_again() {
+    let (open, receiver) = (
+        Open::with(&["webhooks.give_up_after=1s"]),
+        Receiver::with(FAILS),
+    );
+    let more = json!({"problem": "sum", "webhook": {"url": receiver.url(), "fields": ["verdict"]}});
+    let id = open
+        .post("/api/v1/submissions", &merged(bash(""), &more))
+        .json()["id"]
+        .take();
+    let dead = || open.get("/api/v1/webhooks/dead-letters")["deadLetters"].take();
+    until("it is given up", || dead() != json!([]));
+    has(
+        &dead(),
+        &json!([{"id": 1, "submission": id, "event": "finished", "reason": "~500"}]),
+    );
+    let resend = || {
+        open.post("/api/v1/webhooks/dead-letters/1/resend", &json!({}))
+            .json()["delivered"]
+            .take()
+    };
+    assert_eq!(resend(), false);
+    receiver.answers(OK);
+    assert_eq!((resend(), dead()), (json!(true), json!([])));
+    let [first, last] = [FAILS, OK].map(|it| receiver.heard(it, 1).remove(0));
+    assert_eq!(last.body["data"], json!({"id": id, "verdict": "WA"}));
+    assert_eq!(first.headers["webhook-id"], last.headers["webhook-id"]);
+}
+
+#[test]
+fn loopback_is_refused_unless_it_is_listed() {
+    let (open, receiver) = (Open::with(&["webhooks.allow="]), Receiver::down());
+    has(
+        &subscribe(&open, &receiver),
+        &json!({"message": "~webhooks.allow"}),
+    );
+    let body = json!({"language_id": 46, "source_code": ":", "callback_url": receiver.url()});
+    has(
+        &open.post("/judge0/submissions", &body).json(),
+        &json!({"callback_url": ["~webhooks.allow"]}),
+    );
+}
+
+#[test]
+fn status_410_disables_a_webhook_until_it_is_enabled() {
+    let mut open = Open::with(&[]);
+    let [gone, own, well] = [GONE, GONE, OK].map(Receiver::with);
+    let id = subscribe(&open, &gone)["id"].take();
+    let more = json!({"webhook": {"url": own.url(), "events": ["accepted", "finished"]}});
+    open.batch("runs", [merged(bash(""), &more)]);
+    until(
+        "both events of the run's own webhook are dead letters",
+        || {
+            let dead = open.get("/api/v1/webhooks/dead-letters")["deadLetters"].take();
+            dead.as_array()
+                .unwrap()
+                .iter()
+                .filter(|it| it["webhook"].is_null())
+                .count()
+                == 2
+        },
+    );
+    assert_eq!(own.heard(GONE, 1).len(), 1);
+    until("the webhook is disabled", || {
+        open.get("/api/v1/webhooks")["webhooks"][0]["disabledAt"].is_string()
+    });
+    open.server.kill();
+    open.server.start_again();
+    subscribe(&open, &well);
+    has_all_in_order(&well, &open.batch("runs", [bash("")]));
+    assert_eq!(gone.heard(GONE, 1).len(), 1);
+
+    gone.answers(OK);
+    let enable = format!("POST /api/v1/webhooks/{}/enable", id.as_str().unwrap());
+    assert_eq!(open.ask(&enable).status, 200);
+    has_all_in_order(&gone, &open.batch("runs", [bash("")]));
+}
+
+#[test]
+fn retry_after_pauses_all_events_for_the_url() {
+    let (open, busy) = (Open::with(&[]), Receiver::with(BUSY));
+    let run = merged(
+        bash(""),
+        &json!({"webhook": {"url": busy.url(), "events": ["accepted"]}}),
+    );
+    open.batch("runs", [run.clone()]);
+    let refused_at = busy.heard(BUSY, 1)[0].at;
+    busy.answers(OK);
+    until("the response is read", || {
+        open.ask("GET /metrics").text.contains(r#"arrived="no""#)
+    });
+    open.batch("runs", vec![run; 20]);
+    for request in busy.heard(OK, 21) {
+        assert!(request.at >= refused_at + Duration::from_secs(4));
+    }
+}
