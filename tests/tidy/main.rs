@@ -5,6 +5,7 @@
 
 mod documents;
 mod languages;
+mod layers;
 mod metrics;
 mod retries;
 mod test_script;
@@ -248,58 +249,6 @@ fn lib_and_mod_files_hold_no_logic() {
         main.lines().count() <= 16,
         "src/main.rs reads as prose: at most 16 lines"
     );
-}
-
-/// The dependencies that each crate must not have. Cargo itself refuses cycles.
-const BANNED: [(&str, &str); 11] = [
-    ("config/Cargo.toml", "actix-web gavel-service benches"),
-    ("service/Cargo.toml", "actix-web actix-web-actors benches"),
-    ("server/Cargo.toml", "actix-web actix-web-actors benches"),
-    (
-        "workspaces/Cargo.toml",
-        "actix-web cluster benches clap gavel libc",
-    ),
-    (
-        "statements/Cargo.toml",
-        "actix actix-web tokio actors cluster sandboxes benches gavel",
-    ),
-    (
-        "judging/Cargo.toml",
-        "actix actix-web actix-web-actors tokio actors cluster sandboxes runner benches gavel sled libc rustix",
-    ),
-    (
-        "sandboxes/Cargo.toml",
-        "actix actix-web actix-web-actors judging actors cluster benches gavel sled",
-    ),
-    (
-        "sandboxes/runner/Cargo.toml",
-        "actix tokio judging actors cluster sandboxes benches gavel sled",
-    ),
-    (
-        "cluster/Cargo.toml",
-        "actix-web actix-web-actors benches clap gavel libc sandboxes",
-    ),
-    (
-        "actors/Cargo.toml",
-        "actix-web actix-web-actors benches clap cluster gavel libc landlock",
-    ),
-    ("benches/Cargo.toml", "clap gavel libc"),
-];
-
-#[test]
-fn dependencies_run_one_way() {
-    for (path, banned) in BANNED {
-        let found = dependencies(path, &["dependencies"]);
-        let wrong: Vec<String> = banned
-            .split(' ')
-            .filter(|name| found.contains(*name))
-            .map(|name| format!("{path}: {name}"))
-            .collect();
-        report(
-            "src -> api -> server -> service -> config -> cluster -> actors -> {judging, sandboxes}",
-            &wrong,
-        );
-    }
 }
 
 #[test]
