@@ -24,8 +24,8 @@ pub(crate) async fn readyz(system: web::Data<System>) -> Result<HttpResponse, Ap
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping"));
     }
-    if let Some(trouble) = system.trouble() {
-        return Err(ApiError::new(Code::Busy, trouble));
+    if let Some(reason) = system.why_not_ready() {
+        return Err(ApiError::new(Code::Busy, reason));
     }
     Ok(HttpResponse::Ok()
         .content_type("text/plain; charset=utf-8")

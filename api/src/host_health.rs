@@ -37,7 +37,7 @@ pub(crate) fn start(
 }
 
 async fn ready(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
-    match system.trouble() {
+    match system.why_not_ready() {
         Some(reason) => Err(ApiError::new(Code::Busy, reason)),
         None => Ok(HttpResponse::Ok().body("ready\n")),
     }

@@ -39,24 +39,24 @@ pub struct Listeners {
 impl Addresses {
     /// Binds all addresses that the role needs.
     pub fn bind(config: &Config, role: Role) -> anyhow::Result<Self> {
-        let tls = Some(&config.http.tls).filter(|tls| role.keeps() && tls.is_on());
+        let tls = Some(&config.http.tls).filter(|tls| role.has_store() && tls.is_on());
         let bind = |wanted: bool, address: Option<_>, setting| {
             let address = address.filter(|_| wanted);
             address
                 .map(|address| BoundAddress::bind(address, setting))
                 .transpose()
         };
-        let is_gateway = role.keeps() && config.amqp.is_on();
+        let is_gateway = role.has_store() && config.amqp.is_on();
         let foreign = Api::ports(config)
-            .filter(|_| role.keeps())
+            .filter(|_| role.has_store())
             .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
         Ok(Self {
             foreign: foreign.collect::<Result<_, _>>()?,
             tls: tls.map(tls::open).transpose().context("http.tls")?,
-            api: bind(role.keeps(), Some(config.http.listen), "--listen")?,
-            apps: bind(role.keeps(), Some(config.apps.listen), "apps.listen")?,
+            api: bind(role.has_store(), Some(config.http.listen), "--listen")?,
+            apps: bind(role.has_store(), Some(config.apps.listen), "apps.listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
-            health: bind(!role.keeps(), config.cluster.health, "cluster.health")?,
+            health: bind(!role.has_store(), config.cluster.health, "cluster.health")?,
         })
     }
 

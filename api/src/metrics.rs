@@ -75,7 +75,7 @@ pub(super) async fn render(
     handle: web::Data<PrometheusHandle>,
     system: web::Data<System>,
 ) -> HttpResponse {
-    metrics::gauge!("gavel_ready").set(u8::from(system.trouble().is_none()));
+    metrics::gauge!("gavel_ready").set(u8::from(system.why_not_ready().is_none()));
     resources::sample_process();
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")

@@ -3,12 +3,12 @@
 mod acceptor;
 mod announcing;
 mod gateway;
+mod link;
 mod shelf;
-mod wire;
 
 pub use gateway::{Gateway, GatewayParts};
+pub use link::ClusterLink;
+pub use link::{broker_config, secret};
 pub use shelf::LocalShelf;
-pub use wire::ClusterLink;
-pub use wire::{broker_config, secret};
 
 pub(crate) use announcing::{gateway_announcer, host_announcer, lacks, served_kinds};

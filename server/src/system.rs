@@ -27,16 +27,16 @@ use crate::service_manager;
 mod environments;
 mod imports;
 mod judging;
-mod keeping;
 mod live;
 pub mod pools;
 mod settings;
+mod storage;
 mod workspaces;
 
 pub use judging::Judging;
 use judging::SubsystemBuilder;
-use keeping::Storage;
 pub use settings::{catalogue, definitions, linking_to, name, problems, supervision};
+use storage::Storage;
 
 /// Time for actors to stop after a failed startup.
 const FAILED_START_DELAY: Duration = Duration::from_millis(100);
@@ -54,7 +54,7 @@ pub enum Role {
 
 impl Role {
     /// Whether this role has a store and a service layer.
-    pub fn keeps(self) -> bool {
+    pub fn has_store(self) -> bool {
         self != Self::Judgehost
     }
 
@@ -129,10 +129,10 @@ pub struct System {
     /// The judging subsystem. A gateway has none.
     judging: Option<Judging>,
     /// The storage subsystem. A judgehost has neither this nor `service`.
-    keeping: Option<Storage>,
+    storage: Option<Storage>,
     service: Option<Arc<Service>>,
     /// The connection to the cluster.
-    wire: Option<Arc<ClusterLink>>,
+    link: Option<Arc<ClusterLink>>,
     workspaces: workspaces::Workspaces,
     _environments: Option<environments::Following>,
     stopping: watch::Sender<bool>,
@@ -173,29 +173,29 @@ impl System {
             .then(|| pools::backends(config, &catalogue, &launch));
         let backends = backends.transpose()?;
         let problems = problems(config, &launch)?;
-        let wire = wire(config, &launch, &clock, &supervision).await?;
+        let link = link(config, &launch, &clock, &supervision).await?;
 
-        let half = SubsystemBuilder {
+        let builder = SubsystemBuilder {
             config,
             launch: &launch,
             supervision: &supervision,
             clock: &clock,
             problems: &problems,
         };
-        let keeping = role
-            .keeps()
-            .then(|| half.keeping(wire.clone()))
+        let storage = role
+            .has_store()
+            .then(|| builder.storage(link.clone()))
             .transpose()?;
         let judging =
-            |backends| half.judging(keeping.as_ref(), wire.as_deref(), backends, &catalogue);
+            |backends| builder.judging(storage.as_ref(), link.as_deref(), backends, &catalogue);
         let judging = backends.map(judging).transpose()?;
-        let http = settings::http(config, wire.is_some());
-        let service = |keeping| half.service(keeping, judging.as_ref(), &catalogue, &http);
+        let http = settings::http(config, link.is_some());
+        let service = |storage| builder.service(storage, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
         let mut system = Self {
             _environments: environments::follow(&catalogue, judging.as_ref(), &launch)?,
             workspaces: workspaces::Workspaces::default(),
-            service: keeping.as_ref().map(service).transpose()?,
+            service: storage.as_ref().map(service).transpose()?,
             http,
             proxies: proxies.filter_map(|it| network(it)).collect(),
             websocket: config.websocket.clone(),
@@ -209,8 +209,8 @@ impl System {
             supervision,
             since,
             judging,
-            keeping,
-            wire,
+            storage,
+            link,
             stopping: watch::Sender::new(false),
             given_up,
         };
@@ -218,8 +218,8 @@ impl System {
             system.start_workspaces(config).await?;
             system.start_imports(config)?;
         }
-        if let Some(wire) = &system.wire {
-            system.start_announcing(wire, config)?;
+        if let Some(link) = &system.link {
+            system.start_announcing(link, config)?;
         }
         system
             .supervision
@@ -235,25 +235,25 @@ impl System {
     /// Panics in a judgehost.
     pub fn service(&self) -> &Arc<Service> {
         let service = self.service.as_ref();
-        service.expect("only a judgehost has no service, and it has no edge that would ask")
+        service.expect("only a judgehost has no service, and it serves no API")
     }
 
     /// Returns the gateway, if this process is one in a cluster.
     pub fn gateway(&self) -> Option<&Gateway> {
-        self.keeping.as_ref()?.cluster.as_ref()
+        self.storage.as_ref()?.cluster.as_ref()
     }
 
     /// Returns the store, for the endpoints that a gateway serves to other members of its cluster.
     pub fn replica(&self) -> Option<&Store> {
-        Some(&self.keeping.as_ref()?.store)
+        Some(&self.storage.as_ref()?.store)
     }
 
     /// Returns the reason why this process is not ready, if any.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn why_not_ready(&self) -> Option<String> {
         if self.is_draining() {
             return Some("the server is stopping".to_owned());
         }
-        if self.judging().is_some_and(|half| all_off(&half.pools)) {
+        if self.judging().is_some_and(|it| all_off(&it.pools)) {
             return Some("no language works here; run gavel doctor for details".to_owned());
         }
         if let Some(gateway) = self.gateway() {
@@ -264,7 +264,7 @@ impl System {
             let sentence = "this gateway is behind the others: it cannot read the stream";
             return (!gateway.is_current()).then(|| sentence.to_owned());
         }
-        if let BrokerState::Down { reason } = &*self.wire.as_ref()?.broker.state().borrow() {
+        if let BrokerState::Down { reason } = &*self.link.as_ref()?.broker.state().borrow() {
             return Some(format!("the broker is unreachable: {reason}"));
         }
         self.judging()?.jobs.as_ref()?.unfit()
@@ -272,9 +272,9 @@ impl System {
 
     /// Records that shutdown was requested, so that interrupted attempts do not count against their
     /// submissions.
-    pub fn excuse(&self) {
-        if let Some(keeping) = &self.keeping {
-            keeping.store.excuse();
+    pub fn note_shutdown(&self) {
+        if let Some(storage) = &self.storage {
+            storage.store.excuse();
         }
     }
 
@@ -287,10 +287,10 @@ impl System {
     ///
     /// # Panics
     /// Panics in a gateway.
-    pub fn judges(&self) -> &Judging {
+    pub fn expect_judging(&self) -> &Judging {
         self.judging
             .as_ref()
-            .expect("only a gateway has no half that judges, and no such command starts one")
+            .expect("only a gateway has no judging subsystem, and no such command starts one")
     }
 
     /// Whether the system has stopped accepting work.
@@ -334,12 +334,12 @@ impl System {
         if let Some(judging) = &self.judging {
             judging.stop(deadline).await;
         }
-        self.keeping.iter().for_each(|half| half.closing.close());
-        let store = self.keeping.as_ref().map(|half| half.store.clone());
-        let wire = self.wire.clone();
+        self.storage.iter().for_each(|it| it.closing.close());
+        let store = self.storage.as_ref().map(|it| it.store.clone());
+        let link = self.link.clone();
         let closed = tokio::task::spawn_blocking(move || {
-            if let Some(wire) = wire {
-                wire.close();
+            if let Some(link) = link {
+                link.close();
             }
             if let Some(store) = store {
                 store.close();
@@ -352,7 +352,7 @@ impl System {
 }
 
 /// Connects to the cluster, if one is configured.
-async fn wire(
+async fn link(
     config: &Config,
     launch: &Launch,
     clock: &Arc<dyn Clock>,
@@ -363,8 +363,8 @@ async fn wire(
     }
     let role = launch.role.name();
     let clock = Arc::clone(clock);
-    let wire = ClusterLink::open(config, role, name(config), clock, supervision).await?;
-    Ok(Some(Arc::new(wire)))
+    let link = ClusterLink::open(config, role, name(config), clock, supervision).await?;
+    Ok(Some(Arc::new(link)))
 }
 
 /// Whether every language is disabled in every pool of this machine.

@@ -222,7 +222,11 @@ async fn judge(
     let judged = async {
         if let Some(converted) = &located.converted {
             let importer = Importer::new(cache, &args.plain, args.json);
-            let built = importer.complete(&system.judges().environment, &located.root, converted);
+            let built = importer.complete(
+                &system.expect_judging().environment,
+                &located.root,
+                converted,
+            );
             let (package, report) = built.await.map_err(|refusal| anyhow!(refusal.message))?;
             for warning in &report.warnings {
                 anstream::eprintln!("warning: {}", table::plain(warning));
@@ -260,7 +264,7 @@ async fn through(
         transcripts: args.transcript.then_some(Transcripts::Always),
         ..JudgingOptions::default()
     };
-    let _held = system.judges().options.hold(id, options);
+    let _held = system.expect_judging().options.hold(id, options);
     let progress = Progress::new(args.json);
     let (service, caller) = (system.service(), Caller::command("local"));
     let taken = service.submit(&caller, draft).await;
@@ -280,7 +284,7 @@ async fn through(
     progress.finish();
     let done = service.read(&caller, id).await?;
     let done = done.whole().context("the full result is not available")?;
-    if let Some(refusal) = off_here(&system.judges().pools, &done.language) {
+    if let Some(refusal) = off_here(&system.expect_judging().pools, &done.language) {
         anstream::eprintln!("gavel: {}", refusal.in_a_line());
     }
     Ok(done)

@@ -125,7 +125,7 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let Some(config) = configuration(args)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let address = role.keeps().then_some(config.http.listen);
+    let address = role.has_store().then_some(config.http.listen);
     let address = address.or(config.cluster.health);
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to drop the privileges that the sandbox backends do not need")?;
@@ -144,7 +144,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     let mut signals = Signals::new().context("failed to install signal handlers")?;
     let counters = metrics::install().context("failed to set up metrics")?;
 
-    if role.keeps() {
+    if role.has_store() {
         built_in::use_if_unconfigured(&mut config.paths)?;
     } else {
         built_in::drop_missing_default(&mut config.paths);
@@ -167,7 +167,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     let listeners = match listening {
         Ok(listeners) => listeners,
         Err(end) => {
-            system.excuse();
+            system.note_shutdown();
             system.stop(Duration::ZERO).await;
             return end;
         }
@@ -190,7 +190,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
     let code = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "draining");
-            system.excuse();
+            system.note_shutdown();
             ExitCode::SUCCESS
         }
         () = system.gave_up() => ExitCode::from(GAVE_UP),

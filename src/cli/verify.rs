@@ -235,7 +235,7 @@ async fn verify(
 
 /// Verifies all packages, a few at a time.
 async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<ExitCode> {
-    let slots = system.judges().pools.slots();
+    let slots = system.expect_judging().pools.slots();
     let bench = Bench {
         system,
         permits: Semaphore::new(slots + AHEAD),
@@ -247,7 +247,10 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
     let failed = RefCell::new(None);
     let verifying = stream::iter(&args.problems).for_each_concurrent(
         PACKAGES_AT_ONCE,
-        async |path| match opener.open(&system.judges().environment, path).await {
+        async |path| match opener
+            .open(&system.expect_judging().environment, path)
+            .await
+        {
             Ok(opened) => match one(&bench, &show, opened).await {
                 Ok(done) => {
                     show.inputs(&done);
@@ -265,7 +268,7 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
         // Precompiling headers would take a slot from the first build, and change the cache keys of
         // the programs that it compiles.
         opener.first_opened.notified().await;
-        prepare_used(&system.judges().pools).await;
+        prepare_used(&system.expect_judging().pools).await;
     };
     tokio::select! {
         () = verifying => {}
@@ -357,7 +360,9 @@ fn sum_up(
         ok: all_ok && broken.is_empty() && !nothing,
         problems: verified.len(),
         counts,
-        cost: bench.ledger.cost(bench.system.judges().pools.slots()),
+        cost: bench
+            .ledger
+            .cost(bench.system.expect_judging().pools.slots()),
         peak_rss_bytes: peak_memory(),
         margins: &verified,
         broken: &broken,

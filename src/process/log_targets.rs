@@ -36,6 +36,11 @@ const REGROUPED: &[(&str, &str)] = &[
     ("actors::janitor::guard", "store::retention_guard"),
     ("actors::store", "store"),
     ("actors::supervision", "supervision"),
+    ("gavel_server::amqp::wire", "gavel_server::amqp::link"),
+    (
+        "gavel_server::system::keeping",
+        "gavel_server::system::storage",
+    ),
     ("gavel_service::audit", "gavel_service::operations::audit"),
     ("gavel_service::canary", "gavel_service::operations::canary"),
     (

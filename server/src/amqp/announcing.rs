@@ -23,7 +23,7 @@ const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::
 /// Builds a current announcement. The argument is true if the process is draining.
 pub(crate) type Announcer = Box<dyn Fn(bool) -> Announcement + Send + Sync>;
 
-fn nobody(role: Role, name: &str) -> Announcement {
+fn empty_announcement(role: Role, name: &str) -> Announcement {
     Announcement {
         role,
         name: name.to_owned(),
@@ -58,7 +58,7 @@ pub(crate) fn gateway_announcer(
     problems: &ProblemLibrary,
     builds: Arc<BuildQueue>,
 ) -> Announcer {
-    let (name, url) = (gateway.wire.name.clone(), Arc::clone(&gateway.url));
+    let (name, url) = (gateway.link.name.clone(), Arc::clone(&gateway.url));
     let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
     Box::new(move |draining| Announcement {
         // A draining gateway withholds its URL so that it receives no more requests.
@@ -74,7 +74,7 @@ pub(crate) fn gateway_announcer(
         waiting_builds: builds.waiting(),
         leads: leads(),
         draining,
-        ..nobody(Role::Gateway, &name)
+        ..empty_announcement(Role::Gateway, &name)
     })
 }
 
@@ -114,7 +114,7 @@ pub(crate) fn host_announcer(
             draining,
             unfit: jobs.unfit(),
             calibration: calibrations.latest(),
-            ..nobody(Role::Judgehost, &name)
+            ..empty_announcement(Role::Judgehost, &name)
         }
     })
 }

@@ -25,14 +25,14 @@ use store::records::Records;
 use supervision::clock::Clock;
 
 use super::acceptor::Orders;
-use super::wire::ClusterLink;
+use super::link::ClusterLink;
 
 /// The maximum lag behind the stream at which a gateway is still ready.
 const MAX_LAG: Duration = Duration::from_secs(5);
 
 /// The cluster components of a gateway.
 pub struct Gateway {
-    pub wire: Arc<ClusterLink>,
+    pub link: Arc<ClusterLink>,
     pub log: StreamLog,
     pub(crate) leading: Leading,
     clock: Arc<dyn Clock>,
@@ -56,7 +56,7 @@ pub struct GatewayParts<'a> {
 impl Gateway {
     /// Creates the gateway and its log without starting them.
     pub fn new(
-        wire: Arc<ClusterLink>,
+        link: Arc<ClusterLink>,
         store: &Store,
         clock: Arc<dyn Clock>,
         problems: &ProblemLibrary,
@@ -64,16 +64,16 @@ impl Gateway {
     ) -> Self {
         let leading = Leading::default();
         let log = StreamLog::new(LogParts {
-            broker: wire.broker.clone(),
-            topology: wire.topology.clone(),
-            publisher: wire.publisher.clone(),
+            broker: link.broker.clone(),
+            topology: link.topology.clone(),
+            publisher: link.publisher.clone(),
             store: store.clone(),
             clock: Arc::clone(&clock),
             route: route(problems, routing),
-            name: wire.name.clone(),
+            name: link.name.clone(),
         });
         Self {
-            wire,
+            link,
             log,
             leading,
             clock,
@@ -88,20 +88,20 @@ impl Gateway {
     /// # Errors
     /// Fails if a thread cannot be started or the download cache cannot be used.
     pub fn start(&self, parts: GatewayParts<'_>) -> anyhow::Result<()> {
-        let wire = &self.wire;
-        let (log, peers) = (self.log.clone(), wire.transfer(parts.config)?);
+        let link = &self.link;
+        let (log, peers) = (self.log.clone(), link.transfer(parts.config)?);
         self.share_packages(&parts, peers.as_ref())?;
         let history = HistorySource {
             peers,
             accept_missing: parts.config.cluster.accept_missing_history,
         };
-        wire.part("stream", move || {
+        link.part("stream", move || {
             stream_log::run(log.clone(), history.clone())
         })?;
         let house = Housekeeping {
             log: self.log.clone(),
             leading: self.leading.clone(),
-            members: Arc::clone(&wire.members),
+            members: Arc::clone(&link.members),
             sweep_after: Some(parts.config.debug.sweep_after.0).filter(|after| !after.is_zero()),
             reseed_after: Some(parts.config.debug.reseed_after.0).filter(|after| !after.is_zero()),
         };
@@ -134,33 +134,33 @@ impl Gateway {
         task: impl Fn() -> F + Clone + Send + 'static,
     ) -> anyhow::Result<()> {
         let log = self.log.clone();
-        self.wire
+        self.link
             .part(name, move || log.clone().while_complete(task.clone()))
     }
 
     /// Starts sending replies and filling feeds.
     fn start_outbound(&self, parts: &GatewayParts<'_>) -> anyhow::Result<Outbound> {
-        let wire = &self.wire;
+        let link = &self.link;
         let duty = Duty::new(
             self.log.clone(),
             self.leading.clone(),
-            Arc::clone(&wire.members),
+            Arc::clone(&link.members),
         );
         let outbound = Outbound {
-            sender: Sender::new(wire.publisher.clone(), parts.config.amqp.reply_retry.0),
-            topology: wire.topology.clone(),
+            sender: Sender::new(link.publisher.clone(), parts.config.amqp.reply_retry.0),
+            topology: link.topology.clone(),
             store: self.store.clone(),
             records: parts.records.clone(),
             duty: Arc::new(duty),
             describe: gavel_service::submissions::views::messages::outcome,
             clock: Arc::clone(&self.clock),
-            name: wire.name.clone(),
-            is_replying: Arc::clone(&wire.is_replying),
-            faults: wire.supervision.faults().clone(),
+            name: link.name.clone(),
+            is_replying: Arc::clone(&link.is_replying),
+            faults: link.supervision.faults().clone(),
         };
         let (replies, feeds) = (outbound.clone(), outbound.clone());
-        wire.part("answering", move || replies.clone().send_replies())?;
-        wire.part("feeds", move || feeds.clone().fill_feeds())?;
+        link.part("answering", move || replies.clone().send_replies())?;
+        link.part("feeds", move || feeds.clone().fill_feeds())?;
         Ok(outbound)
     }
 
@@ -181,26 +181,26 @@ impl Gateway {
                 "cluster.listen is not set: packages uploaded here are not replicated to other gateways"
             );
         }
-        let wire = &self.wire;
+        let link = &self.link;
         let sharing = Sharing {
-            name: wire.name.clone(),
-            peers: wire.members.peers(),
+            name: link.name.clone(),
+            peers: link.members.peers(),
             transfer: transfer.clone(),
             library: parts.problems.clone(),
             clock: Arc::clone(&self.clock),
-            speak: Arc::clone(&wire.speak),
+            speak: Arc::clone(&link.speak),
             changed: Arc::clone(&parts.problems_changed),
         };
-        let (records, gateways) = (parts.records.clone(), wire.members.gateways());
-        wire.part("packages", move || {
+        let (records, gateways) = (parts.records.clone(), link.members.gateways());
+        link.part("packages", move || {
             sharing.clone().run_with(records.clone(), gateways.clone())
         })
     }
 
     /// Makes admission reject submissions immediately while the broker is unreachable or blocked.
     fn watch_broker(&self, gate: Arc<AdmissionGate>) -> anyhow::Result<()> {
-        let broker = self.wire.broker.clone();
-        self.wire.part("broker-watch", move || {
+        let broker = self.link.broker.clone();
+        self.link.part("broker-watch", move || {
             let (broker, gate) = (broker.clone(), Arc::clone(&gate));
             async move {
                 let mut state = broker.state();
@@ -231,15 +231,15 @@ impl Gateway {
             log: self.log.clone(),
             outbound,
         };
-        let wire = &self.wire;
+        let link = &self.link;
         let intake = Intake::new(
-            wire.topology.clone(),
+            link.topology.clone(),
             sender,
             Arc::new(orders),
             bounds(parts.config, parts.service.ceilings()),
-            wire.name.clone(),
+            link.name.clone(),
         );
-        let (broker, stop) = (wire.broker.clone(), self.stop_intake.subscribe());
+        let (broker, stop) = (link.broker.clone(), self.stop_intake.subscribe());
         self.start_duty("intake", move || {
             intake.clone().run(broker.clone(), stop.clone())
         })
@@ -248,7 +248,7 @@ impl Gateway {
     /// Whether this replica is up to date. Time during which the broker was unreachable does not
     /// count as lag, because no gateway received newer events then.
     pub(crate) fn is_current(&self) -> bool {
-        let behind = |lag: Duration| lag.saturating_sub(self.wire.broker.away_within(lag));
+        let behind = |lag: Duration| lag.saturating_sub(self.link.broker.away_within(lag));
         self.log.lag().is_some_and(|lag| behind(lag) <= MAX_LAG)
     }
 

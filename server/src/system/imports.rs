@@ -18,13 +18,13 @@ impl System {
     /// Both threads stop before the pools do, so a shutdown never counts as a failed build.
     pub(super) fn start_imports(&self, config: &Config) -> anyhow::Result<()> {
         // A member that is told not to judge leaves builds to the others.
-        let builds_here = config.pools.judging || self.wire.is_none();
+        let builds_here = config.pools.judging || self.link.is_none();
         let environment = self.judging().filter(|_| builds_here);
         let environment = environment.map(|it| Arc::clone(&it.environment));
-        if let (Some(wire), Some(environment)) = (&self.wire, &environment)
+        if let (Some(link), Some(environment)) = (&self.link, &environment)
             && let Some(secret) = crate::amqp::secret(config)?
         {
-            let (members, scratch) = (Arc::clone(&wire.members), config.paths.data.join("builds"));
+            let (members, scratch) = (Arc::clone(&link.members), config.paths.data.join("builds"));
             let worker = BuildWorker::new(
                 Arc::clone(environment),
                 members,

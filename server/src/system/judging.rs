@@ -100,7 +100,7 @@ impl Judging {
 /// Returns a function that starts measuring unknown time limits in the background. It does nothing
 /// if this process does not judge.
 pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> {
-    let background = judging.and_then(|half| half.background.as_ref());
+    let background = judging.and_then(|it| it.background.as_ref());
     let measurer = background.map(|(_, measurer)| measurer.clone());
     Arc::new(move || {
         if let Some(measurer) = &measurer {
@@ -124,8 +124,8 @@ impl SubsystemBuilder<'_> {
     /// local store.
     pub(super) fn judging(
         &self,
-        keeping: Option<&Storage>,
-        wire: Option<&ClusterLink>,
+        storage: Option<&Storage>,
+        link: Option<&ClusterLink>,
         backends: Vec<pools::StartedBackend>,
         catalogue: &Catalogue,
     ) -> anyhow::Result<Judging> {
@@ -138,35 +138,35 @@ impl SubsystemBuilder<'_> {
             self.clock,
             self.supervision,
         )?;
-        if let Some(wire) = wire {
-            return self.in_cluster(wire, pools, keeping.map(|half| half.store.clone()));
+        if let Some(link) = link {
+            return self.in_cluster(link, pools, storage.map(|it| it.store.clone()));
         }
-        let keeping = keeping.context("judging requires a store or a broker")?;
+        let storage = storage.context("judging requires a store or a broker")?;
         let classify = classify(self.problems, &pools);
         let slots = |kind| {
             let serving = pools.path(kind).into_iter().find_map(|it| pools.get(it));
             serving.map_or(1, PoolHandle::max_leases)
         };
-        let jobs = EmbeddedJobSource::open(&keeping.store, Weights::default(), classify, slots)
+        let jobs = EmbeddedJobSource::open(&storage.store, Weights::default(), classify, slots)
             .context("failed to open the queue")?;
-        self.start(pools, Arc::clone(&keeping.log), Arc::new(jobs), None)
+        self.start(pools, Arc::clone(&storage.log), Arc::new(jobs), None)
     }
 
     /// Starts judging jobs from the broker.
     fn in_cluster(
         &self,
-        wire: &ClusterLink,
+        link: &ClusterLink,
         pools: Pools,
         store: Option<Store>,
     ) -> anyhow::Result<Judging> {
-        let transfer = wire.transfer(self.config)?;
+        let transfer = link.transfer(self.config)?;
         let shelf = LocalShelf::new(self.problems.clone(), store);
         let parts = HostParts {
-            broker: wire.broker.clone(),
-            topology: wire.topology.clone(),
-            publisher: wire.publisher.clone(),
+            broker: link.broker.clone(),
+            topology: link.topology.clone(),
+            publisher: link.publisher.clone(),
             clock: Arc::clone(self.clock),
-            name: wire.name.clone(),
+            name: link.name.clone(),
             slots: pools.slots(),
             kinds: amqp::served_kinds(&pools),
             outbox: self.config.paths.data.join("outbox"),
@@ -176,10 +176,10 @@ impl SubsystemBuilder<'_> {
             self_test: self_test(&pools),
             faults: self.supervision.faults().clone(),
         };
-        let jobs = wire.enter(|| AmqpJobs::open(parts));
+        let jobs = link.enter(|| AmqpJobs::open(parts));
         let jobs = jobs.context("failed to open the outbox")?;
         let pulled = jobs.clone();
-        wire.part("jobs", move || cluster::judgehost::run(pulled.clone()))?;
+        link.part("jobs", move || cluster::judgehost::run(pulled.clone()))?;
         let log = Arc::new(HostLog::new(&jobs));
         self.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
     }

@@ -7,7 +7,7 @@ use actors::scheduler::CancelSubmission;
 use cluster::gateway::{News, cancellation};
 use judging::events::Event;
 
-use super::keeping::Storage;
+use super::storage::Storage;
 use super::{Judging, System};
 use crate::amqp::{self, ClusterLink};
 use gavel_config::model::Config;
@@ -15,7 +15,7 @@ use gavel_service::Stop;
 
 /// Returns a function that cancels a judgement in this process's scheduler, if there is one.
 pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
-    let scheduler = judging.map(|half| half.scheduler.clone());
+    let scheduler = judging.map(|it| it.scheduler.clone());
     Arc::new(move |judgement| {
         if let Some(scheduler) = &scheduler {
             tokio::spawn(scheduler.send(CancelSubmission(judgement)));
@@ -25,9 +25,9 @@ pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
 
 /// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
 /// is notified again when it reports the judgement.
-pub(super) fn stop_anywhere(wire: &ClusterLink) -> Stop {
-    let (publisher, topology) = (wire.publisher.clone(), wire.topology.clone());
-    let name = wire.name.clone();
+pub(super) fn stop_anywhere(link: &ClusterLink) -> Stop {
+    let (publisher, topology) = (link.publisher.clone(), link.topology.clone());
+    let name = link.name.clone();
     Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
 }
 
@@ -35,52 +35,55 @@ impl System {
     /// Starts announcing this process's roles and listening to the other members.
     pub(super) fn start_announcing(
         &self,
-        wire: &ClusterLink,
+        link: &ClusterLink,
         config: &Config,
     ) -> anyhow::Result<()> {
-        let mut halves = Vec::new();
-        if let (Some(keeping), Some(gateway)) = (&self.keeping, self.gateway()) {
-            halves.push(amqp::gateway_announcer(
+        let mut announcers = Vec::new();
+        if let (Some(storage), Some(gateway)) = (&self.storage, self.gateway()) {
+            announcers.push(amqp::gateway_announcer(
                 gateway,
-                keeping.store.clone(),
+                storage.store.clone(),
                 &self.problems,
                 self.service().build_queue(),
             ));
         }
-        if let Some(half) = &self.judging
-            && let Some(jobs) = half.jobs.clone()
+        if let Some(judging) = &self.judging
+            && let Some(jobs) = judging.jobs.clone()
         {
-            halves.push(amqp::host_announcer(
-                wire.name.clone(),
-                half.pools.clone(),
+            announcers.push(amqp::host_announcer(
+                link.name.clone(),
+                judging.pools.clone(),
                 jobs,
-                half.calibrations.clone(),
+                judging.calibrations.clone(),
                 config.workspaces.host && !config.pools.judging,
             ));
         }
         let stopping = self.stopping.subscribe();
         let announce = move || {
             let draining = *stopping.borrow();
-            halves.iter().map(|says| says(draining)).collect()
+            announcers
+                .iter()
+                .map(|announce| announce(draining))
+                .collect()
         };
         let stop = stop_here(self.judging());
         let show = self
-            .keeping
+            .storage
             .as_ref()
-            .map(|half| showing(half, stop_anywhere(wire)));
+            .map(|it| progress_handler(it, stop_anywhere(link)));
         let news = move |news| match (news, &show) {
             (News::Cancelled(judgement), _) => stop(judgement),
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
-        wire.start_announcing(Arc::new(announce), self.keeping.is_some(), Arc::new(news))
+        link.start_announcing(Arc::new(announce), self.storage.is_some(), Arc::new(news))
     }
 }
 
 /// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
-fn showing(keeping: &Storage, stop: Stop) -> impl Fn(News) + use<> {
-    let (store, hub) = (keeping.store.clone(), Arc::clone(&keeping.hub));
-    let gate = Arc::clone(&keeping.gate);
+fn progress_handler(storage: &Storage, stop: Stop) -> impl Fn(News) + use<> {
+    let (store, hub) = (storage.store.clone(), Arc::clone(&storage.hub));
+    let gate = Arc::clone(&storage.gate);
     move |news| match news {
         News::Held(judgement)
         | News::Progress(

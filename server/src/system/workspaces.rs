@@ -28,10 +28,10 @@ pub(super) struct Workspaces {
 
 impl System {
     pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
-        if self.judging.is_some() && (self.wire.is_none() || config.workspaces.host) {
+        if self.judging.is_some() && (self.link.is_none() || config.workspaces.host) {
             // A standalone server uses a fixed name, so that a hostname change does not hide
             // earlier workspaces.
-            let name = if self.wire.is_some() {
+            let name = if self.link.is_some() {
                 name(config)
             } else {
                 "local".to_owned()
@@ -45,15 +45,15 @@ impl System {
             )
             .await?;
             self.workspaces.host = Some(Arc::clone(&host));
-            if let Some(wire) = &self.wire {
+            if let Some(link) = &self.link {
                 let (gateways, credentials) = (
-                    wire.members.gateways(),
+                    link.members.gateways(),
                     crate::amqp::secret(config)?
                         .context("cluster.secret_file is not set")?
                         .bearer(),
                 );
                 let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
-                wire.part("tunnels", move || {
+                link.part("tunnels", move || {
                     tunnel::dial(
                         host.clone(),
                         gateways.clone(),
@@ -71,7 +71,7 @@ impl System {
         let (directory, keep) = (Arc::clone(service.directory()), config.workspaces.keep.0);
         let cluster = self
             .gateway()
-            .map(|it| (Arc::clone(&it.wire.members), it.log.clone()));
+            .map(|it| (Arc::clone(&it.link.members), it.log.clone()));
         let may_live = move |host: &str| {
             cluster.as_ref().is_some_and(|(members, log)| {
                 let mut may = !members.are_known() || log.lag().is_none_or(|it| it > STOP_TIMEOUT);

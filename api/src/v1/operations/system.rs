@@ -208,26 +208,26 @@ fn calibration_reports(system: &System) -> Vec<CalibrationReport> {
         ))
     };
     calibration::compare(match system.gateway() {
-        Some(gateway) => gateway.wire.members.calibrations(),
+        Some(gateway) => gateway.link.members.calibrations(),
         None => Vec::from_iter(own()),
     })
 }
 
 fn cluster_view(gateway: &Gateway) -> ClusterView {
     let mut members = Vec::new();
-    gateway.wire.members.each(|member| {
+    gateway.link.members.each(|member| {
         members.push(MemberView {
             silent_ms: member.silent_ms,
             says: member.state.clone(),
         });
     });
-    let (broker, reason) = match gateway.wire.broker.state().borrow().clone() {
+    let (broker, reason) = match gateway.link.broker.state().borrow().clone() {
         BrokerState::Up => ("up", None),
         BrokerState::Blocked { reason } => ("blocked", Some(reason)),
         BrokerState::Down { reason } => ("down", Some(reason)),
     };
     ClusterView {
-        name: gateway.wire.name.clone(),
+        name: gateway.link.name.clone(),
         broker,
         reason,
         leads: gateway.leads_now()(),

@@ -129,7 +129,7 @@ pub(crate) async fn list(
 fn spoken(system: &System) -> BTreeSet<String> {
     let mut spoken = BTreeSet::new();
     if let Some(gateway) = system.gateway() {
-        gateway.wire.members.each(|member| {
+        gateway.link.members.each(|member| {
             spoken.extend(member.state.languages.iter().cloned());
         });
     }

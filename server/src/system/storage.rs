@@ -60,7 +60,7 @@ struct Followers {
 
 impl SubsystemBuilder<'_> {
     /// Starts the store and the actors that follow its event log.
-    pub(super) fn keeping(&self, wire: Option<Arc<ClusterLink>>) -> anyhow::Result<Storage> {
+    pub(super) fn storage(&self, link: Option<Arc<ClusterLink>>) -> anyhow::Result<Storage> {
         let SubsystemBuilder {
             config,
             supervision,
@@ -69,12 +69,12 @@ impl SubsystemBuilder<'_> {
             ..
         } = *self;
         let closing = tasks::Closing::default();
-        let store = self.store(wire.is_some(), &closing)?;
-        let cluster = wire
-            .map(|wire| {
+        let store = self.store(link.is_some(), &closing)?;
+        let cluster = link
+            .map(|link| {
                 let routing = pools::routing(config)?;
                 let clock = Arc::clone(clock);
-                anyhow::Ok(Gateway::new(wire, &store, clock, problems, routing))
+                anyhow::Ok(Gateway::new(link, &store, clock, problems, routing))
             })
             .transpose()?;
         let log: Arc<dyn EventLog> = match &cluster {
@@ -166,18 +166,18 @@ impl SubsystemBuilder<'_> {
     /// Creates the service layer and starts accepting submissions from the broker.
     pub(super) fn service(
         &self,
-        keeping: &Storage,
+        storage: &Storage,
         judging: Option<&Judging>,
         catalogue: &Catalogue,
         http: &Http,
     ) -> anyhow::Result<Arc<Service>> {
         let Storage {
             store, log, gate, ..
-        } = keeping;
-        let gateway = keeping.cluster.as_ref();
+        } = storage;
+        let gateway = storage.cluster.as_ref();
         let records = match gateway {
             Some(gateway) => {
-                let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.wire.members));
+                let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.link.members));
                 Records::new(store, StreamRecords { log, members })
             }
             None => Records::new(store, store.clone()),
@@ -195,20 +195,20 @@ impl SubsystemBuilder<'_> {
             reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
             store: store.clone(),
             log: Arc::clone(log),
-            boards: Arc::clone(&keeping.boards),
-            hub: Arc::clone(&keeping.hub),
+            boards: Arc::clone(&storage.boards),
+            hub: Arc::clone(&storage.hub),
             problems: self.problems.clone(),
             catalogue: catalogue.clone(),
-            contests: Arc::clone(&keeping.contests),
+            contests: Arc::clone(&storage.contests),
             availability: LanguageAvailability {
                 routing: pools::routing(self.config)?,
-                pools: judging.map(|half| half.pools.clone()),
-                members: gateway.map(|gateway| Arc::clone(&gateway.wire.members)),
+                pools: judging.map(|it| it.pools.clone()),
+                members: gateway.map(|gateway| Arc::clone(&gateway.link.members)),
             },
             is_judging: self.config.pools.judging || gateway.is_some(),
             stop: gateway.map_or_else(
                 || live::stop_here(judging),
-                |it| live::stop_anywhere(&it.wire),
+                |it| live::stop_anywhere(&it.link),
             ),
             usual: settings::bounds(http),
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
@@ -220,7 +220,7 @@ impl SubsystemBuilder<'_> {
             tracing::warn!(contest = warning.contest, "{}", warning.message);
         }
         if self.launch.in_background {
-            self.deliver(keeping, Arc::clone(&service))
+            self.deliver(storage, Arc::clone(&service))
                 .context("failed to start the webhooks")?;
         }
         if let Some(gateway) = gateway {
@@ -238,7 +238,7 @@ impl SubsystemBuilder<'_> {
 
     fn imports(&self, gateway: Option<&Gateway>) -> anyhow::Result<Imports> {
         let root = self.config.paths.data.join("packages/.imports");
-        let name = gateway.map(|it| it.wire.name.clone()).unwrap_or_default();
+        let name = gateway.map(|it| it.link.name.clone()).unwrap_or_default();
         Imports::open(&root, name).with_context(|| format!("failed to open {}", root.display()))
     }
 
@@ -253,8 +253,8 @@ impl SubsystemBuilder<'_> {
 
     /// Starts the thread that delivers webhooks. It also stores the changes of contest files,
     /// queues the jobs of rejudgings, submits the canary, and maintains the store.
-    fn deliver(&self, keeping: &Storage, service: Arc<Service>) -> std::io::Result<()> {
-        let leads = keeping
+    fn deliver(&self, storage: &Storage, service: Arc<Service>) -> std::io::Result<()> {
+        let leads = storage
             .cluster
             .as_ref()
             .map(|gateway| Arc::new(gateway.leads_now()));
@@ -275,7 +275,7 @@ impl SubsystemBuilder<'_> {
                 );
             }
         };
-        tasks::start(self.supervision, "webhooks", &keeping.closing, work).map(drop)
+        tasks::start(self.supervision, "webhooks", &storage.closing, work).map(drop)
     }
 }
 
@@ -288,7 +288,7 @@ fn informed(
     let is_new = store.position()?.is_none() || store.has_skipped_entries()?;
     let reading = gateway
         .filter(|_| is_new)
-        .map(|it| (it.log.clone(), it.wire.broker.state()));
+        .map(|it| (it.log.clone(), it.link.broker.state()));
     let log = gateway.map(|it| it.log.clone());
     Ok(move || match &reading {
         _ if log.as_ref().is_some_and(|log| log.lacks_history()) => SyncState::Soon,
