@@ -204,13 +204,5 @@ fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::
         addresses,
         is_proxy: Box::new(move |peer| proxies.iter().any(|it| it.contains(&peer))),
     });
-    system.beside("apps", move || {
-        let (apps, listener) = (Arc::clone(&apps), listener.try_clone());
-        async {
-            match listener.and_then(tokio::net::TcpListener::from_std) {
-                Ok(listener) => apps.serve(listener).await,
-                Err(error) => tracing::error!(%error, "apps are not served"),
-            }
-        }
-    })
+    system.serve_apps(apps, listener)
 }

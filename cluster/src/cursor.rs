@@ -13,8 +13,6 @@ use store::event_log::{EventLog, LogError};
 
 /// The number of events by which the logs of two gateways may differ.
 pub const MARGIN: u64 = 10_000;
-/// The number of events after which a cursor is written even if nothing was delivered.
-pub const QUIET: u64 = 10_000;
 /// The maximum number of lagging receivers that a cursor lists. It keeps the record small.
 const NAMED: usize = 1000;
 

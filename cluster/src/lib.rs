@@ -7,7 +7,9 @@
 #![forbid(unsafe_code)]
 
 pub mod broker;
+pub mod consumer;
 pub mod cursor;
+pub mod duty;
 pub mod gateway;
 pub mod intake;
 pub mod judgehost;

@@ -8,14 +8,12 @@
 //! confirmed by the broker, or logged and counted as given up. A feed never gives up.
 
 mod addresses;
-mod duty;
 mod feeds;
 mod parts;
 mod replies;
 mod sender;
 
 pub use addresses::Address;
-pub use duty::Duty;
 pub use feeds::Feed;
 pub use parts::{Describe, Outbound, Outputs};
 pub use sender::Sender;

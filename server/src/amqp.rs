@@ -6,7 +6,8 @@ mod gateway;
 mod link;
 mod shelf;
 
-pub use gateway::{Gateway, GatewayParts};
+pub use gateway::Gateway;
+pub(crate) use gateway::watch_broker;
 pub use link::ClusterLink;
 pub use link::{broker_config, secret};
 pub use shelf::LocalShelf;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
+use actors::judge::Environment;
 use actors::pool::Pools;
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
@@ -25,12 +26,12 @@ use crate::amqp::{ClusterLink, Gateway};
 use crate::service_manager;
 
 mod environments;
-mod imports;
 mod judging;
 mod live;
 pub mod pools;
 mod settings;
 mod storage;
+mod tasks;
 mod workspaces;
 
 pub use judging::Judging;
@@ -40,6 +41,8 @@ use storage::Storage;
 
 /// Time for actors to stop after a failed startup.
 const FAILED_START_DELAY: Duration = Duration::from_millis(100);
+/// How long a shutdown waits for each group of background tasks.
+const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The role of a process, which determines whether it stores submissions, judges them, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,8 +136,8 @@ pub struct System {
     service: Option<Arc<Service>>,
     /// The connection to the cluster.
     link: Option<Arc<ClusterLink>>,
-    workspaces: workspaces::Workspaces,
-    _environments: Option<environments::Following>,
+    workspace_host: Option<Arc<::workspaces::host::Host>>,
+    tasks: tasks::Tasks,
     stopping: watch::Sender<bool>,
     given_up: Arc<Notify>,
 }
@@ -193,8 +196,8 @@ impl System {
         let service = |storage| builder.service(storage, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
         let mut system = Self {
-            _environments: environments::follow(&catalogue, judging.as_ref(), &launch)?,
-            workspaces: workspaces::Workspaces::default(),
+            workspace_host: None,
+            tasks: tasks::Tasks::new(&supervision),
             service: storage.as_ref().map(service).transpose()?,
             http,
             proxies: proxies.filter_map(|it| network(it)).collect(),
@@ -216,11 +219,8 @@ impl System {
         };
         if launch.in_background {
             system.start_workspaces(config).await?;
-            system.start_imports(config)?;
         }
-        if let Some(link) = &system.link {
-            system.start_announcing(link, config)?;
-        }
+        system.start_tasks(config, &launch)?;
         system
             .supervision
             .start_root(RootConfig::default(), service_manager::watchdog())
@@ -293,6 +293,11 @@ impl System {
             .expect("only a gateway has no judging subsystem, and no such command starts one")
     }
 
+    /// Returns the environment in which a package's programs run. A gateway has none.
+    pub fn environment(&self) -> Option<&Environment> {
+        self.judging().map(|it| &*it.environment)
+    }
+
     /// Whether the system has stopped accepting work.
     pub fn is_draining(&self) -> bool {
         *self.stopping.borrow()
@@ -331,20 +336,18 @@ impl System {
             gateway.stop_intake();
         }
         self.stop_workspaces().await;
+        self.tasks.early.stop(TASK_STOP_TIMEOUT).await;
         if let Some(judging) = &self.judging {
             judging.stop(deadline).await;
         }
-        self.storage.iter().for_each(|it| it.closing.close());
-        let store = self.storage.as_ref().map(|it| it.store.clone());
-        let link = self.link.clone();
-        let closed = tokio::task::spawn_blocking(move || {
-            if let Some(link) = link {
-                link.close();
-            }
-            if let Some(store) = store {
-                store.close();
-            }
-        });
+        self.tasks.service.stop(TASK_STOP_TIMEOUT).await;
+        if let Some(link) = &self.link {
+            link.flush_replies().await;
+            self.tasks.cluster.stop(TASK_STOP_TIMEOUT).await;
+            link.close();
+        }
+        let store = self.replica().cloned();
+        let closed = tokio::task::spawn_blocking(move || store.iter().for_each(Store::close));
         if closed.await.is_err() {
             tracing::error!("closing the store panicked");
         }

@@ -36,12 +36,18 @@ pub struct Heartbeat {
     ticks: Arc<AtomicU64>,
     over: Arc<AtomicBool>,
     read: Arc<Notify>,
+    /// Set by fault injection.
+    must_panic: Arc<AtomicBool>,
 }
 
 impl Heartbeat {
     /// Signals that the thread is alive.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
+        assert!(
+            !self.must_panic.swap(false, Ordering::Relaxed),
+            "injected panic in a thread"
+        );
     }
 
     /// Ticks once after each read by the watchdog, and never returns. An idle thread therefore
@@ -89,6 +95,20 @@ impl Beats {
         let beat = Heartbeat::default();
         self.all.lock().push((name.to_owned(), beat.clone()));
         beat
+    }
+
+    /// Makes the named thread panic at its next tick. Returns whether it is running.
+    pub(crate) fn inject(&self, name: &str) -> bool {
+        let all = self.all.lock();
+        let mut running = all
+            .iter()
+            .filter(|(_, beat)| !beat.over.load(Ordering::Relaxed));
+        let Some((_, beat)) = running.find(|(own, _)| own == name) else {
+            return false;
+        };
+        beat.must_panic.store(true, Ordering::Relaxed);
+        beat.read.notify_one();
+        true
     }
 
     fn read(&self) -> Vec<(String, u64)> {

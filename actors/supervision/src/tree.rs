@@ -147,11 +147,12 @@ impl Supervision {
         root::start(self, config, lives)
     }
 
-    /// Makes the named actor, or one live child of that kind, panic if fault injection is enabled.
-    /// Returns whether one was found.
+    /// Makes the named actor or thread, or one live child of that kind, panic if fault injection is
+    /// enabled. Returns whether one was found.
     #[must_use]
     pub fn inject_panic(&self, name: &str, place: PanicPlace) -> bool {
-        self.inner.faults.is_on() && self.inner.registry.inject(name, place)
+        self.inner.faults.is_on()
+            && (self.inner.registry.inject(name, place) || self.inner.beats.inject(name))
     }
 
     /// Escalates a failure. The first call runs the callback, and later calls only log.

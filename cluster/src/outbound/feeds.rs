@@ -23,17 +23,17 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::duty::CHECK_INTERVAL;
-use super::parts::FollowError;
 use super::sender::BACKOFF;
 use super::{Outbound, Outputs};
-use crate::cursor::{Cursor, QUIET};
+use crate::consumer::{Consumer, FollowError, Step};
+use crate::cursor::Cursor;
+use crate::duty::CHECK_INTERVAL;
 use crate::intake::amqp::message;
 use crate::publisher::{Message, PublishError};
 use crate::topology::declare_queue;
 
-/// The interval between writes of a cursor, and the delay after an error.
-const WRITE_INTERVAL: Duration = Duration::from_secs(1);
+/// The first delay after an error.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The number of events per read, which is also the most that a feed publishes concurrently.
 const BATCH: usize = 16;
 /// The timeout for declaring or deleting a queue.
@@ -73,24 +73,16 @@ impl Feed {
 }
 
 impl Outbound {
-    /// Fills the feeds whenever this gateway is on duty. Runs forever.
-    pub async fn fill_feeds(self) {
-        loop {
-            self.duty.begins().await;
-            if let Err(error) = self.supervise_feeds().await {
-                tracing::warn!(error = in_full(&error), "failed to run the feeds; retrying");
-                tokio::time::sleep(WRITE_INTERVAL).await;
-            }
-        }
-    }
-
-    /// Keeps one task running for each feed, until the duty ends.
-    async fn supervise_feeds(&self) -> Result<(), FollowError> {
+    /// Keeps one task running for each feed.
+    ///
+    /// # Errors
+    /// Fails if the feeds cannot be read.
+    pub async fn fill_feeds(&self) -> Result<Infallible, FollowError> {
         let mut tasks = JoinSet::new();
         let mut running = HashMap::<String, (Feed, AbortHandle)>::new();
         let mut changes = self.records.watch();
         changes.mark_changed();
-        while self.duty.is_on() {
+        loop {
             // A replica that is catching up would act on outdated records.
             if changes.has_changed().unwrap_or(false) && self.duty.may_begin() {
                 changes.mark_unchanged();
@@ -115,7 +107,6 @@ impl Outbound {
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
-        Ok(())
     }
 }
 
@@ -138,7 +129,7 @@ enum FeedError {
 
 impl FeedTask {
     async fn run(self) {
-        let mut delay = WRITE_INTERVAL;
+        let mut delay = RETRY_DELAY;
         loop {
             let ended = match self.feed.is_removed {
                 true => self.remove().await,
@@ -184,10 +175,7 @@ impl FeedTask {
 
     async fn fill(&self) -> Result<Infallible, FeedError> {
         let Outbound {
-            store,
-            records,
-            topology,
-            ..
+            store, topology, ..
         } = &self.outbound;
         let queue = topology.feed_queue(&self.user, self.feed.max_messages);
         self.on_channel(async |channel| {
@@ -195,47 +183,32 @@ impl FeedTask {
             declared.map_err(|error| in_full(&error))
         })
         .await?;
-        let key = self.feed.cursor_key();
-        let mut cursor = self.resume(&key).await?;
-        let (mut read, mut written) = (cursor.least(), cursor.least());
-        let mut batches = std::pin::pin!(follow(Arc::new(store.log()), read, BATCH));
-        let (mut has_sent, mut next_write) = (false, Instant::now());
+        let mut consumer = self.resume().await?;
         loop {
+            let read = consumer.position();
             self.note_lag(store.log().last_seq().saturating_sub(read));
-            let is_due = has_sent || read >= written + QUIET;
-            tokio::select! {
-                biased;
-                () = tokio::time::sleep_until(next_write), if is_due => {
-                    let reached = cursor.advanced(read, std::iter::empty());
-                    if records.set(DELIVERY, &key, &reached).await.is_ok() {
-                        (written, has_sent) = (read, false);
-                    }
-                    next_write = Instant::now() + WRITE_INTERVAL;
-                }
-                Some(batch) = batches.next() => {
-                    let messages = self.messages(read, &batch.events)?;
-                    has_sent |= !messages.is_empty();
+            if let Step::Events(events) = consumer.next().await? {
+                let messages = self.messages(read, &events)?;
+                if !messages.is_empty() {
                     self.publish(messages, read).await?;
-                    batch.events.iter().for_each(|event| cursor.note_read(event));
-                    read = batch.through;
+                    consumer.save_soon();
                 }
-                else => std::future::pending().await,
             }
         }
     }
 
-    /// Returns the stored cursor, or stores the first one.
-    async fn resume(&self, key: &str) -> Result<Cursor, FollowError> {
-        let Outbound { store, records, .. } = &self.outbound;
-        if let Some(cursor) = records.get::<Cursor>(DELIVERY, key)? {
-            return Ok(cursor.fit_to(&store.log())?);
+    /// Resumes from the stored cursor, or stores the first one.
+    async fn resume(&self) -> Result<Consumer, FollowError> {
+        let (records, key) = (&self.outbound.records, self.feed.cursor_key());
+        if let Some(cursor) = records.get(DELIVERY, &key)? {
+            return Consumer::resume(records, &key, cursor, BATCH);
         }
         let cursor = match self.feed.has_history {
             true => Cursor::at(0),
             false => Cursor::at(self.feed.created_after),
         };
-        records.set(DELIVERY, key, &cursor).await?;
-        Ok(cursor)
+        records.set(DELIVERY, &key, &cursor).await?;
+        Consumer::resume(records, &key, cursor, BATCH)
     }
 
     /// Builds the messages for the tenant's verdicts among the events that follow `read`.
@@ -297,7 +270,7 @@ impl FeedTask {
             // A consumer that is only slow fills the queue again and again, which is not logged.
             if messages.len() < before {
                 delay = BACKOFF.0;
-            } else if delay > WRITE_INTERVAL && !std::mem::replace(&mut has_warned, true) {
+            } else if delay > RETRY_DELAY && !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; it will catch up");
             }
             self.note_lag(self.outbound.store.log().last_seq().saturating_sub(read));

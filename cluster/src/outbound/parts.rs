@@ -12,7 +12,8 @@ use store::{Fetch, Store, StoreError, SubmissionView};
 use supervision::Faults;
 use supervision::clock::Clock;
 
-use super::{Duty, Sender};
+use super::Sender;
+use crate::duty::Duty;
 use crate::intake::Outcome;
 use crate::topology::Topology;
 
@@ -40,7 +41,7 @@ pub struct Outbound {
     /// The records that hold cursors, feeds and additional reply addresses.
     pub records: Records,
     /// Whether this gateway is the one that sends.
-    pub duty: Arc<Duty>,
+    pub duty: Duty,
     /// Builds the messages.
     pub describe: Describe,
     /// The clock.
@@ -52,19 +53,6 @@ pub struct Outbound {
     pub is_replying: Arc<AtomicBool>,
     /// Injected faults.
     pub faults: Faults,
-}
-
-/// Why following the log stopped. It resumes from the stored cursor.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum FollowError {
-    #[error("failed to read the store")]
-    Store(#[from] StoreError),
-    #[error("failed to read the event log")]
-    Log(#[from] LogError),
-    #[error("failed to use a record")]
-    Record(#[from] RecordError),
-    #[error("a delivery panicked")]
-    Panicked(#[from] tokio::task::JoinError),
 }
 
 impl Outbound {

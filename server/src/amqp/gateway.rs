@@ -7,11 +7,13 @@ use std::time::Duration;
 use actors::admission::AdmissionGate;
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
+use cluster::broker::Broker;
 use cluster::broker::BrokerState;
+use cluster::duty::Duty;
 use cluster::gateway::{Housekeeping, Leading, Sharing};
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
-use cluster::outbound::{Duty, Outbound, Sender};
+use cluster::outbound::{Outbound, Sender};
 use cluster::stream_log::{self, Destination, HistorySource, LogParts, StreamLog};
 use cluster::transfer::Transfer;
 use gavel_config::model::Config;
@@ -35,22 +37,12 @@ pub struct Gateway {
     pub link: Arc<ClusterLink>,
     pub log: StreamLog,
     pub(crate) leading: Leading,
+    pub(crate) duty: Duty,
     clock: Arc<dyn Clock>,
     store: Store,
-    stop_intake: tokio::sync::watch::Sender<bool>,
+    pub(crate) stop_intake: tokio::sync::watch::Sender<bool>,
     /// The URL at which packages are served to judgehosts.
     pub url: Arc<Mutex<Option<String>>>,
-}
-
-/// The gateway's dependencies on the rest of the process.
-pub struct GatewayParts<'a> {
-    pub config: &'a Config,
-    pub service: Arc<Service>,
-    pub problems: &'a ProblemLibrary,
-    pub records: &'a Records,
-    pub(crate) gate: Arc<AdmissionGate>,
-    /// Called after packages are received from another gateway or deleted there.
-    pub problems_changed: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl Gateway {
@@ -73,6 +65,7 @@ impl Gateway {
             name: link.name.clone(),
         });
         Self {
+            duty: Duty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
             link,
             log,
             leading,
@@ -83,166 +76,86 @@ impl Gateway {
         }
     }
 
-    /// Starts stream replication and cluster housekeeping.
-    ///
-    /// # Errors
-    /// Fails if a thread cannot be started or the download cache cannot be used.
-    pub fn start(&self, parts: GatewayParts<'_>) -> anyhow::Result<()> {
-        let link = &self.link;
-        let (log, peers) = (self.log.clone(), link.transfer(parts.config)?);
-        self.share_packages(&parts, peers.as_ref())?;
-        let history = HistorySource {
-            peers,
-            accept_missing: parts.config.cluster.accept_missing_history,
-        };
-        link.part("stream", move || {
-            stream_log::run(log.clone(), history.clone())
-        })?;
-        let house = Housekeeping {
+    /// Returns the tasks that recover lost jobs and events.
+    pub(crate) fn housekeeping(&self, config: &Config) -> Housekeeping {
+        Housekeeping {
             log: self.log.clone(),
             leading: self.leading.clone(),
-            members: Arc::clone(&link.members),
-            sweep_after: Some(parts.config.debug.sweep_after.0).filter(|after| !after.is_zero()),
-            reseed_after: Some(parts.config.debug.reseed_after.0).filter(|after| !after.is_zero()),
-        };
-        let own = house.clone();
-        self.start_duty("leader", move || own.clone().lead())?;
-        self.start_duty("housekeeping", move || {
-            let (sweep, settle) = (house.clone(), house.clone());
-            let (dead_letters, heal) = (house.clone(), house.clone());
-            let release = house.clone();
-            async move {
-                tokio::join!(
-                    sweep.sweep(),
-                    settle.settle(),
-                    dead_letters.handle_dead_letters(),
-                    heal.heal(),
-                    release.release()
-                );
-            }
-        })?;
-        let outbound = self.start_outbound(&parts)?;
-        self.watch_broker(Arc::clone(&parts.gate))?;
-        self.start_intake(&parts, outbound)
+            members: Arc::clone(&self.link.members),
+            sweep_after: Some(config.debug.sweep_after.0).filter(|after| !after.is_zero()),
+            reseed_after: Some(config.debug.reseed_after.0).filter(|after| !after.is_zero()),
+        }
     }
 
-    /// Starts work for the whole cluster, which this gateway leaves to others while it lacks its
-    /// history.
-    fn start_duty<F: Future<Output = ()>>(
-        &self,
-        name: &'static str,
-        task: impl Fn() -> F + Clone + Send + 'static,
-    ) -> anyhow::Result<()> {
-        let log = self.log.clone();
-        self.link
-            .part(name, move || log.clone().while_complete(task.clone()))
-    }
-
-    /// Starts sending replies and filling feeds.
-    fn start_outbound(&self, parts: &GatewayParts<'_>) -> anyhow::Result<Outbound> {
+    /// Returns the sender of replies and feeds.
+    pub(crate) fn outbound(&self, config: &Config, records: &Records) -> Outbound {
         let link = &self.link;
-        let duty = Duty::new(
-            self.log.clone(),
-            self.leading.clone(),
-            Arc::clone(&link.members),
-        );
-        let outbound = Outbound {
-            sender: Sender::new(link.publisher.clone(), parts.config.amqp.reply_retry.0),
+        Outbound {
+            sender: Sender::new(link.publisher.clone(), config.amqp.reply_retry.0),
             topology: link.topology.clone(),
             store: self.store.clone(),
-            records: parts.records.clone(),
-            duty: Arc::new(duty),
+            records: records.clone(),
+            duty: self.duty.clone(),
             describe: gavel_service::submissions::views::messages::outcome,
             clock: Arc::clone(&self.clock),
             name: link.name.clone(),
             is_replying: Arc::clone(&link.is_replying),
             faults: link.supervision.faults().clone(),
-        };
-        let (replies, feeds) = (outbound.clone(), outbound.clone());
-        link.part("answering", move || replies.clone().send_replies())?;
-        link.part("feeds", move || feeds.clone().fill_feeds())?;
-        Ok(outbound)
+        }
     }
 
-    /// Replicates uploaded packages between gateways.
-    fn share_packages(
+    /// Returns the task that replicates uploaded packages between gateways, if it can work.
+    pub(crate) fn sharing(
         &self,
-        parts: &GatewayParts<'_>,
+        config: &Config,
         peers: Option<&Transfer>,
-    ) -> anyhow::Result<()> {
+        problems: &ProblemLibrary,
+        changed: Arc<dyn Fn() + Send + Sync>,
+    ) -> Option<Sharing> {
         let Some(transfer) = peers else {
             tracing::warn!(
                 "cluster.secret_file is not set: packages uploaded to other gateways are not replicated here"
             );
-            return Ok(());
+            return None;
         };
-        if parts.config.cluster.listen.is_none() {
+        if config.cluster.listen.is_none() {
             tracing::warn!(
                 "cluster.listen is not set: packages uploaded here are not replicated to other gateways"
             );
         }
         let link = &self.link;
-        let sharing = Sharing {
+        Some(Sharing {
             name: link.name.clone(),
             peers: link.members.peers(),
             transfer: transfer.clone(),
-            library: parts.problems.clone(),
+            library: problems.clone(),
             clock: Arc::clone(&self.clock),
             speak: Arc::clone(&link.speak),
-            changed: Arc::clone(&parts.problems_changed),
-        };
-        let (records, gateways) = (parts.records.clone(), link.members.gateways());
-        link.part("packages", move || {
-            sharing.clone().run_with(records.clone(), gateways.clone())
+            changed,
         })
     }
 
-    /// Makes admission reject submissions immediately while the broker is unreachable or blocked.
-    fn watch_broker(&self, gate: Arc<AdmissionGate>) -> anyhow::Result<()> {
-        let broker = self.link.broker.clone();
-        self.link.part("broker-watch", move || {
-            let (broker, gate) = (broker.clone(), Arc::clone(&gate));
-            async move {
-                let mut state = broker.state();
-                loop {
-                    let now = state.borrow_and_update().clone();
-                    gate.hold(match &now {
-                        BrokerState::Up => None,
-                        BrokerState::Blocked { reason } => {
-                            Some(format!("the broker is not accepting messages ({reason})"))
-                        }
-                        BrokerState::Down { .. } => Some("the broker is unreachable".to_owned()),
-                    });
-                    if now != BrokerState::Up {
-                        tracing::warn!(?now, "submissions are refused until the broker is back");
-                    }
-                    if state.changed().await.is_err() {
-                        return;
-                    }
-                }
-            }
-        })
-    }
-
-    fn start_intake(&self, parts: &GatewayParts<'_>, outbound: Outbound) -> anyhow::Result<()> {
+    /// Returns the task that accepts submissions from the broker.
+    pub(crate) fn intake(
+        &self,
+        config: &Config,
+        service: &Arc<Service>,
+        outbound: Outbound,
+    ) -> Intake {
         let sender = outbound.sender.clone();
         let orders = Orders {
-            service: parts.service.clone(),
+            service: service.clone(),
             log: self.log.clone(),
             outbound,
         };
         let link = &self.link;
-        let intake = Intake::new(
+        Intake::new(
             link.topology.clone(),
             sender,
             Arc::new(orders),
-            bounds(parts.config, parts.service.ceilings()),
+            bounds(config, service.ceilings()),
             link.name.clone(),
-        );
-        let (broker, stop) = (link.broker.clone(), self.stop_intake.subscribe());
-        self.start_duty("intake", move || {
-            intake.clone().run(broker.clone(), stop.clone())
-        })
+        )
     }
 
     /// Whether this replica is up to date. Time during which the broker was unreachable does not
@@ -257,12 +170,29 @@ impl Gateway {
         self.stop_intake.send_replace(true);
     }
 
-    /// Returns a function that reports whether this gateway is currently the leader.
-    pub fn leads_now(&self) -> impl Fn() -> bool + Send + Sync + use<> {
-        let (clock, leading) = (Arc::clone(&self.clock), self.leading.clone());
-        move || {
-            let now = clock.monotonic_ms();
-            leading.is_leader(now)
+    /// Whether this gateway is currently the leader.
+    pub fn is_leader(&self) -> bool {
+        self.leading.is_leader(self.clock.monotonic_ms())
+    }
+}
+
+/// Makes admission reject submissions immediately while the broker is unreachable or blocked.
+pub(crate) async fn watch_broker((broker, gate): (Broker, Arc<AdmissionGate>)) {
+    let mut state = broker.state();
+    loop {
+        let now = state.borrow_and_update().clone();
+        gate.hold(match &now {
+            BrokerState::Up => None,
+            BrokerState::Blocked { reason } => {
+                Some(format!("the broker is not accepting messages ({reason})"))
+            }
+            BrokerState::Down { .. } => Some("the broker is unreachable".to_owned()),
+        });
+        if now != BrokerState::Up {
+            tracing::warn!(?now, "submissions are refused until the broker is back");
+        }
+        if state.changed().await.is_err() {
+            return;
         }
     }
 }

@@ -1,5 +1,4 @@
-//! A process's connection to the cluster: the broker, the topology, the publisher and the
-//! background threads.
+//! A process's connection to the cluster: the broker, the topology and the publisher.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,15 +15,12 @@ use cluster::transfer::{self, Transfer, TransferConfig};
 use gavel_config::model::Config;
 use parking_lot::Mutex;
 use supervision::clock::Clock;
-use supervision::tasks::Closing;
 use supervision::{Supervision, tasks};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
 /// How long shutdown waits for replies to be published and their cursor to be stored.
 const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long shutdown waits for the threads to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The connection to the cluster.
 pub struct ClusterLink {
@@ -35,12 +31,10 @@ pub struct ClusterLink {
     /// Triggers an immediate announcement to the other members.
     pub speak: Arc<Notify>,
     pub name: String,
-    pub(crate) closing: Closing,
     /// See [`cluster::outbound::Outbound::is_replying`].
     pub(super) is_replying: Arc<AtomicBool>,
     /// The runtime for publishing and acknowledging, separate from judging and request handling.
     runtime: Mutex<Option<Runtime>>,
-    threads: Mutex<Vec<JoinHandle<()>>>,
     /// Created only once, because its cache directory must have a single owner.
     transfer: Mutex<Option<Transfer>>,
     pub(super) supervision: Supervision,
@@ -84,7 +78,6 @@ impl ClusterLink {
             .context("failed to start the publisher threads")?;
         let publisher = {
             let _entered = runtime.enter();
-            runtime.spawn(broker.clone().monitor_partitions(topology.clone()));
             Publisher::start(&broker, &topology)
         };
         let members = Members::new(clock, config.cluster.gateways.clone());
@@ -95,31 +88,11 @@ impl ClusterLink {
             members,
             speak: Arc::default(),
             name,
-            closing: Closing::default(),
             is_replying: Arc::default(),
             runtime: Mutex::new(Some(runtime)),
-            threads: Mutex::default(),
             transfer: Mutex::default(),
             supervision: supervision.clone(),
         })
-    }
-
-    /// Starts a task on its own supervised thread.
-    ///
-    /// # Errors
-    /// Fails if the thread cannot be created.
-    pub fn part<F>(
-        &self,
-        name: &'static str,
-        work: impl Fn() -> F + Send + 'static,
-    ) -> anyhow::Result<()>
-    where
-        F: Future<Output = ()>,
-    {
-        let thread = tasks::start(&self.supervision, name, &self.closing, work);
-        let thread = thread.with_context(|| format!("failed to start thread {name}"))?;
-        self.threads.lock().push(thread);
-        Ok(())
     }
 
     /// Runs `make` in the context of the publisher's runtime.
@@ -127,29 +100,6 @@ impl ClusterLink {
         let runtime = self.runtime.lock();
         let _entered = runtime.as_ref().map(Runtime::enter);
         make()
-    }
-
-    /// Starts announcing this process and listening to the other members.
-    ///
-    /// # Errors
-    /// See [`ClusterLink::part`].
-    pub(crate) fn start_announcing(
-        &self,
-        announce: Arc<dyn Fn() -> Vec<Announcement> + Send + Sync>,
-        hears_all: bool,
-        news: Arc<dyn Fn(News) + Send + Sync>,
-    ) -> anyhow::Result<()> {
-        let parts = LiveParts {
-            broker: self.broker.clone(),
-            topology: self.topology.clone(),
-            publisher: self.publisher.clone(),
-            members: Arc::clone(&self.members),
-            announce,
-            now: Arc::clone(&self.speak),
-            hears_all,
-            news,
-        };
-        self.part("live", move || announce_and_listen(parts.clone()))
     }
 
     /// Returns the client that downloads from gateways, if a cluster secret is configured.
@@ -173,14 +123,16 @@ impl ClusterLink {
         Ok(made.clone())
     }
 
-    /// Stops all tasks and closes the connections. Blocks briefly.
+    /// Waits briefly until the replies that were sent are in the stored cursor.
+    pub(crate) async fn flush_replies(&self) {
+        let began = std::time::Instant::now();
+        while began.elapsed() < REPLY_FLUSH_TIMEOUT && self.is_replying.load(Ordering::Relaxed) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
+    /// Stops the publisher.
     pub fn close(&self) {
-        wait_until(REPLY_FLUSH_TIMEOUT, || {
-            !self.is_replying.load(Ordering::Relaxed)
-        });
-        self.closing.close();
-        let threads = std::mem::take(&mut *self.threads.lock());
-        wait_until(STOP_TIMEOUT, || threads.iter().all(JoinHandle::is_finished));
         if let Some(runtime) = self.runtime.lock().take() {
             runtime.shutdown_background();
         }
@@ -189,17 +141,7 @@ impl ClusterLink {
 
 impl Drop for ClusterLink {
     fn drop(&mut self) {
-        self.closing.close();
-        if let Some(runtime) = self.runtime.lock().take() {
-            runtime.shutdown_background();
-        }
-    }
-}
-
-fn wait_until(timeout: Duration, holds: impl Fn() -> bool) {
-    let began = std::time::Instant::now();
-    while began.elapsed() < timeout && !holds() {
-        std::thread::sleep(Duration::from_millis(10));
+        self.close();
     }
 }
 

@@ -1,10 +1,11 @@
 //! Follows the store of environments, so that `gavel env` takes effect without a restart.
 
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::Path;
-use std::sync::mpsc::{self, RecvTimeoutError, SyncSender};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::pool::Pools;
@@ -19,12 +20,7 @@ const GRACE_PERIOD: Duration = Duration::from_secs(3600);
 /// How much of each build is read into the page cache at startup.
 const MAX_PRELOAD_BYTES: u64 = 512 << 20;
 
-/// Stops following the store when it is dropped.
-pub(super) struct Following {
-    _stop: SyncSender<()>,
-}
-
-struct Follower {
+pub(super) struct Follower {
     store: EnvironmentStore,
     catalogue: Catalogue,
     pools: Option<Pools>,
@@ -33,14 +29,16 @@ struct Follower {
     held: BTreeMap<String, (io::Result<File>, Instant)>,
     /// Whether the last attempt to read the index failed, which is logged only once.
     is_failing: bool,
+    /// Whether the builds are still to be read into the page cache.
+    must_preload: bool,
 }
 
-/// Starts a thread that keeps `catalogue` and `pools` up to date, if there is a store.
-pub(super) fn follow(
+/// Offers the stored environments in `catalogue` and the pools, if there is a store.
+pub(super) fn open(
     catalogue: &Catalogue,
     judging: Option<&Judging>,
     launch: &Launch,
-) -> io::Result<Option<Following>> {
+) -> io::Result<Option<Arc<Mutex<Follower>>>> {
     let Some(store) = catalogue.environment_store() else {
         return Ok(None);
     };
@@ -51,26 +49,31 @@ pub(super) fn follow(
         index: store.read()?,
         held: BTreeMap::new(),
         is_failing: false,
+        must_preload: launch.in_background && judging.is_some(),
     };
     follower.offer();
-    let preloads = launch.in_background && judging.is_some();
-    let (stop, stopped) = mpsc::sync_channel(0);
-    let thread = std::thread::Builder::new().name("environments".to_owned());
-    thread.spawn(move || {
-        if preloads {
-            for build in follower.held.keys() {
-                preload(&follower.store.builds().join(build), MAX_PRELOAD_BYTES);
-            }
+    Ok(Some(Arc::new(Mutex::new(follower))))
+}
+
+/// Applies changes of the store. Runs forever.
+pub(super) async fn follow(follower: Arc<Mutex<Follower>>) {
+    loop {
+        let follower = Arc::clone(&follower);
+        let polled = tokio::task::spawn_blocking(move || follower.lock().poll()).await;
+        if let Err(Ok(panic)) = polled.map_err(|error| error.try_into_panic()) {
+            std::panic::resume_unwind(panic);
         }
-        while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            follower.poll();
-        }
-    })?;
-    Ok(Some(Following { _stop: stop }))
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }
 
 impl Follower {
     fn poll(&mut self) {
+        if std::mem::take(&mut self.must_preload) {
+            for build in self.held.keys() {
+                preload(&self.store.builds().join(build), MAX_PRELOAD_BYTES);
+            }
+        }
         self.hold_builds();
         if !self.store.has_changed(&self.index) {
             return;

@@ -178,8 +178,6 @@ impl SubsystemBuilder<'_> {
         };
         let jobs = link.enter(|| AmqpJobs::open(parts));
         let jobs = jobs.context("failed to open the outbox")?;
-        let pulled = jobs.clone();
-        link.part("jobs", move || cluster::judgehost::run(pulled.clone()))?;
         let log = Arc::new(HostLog::new(&jobs));
         self.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
     }

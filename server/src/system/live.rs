@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actors::scheduler::CancelSubmission;
-use cluster::gateway::{News, cancellation};
+use cluster::gateway::{LiveParts, News, cancellation};
 use judging::events::Event;
 
 use super::storage::Storage;
@@ -32,12 +32,8 @@ pub(super) fn stop_anywhere(link: &ClusterLink) -> Stop {
 }
 
 impl System {
-    /// Starts announcing this process's roles and listening to the other members.
-    pub(super) fn start_announcing(
-        &self,
-        link: &ClusterLink,
-        config: &Config,
-    ) -> anyhow::Result<()> {
+    /// Returns what announcing this process's roles and listening to the other members needs.
+    pub(super) fn live_parts(&self, link: &ClusterLink, config: &Config) -> LiveParts {
         let mut announcers = Vec::new();
         if let (Some(storage), Some(gateway)) = (&self.storage, self.gateway()) {
             announcers.push(amqp::gateway_announcer(
@@ -76,7 +72,16 @@ impl System {
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
-        link.start_announcing(Arc::new(announce), self.storage.is_some(), Arc::new(news))
+        LiveParts {
+            broker: link.broker.clone(),
+            topology: link.topology.clone(),
+            publisher: link.publisher.clone(),
+            members: Arc::clone(&link.members),
+            announce: Arc::new(announce),
+            now: Arc::clone(&link.speak),
+            hears_all: self.storage.is_some(),
+            news: Arc::new(news),
+        }
     }
 }
 

@@ -28,7 +28,7 @@ use workspaces::directory::Directory;
 
 use super::judging::{self, Judging, SubsystemBuilder};
 use super::{live, pools, settings};
-use crate::amqp::{ClusterLink, Gateway, GatewayParts};
+use crate::amqp::{ClusterLink, Gateway};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
 const FOLLOWER_MAILBOX: usize = 16;
@@ -42,8 +42,7 @@ pub(super) struct Storage {
     pub(super) hub: Arc<Hub>,
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
-    /// Stops webhook delivery and other background tasks.
-    pub(super) closing: tasks::Closing,
+    pub(super) records: Records,
     boards: Arc<Boards>,
     contests: Arc<Registry>,
     _followers: Followers,
@@ -68,8 +67,7 @@ impl SubsystemBuilder<'_> {
             problems,
             ..
         } = *self;
-        let closing = tasks::Closing::default();
-        let store = self.store(link.is_some(), &closing)?;
+        let store = self.store(link.is_some())?;
         let cluster = link
             .map(|link| {
                 let routing = pools::routing(config)?;
@@ -100,6 +98,7 @@ impl SubsystemBuilder<'_> {
         let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
         let janitor = self.janitor(&store, &boards, cluster.as_ref())?;
         Ok(Storage {
+            records: records(&store, cluster.as_ref()),
             _followers: Followers {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
@@ -113,7 +112,6 @@ impl SubsystemBuilder<'_> {
             boards,
             hub,
             cluster,
-            closing,
         })
     }
 
@@ -140,8 +138,8 @@ impl SubsystemBuilder<'_> {
         Ok(Janitor::new(&self.config.retention, cleaner))
     }
 
-    /// Opens the store, and starts moving files to the object store if there is one.
-    fn store(&self, is_replica: bool, closing: &tasks::Closing) -> anyhow::Result<Store> {
+    /// Opens the store.
+    fn store(&self, is_replica: bool) -> anyhow::Result<Store> {
         let mut settings = StoreConfig::new(&self.config.paths.data);
         settings.cache_bytes = self.config.store.cache.0;
         settings.is_replica = is_replica;
@@ -152,18 +150,11 @@ impl SubsystemBuilder<'_> {
             // This store is temporary and is deleted after the last verdict.
             settings.reserve_bytes = 0;
         }
-        let store = Store::open(settings, self.supervision, Arc::clone(self.clock))
-            .context("failed to open the store")?;
-        if store.has_object_store() {
-            let own = store.clone();
-            let work = move || own.clone().maintain_object_store();
-            tasks::start(self.supervision, "object-store", closing, work)
-                .context("failed to start the uploads to the object store")?;
-        }
-        Ok(store)
+        Store::open(settings, self.supervision, Arc::clone(self.clock))
+            .context("failed to open the store")
     }
 
-    /// Creates the service layer and starts accepting submissions from the broker.
+    /// Creates the service layer.
     pub(super) fn service(
         &self,
         storage: &Storage,
@@ -175,13 +166,7 @@ impl SubsystemBuilder<'_> {
             store, log, gate, ..
         } = storage;
         let gateway = storage.cluster.as_ref();
-        let records = match gateway {
-            Some(gateway) => {
-                let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.link.members));
-                Records::new(store, StreamRecords { log, members })
-            }
-            None => Records::new(store, store.clone()),
-        };
+        let records = &storage.records;
         let issuers = match self.launch.in_background {
             true => Issuers::open(&self.config.access.issuers).context("access.issuers")?,
             false => Issuers::default(),
@@ -214,24 +199,10 @@ impl SubsystemBuilder<'_> {
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
             webhooks: settings::webhooks(self.config, self.launch)?,
-            workspaces: self.workspace_parts(&records)?,
+            workspaces: self.workspace_parts(records)?,
         });
         for warning in service.contest_warnings() {
             tracing::warn!(contest = warning.contest, "{}", warning.message);
-        }
-        if self.launch.in_background {
-            self.deliver(storage, Arc::clone(&service))
-                .context("failed to start the webhooks")?;
-        }
-        if let Some(gateway) = gateway {
-            gateway.start(GatewayParts {
-                config: self.config,
-                service: Arc::clone(&service),
-                problems: self.problems,
-                records: &records,
-                gate: Arc::clone(gate),
-                problems_changed: judging::measure(judging),
-            })?;
         }
         Ok(service)
     }
@@ -250,32 +221,15 @@ impl SubsystemBuilder<'_> {
             admitting: Default::default(),
         })
     }
+}
 
-    /// Starts the thread that delivers webhooks. It also stores the changes of contest files,
-    /// queues the jobs of rejudgings, submits the canary, and maintains the store.
-    fn deliver(&self, storage: &Storage, service: Arc<Service>) -> std::io::Result<()> {
-        let leads = storage
-            .cluster
-            .as_ref()
-            .map(|gateway| Arc::new(gateway.leads_now()));
-        let canary = self.config.canary.clone();
-        let settings = self.config.store.clone();
-        let work = move || {
-            let canary = canary.clone();
-            let (leads, settings) = (leads.clone(), settings.clone());
-            let service = Arc::clone(&service);
-            async move {
-                let leads = move || leads.as_ref().is_none_or(|leads| leads());
-                tokio::join!(
-                    service.run_canary(&canary),
-                    service.store_contest_files(),
-                    service.maintain(&settings, &leads),
-                    service.run_rejudgings(&leads),
-                    Arc::clone(&service).deliver(&leads)
-                );
-            }
-        };
-        tasks::start(self.supervision, "webhooks", &storage.closing, work).map(drop)
+fn records(store: &Store, gateway: Option<&Gateway>) -> Records {
+    match gateway {
+        Some(gateway) => {
+            let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.link.members));
+            Records::new(store, StreamRecords { log, members })
+        }
+        None => Records::new(store, store.clone()),
     }
 }
 

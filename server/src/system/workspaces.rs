@@ -1,5 +1,4 @@
-//! Starts the workspace host if workspaces run here, the directory if there is a store, and the
-//! connection between them.
+//! Starts and stops the host of the workspaces that run here.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +8,6 @@ use anyhow::Context;
 use gavel_config::machine::Machine;
 use gavel_config::model::Config;
 use supervision::tasks;
-use supervision::tasks::Closing;
 use workspaces::config::HostConfig;
 use workspaces::host::Host;
 use workspaces::registries::Registries;
@@ -19,12 +17,6 @@ use super::{System, name};
 
 /// Timeout for stopping all workspaces and storing their final state.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
-
-#[derive(Default)]
-pub(super) struct Workspaces {
-    host: Option<Arc<Host>>,
-    closing: Closing,
-}
 
 impl System {
     pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
@@ -44,61 +36,29 @@ impl System {
                 &thread,
             )
             .await?;
-            self.workspaces.host = Some(Arc::clone(&host));
-            if let Some(link) = &self.link {
-                let (gateways, credentials) = (
-                    link.members.gateways(),
-                    crate::amqp::secret(config)?
-                        .context("cluster.secret_file is not set")?
-                        .bearer(),
-                );
-                let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
-                link.part("tunnels", move || {
-                    tunnel::dial(
-                        host.clone(),
-                        gateways.clone(),
-                        path.clone(),
-                        credentials.clone(),
-                    )
-                })?;
-            } else {
-                thread.spawn(self.service().directory().hear(host));
-            }
+            self.workspace_host = Some(host);
         }
-        let Some(service) = &self.service else {
-            return Ok(());
-        };
-        let (directory, keep) = (Arc::clone(service.directory()), config.workspaces.keep.0);
+        Ok(())
+    }
+
+    /// Returns a function that says whether a host that is not connected may still have workspaces.
+    pub(super) fn host_may_live(&self) -> impl Fn(&str) -> bool + Clone + use<> {
         let cluster = self
             .gateway()
             .map(|it| (Arc::clone(&it.link.members), it.log.clone()));
-        let may_live = move |host: &str| {
+        move |host: &str| {
             cluster.as_ref().is_some_and(|(members, log)| {
                 let mut may = !members.are_known() || log.lag().is_none_or(|it| it > STOP_TIMEOUT);
                 members.each(|it| may |= it.state.name == host && it.state.slots > 0);
                 may
             })
-        };
-        self.beside("workspace-records", move || {
-            Arc::clone(&directory).keep(keep, may_live.clone())
-        })
-    }
-
-    /// Runs a task on a supervised thread until the workspaces have stopped.
-    pub fn beside<F: Future<Output = ()>>(
-        &self,
-        name: &'static str,
-        work: impl Fn() -> F + Send + 'static,
-    ) -> anyhow::Result<()> {
-        tasks::start(&self.supervision, name, &self.workspaces.closing, work)
-            .map(drop)
-            .with_context(|| format!("failed to start the thread {name}"))
+        }
     }
 
     /// Stops all workspaces. Any state that is not stored in time is recovered at the next start.
     pub(super) async fn stop_workspaces(&self) {
         let stopping = async {
-            if self.workspaces.host.as_ref()?.stop().await > 0 {
+            if self.workspace_host.as_ref()?.stop().await > 0 {
                 // Allow time for the final events to arrive.
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
@@ -107,7 +67,6 @@ impl System {
         if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
             tracing::warn!("workspaces did not end in time");
         }
-        self.workspaces.closing.close();
     }
 }
 

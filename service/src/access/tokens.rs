@@ -7,6 +7,7 @@ mod claims;
 mod key_sets;
 mod remote_keys;
 
+use std::sync::Arc;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
@@ -68,8 +69,16 @@ struct Token<'a> {
     signature: Vec<u8>,
 }
 
+impl super::Access {
+    /// Fetches the keys of the issuers that have a URL, for as long as it runs.
+    pub async fn fetch_issuer_keys(self: Arc<Self>) {
+        let remote = self.issuers.0.iter().flat_map(|it| &it.remote);
+        futures_util::future::join_all(remote.map(RemoteKeys::run)).await;
+    }
+}
+
 impl Issuers {
-    /// Loads the issuers' keys, and starts to fetch those that have a URL.
+    /// Loads the issuers' keys, except those that have a URL.
     pub fn open(configured: &[issuers::Issuer]) -> Result<Self, IssuerError> {
         let mut all = Vec::new();
         for config in configured {
@@ -198,7 +207,7 @@ impl Issuer {
             .find(|it| it.config.jwks_url == config.jwks_url);
         let remote = match (twin, &config.jwks_url) {
             (Some(twin), _) => twin.remote.clone(),
-            (None, Some(url)) => Some(RemoteKeys::start(url, &config).map_err(unusable)?),
+            (None, Some(url)) => Some(RemoteKeys::new(url, &config).map_err(unusable)?),
             (None, None) => None,
         };
         Ok(Self {

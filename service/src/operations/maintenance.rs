@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use actors::janitor::RecordScan;
+use cluster::duty::Duty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use store::{Filter, Phase, Store, StoreError};
@@ -19,15 +20,15 @@ const KEEP_REPETITIONS: Duration = Duration::from_secs(30 * 86_400);
 const NEWEST_VERSIONS: usize = 10;
 
 impl Service {
-    /// Runs forever. Versions of problems are deleted only while this process `leads`.
-    pub async fn maintain(&self, settings: &Settings, leads: impl Fn() -> bool) {
+    /// Runs forever. Versions of problems are deleted only while this process is on duty.
+    pub async fn maintain(&self, settings: &Settings, duty: &Duty) {
         let interval = settings.maintenance_interval.0;
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
         loop {
             let mut results = Vec::new();
             if !self.parts.store.is_retention_held() {
                 results.push(self.purge_records().await);
-                if !settings.keep_versions.0.is_zero() && leads() {
+                if !settings.keep_versions.0.is_zero() && duty.may_begin() {
                     results.push(self.prune_versions(settings).await);
                 }
             }

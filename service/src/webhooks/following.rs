@@ -1,4 +1,4 @@
-//! Follows the event log and starts webhook deliveries. In a cluster only the leader does this.
+//! Follows the event log and starts webhook deliveries.
 //!
 //! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter.
 
@@ -6,13 +6,15 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::cursor::{Cursor, QUIET, receiver_name};
+use cluster::consumer::{Consumer, Step};
+use cluster::cursor::{Cursor, receiver_name};
 use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
 use judging::ids::SubmissionId;
 use judging::records::{DELIVERY, WEBHOOK};
 use judging::submissions::Submission;
 use judging::webhooks::Stage;
+use std::convert::Infallible;
 use store::event_log::follow;
 use store::{StoreError, SubmissionView as Stored};
 use tokio::sync::{Semaphore, oneshot};
@@ -22,16 +24,13 @@ use super::delivering::{Delivery, Sender};
 use super::sending::Letter;
 use crate::{Refusal, Service};
 
-/// The interval between writes of the cursor.
-const EVERY: Duration = Duration::from_secs(1);
 /// The number of events read per batch. Each can be several megabytes.
-const PIECE: usize = 32;
+const BATCH: usize = 32;
 /// The maximum number of concurrent requests to one receiver.
 pub(super) const MAX_CONCURRENT_REQUESTS: usize = 8;
 
 /// A receiver with pending deliveries: a tenant's webhook, or a host named by per-request webhooks.
 struct Receiver {
-    unsettled: BTreeSet<u64>,
     under_way: Arc<Semaphore>,
     /// The sequence number of each submission's newest unsettled event, and a channel that closes
     /// when that event is settled.
@@ -40,72 +39,44 @@ struct Receiver {
 
 struct Following {
     service: Arc<Service>,
-    resumed: Cursor,
-    read: u64,
     receivers: HashMap<String, Receiver>,
     senders: HashMap<String, Arc<Sender>>,
-    deliveries: JoinSet<(String, u64, SubmissionId)>,
+    consumer: Consumer<(String, u64, SubmissionId)>,
 }
 
 impl Service {
-    /// Runs forever and delivers webhooks whenever this process `leads`.
-    pub async fn deliver(self: Arc<Self>, leads: impl Fn() -> bool) {
-        let mut changes = self.parts.records.watch();
-        loop {
-            match self.parts.records.get::<u64>(WEBHOOK, "") {
-                Ok(None) if changes.changed().await.is_ok() => continue,
-                Ok(Some(since)) if leads() => {
-                    if let Err(error) = Following::run(&self, since, &leads).await {
-                        tracing::warn!(%error, "webhook delivery failed; resuming from the stored cursor");
-                    }
-                }
-                _ => {}
+    /// Delivers webhooks. After an error, the next call resumes from the stored cursor.
+    pub async fn deliver_webhooks(self: &Arc<Self>) -> Result<Infallible, Refusal> {
+        let records = &self.parts.records;
+        let mut changes = records.watch();
+        let since = loop {
+            match records.get::<u64>(WEBHOOK, "")? {
+                Some(since) => break since,
+                None => changes.changed().await.map_err(|_| Refusal::Failed)?,
             }
-            tokio::time::sleep(EVERY).await;
+        };
+        let failed = |error| Refusal::failed("deliver webhooks", &error);
+        let cursor = records.get(DELIVERY, "")?.unwrap_or(Cursor::at(since));
+        let mut following = Following {
+            service: Arc::clone(self),
+            receivers: HashMap::new(),
+            senders: HashMap::new(),
+            consumer: Consumer::resume(records, "", cursor, BATCH).map_err(failed)?,
+        };
+        let waiting = metrics::gauge!("gavel_webhooks_waiting");
+        loop {
+            waiting.set(following.consumer.deliveries() as f64);
+            match following.consumer.next().await.map_err(failed)? {
+                Step::Events(events) => events.iter().try_for_each(|it| following.handle(it))?,
+                Step::Settled(delivery) => following.settled(delivery),
+                Step::Cursor => {}
+            }
         }
     }
 }
 
 impl Following {
-    async fn run(
-        service: &Arc<Service>,
-        since: u64,
-        leads: impl Fn() -> bool,
-    ) -> Result<(), Refusal> {
-        let (records, log) = (&service.parts.records, &service.parts.log);
-        let resumed = records.get(DELIVERY, "")?.unwrap_or(Cursor::at(since));
-        let resumed = resumed.fit_to(&**log)?;
-        let mut this = Self {
-            service: Arc::clone(service),
-            read: resumed.least(),
-            resumed,
-            receivers: HashMap::new(),
-            senders: HashMap::new(),
-            deliveries: JoinSet::new(),
-        };
-        let mut pieces = std::pin::pin!(follow(Arc::clone(log), this.read, PIECE));
-        let (mut timer, mut written, mut has_moved) =
-            (tokio::time::interval(EVERY), this.read, false);
-        while leads() {
-            tokio::select! {
-                Some(piece) = pieces.next() => piece.events.iter().try_for_each(|one| this.heard(one))?,
-                Some(ended) = this.deliveries.join_next() => {
-                    this.settled(ended.map_err(|error| Refusal::failed("deliver a webhook", &error))?);
-                    has_moved = true;
-                }
-                _ = timer.tick() => {
-                    metrics::gauge!("gavel_webhooks_waiting").set(this.deliveries.len() as f64);
-                    let is_due = has_moved || this.read >= written + QUIET;
-                    if is_due && records.set(DELIVERY, "", &this.cursor()).await.is_ok() {
-                        (written, has_moved) = (this.read, false);
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn heard(&mut self, one: &Sequenced) -> Result<(), Refusal> {
+    fn handle(&mut self, one: &Sequenced) -> Result<(), Refusal> {
         match &one.event {
             Event::SubmissionAccepted(head) => self.start_deliveries(one, head, None)?,
             Event::Judged(_) | Event::Amended(_) => match self.subject_of(&one.event) {
@@ -117,8 +88,6 @@ impl Following {
             },
             _ => {}
         }
-        self.read = one.seq;
-        self.resumed.note_read(one);
         Ok(())
     }
 
@@ -165,7 +134,7 @@ impl Following {
             }
             let host = webhook.url.split('/').nth(2).unwrap_or_default();
             let receiver = receiver_name(&format!("{tenant} {}", id.as_deref().unwrap_or(host)));
-            if webhook.events.contains(&event) && one.seq > self.resumed.of(&receiver) {
+            if webhook.events.contains(&event) && self.consumer.is_new(&receiver, one.seq) {
                 self.start_delivery(
                     tenant,
                     receiver,
@@ -185,7 +154,6 @@ impl Following {
 
     fn start_delivery(&mut self, tenant: &str, name: String, url: &str, seq: u64, letter: Letter) {
         let new = || Receiver {
-            unsettled: BTreeSet::new(),
             under_way: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
             newest: HashMap::new(),
         };
@@ -198,7 +166,6 @@ impl Following {
             .entry(tenant.to_owned())
             .or_insert_with(|| Arc::new(Sender::new(tenant)));
         let (unsettled, settled) = oneshot::channel();
-        receiver.unsettled.insert(seq);
         let delivery = Delivery {
             service: Arc::clone(&self.service),
             endpoint: sender
@@ -209,7 +176,7 @@ impl Following {
             receiver: Arc::clone(&receiver.under_way),
             after: receiver.newest.insert(id, (seq, settled)).map(|it| it.1),
         };
-        self.deliveries.spawn(async move {
+        self.consumer.deliver(name.clone(), seq, async move {
             delivery.settle().await;
             drop(unsettled);
             (name, seq, id)
@@ -220,19 +187,12 @@ impl Following {
         let Some(receiver) = self.receivers.get_mut(&name) else {
             return;
         };
-        receiver.unsettled.remove(&seq);
         if receiver.newest.get(&id).is_some_and(|it| it.0 == seq) {
             receiver.newest.remove(&id);
         }
-        if receiver.unsettled.is_empty() {
+        // Each pending delivery shares the semaphore.
+        if Arc::strong_count(&receiver.under_way) == 1 {
             self.receivers.remove(&name);
         }
-    }
-
-    fn cursor(&self) -> Cursor {
-        let receivers = self.receivers.iter();
-        let unsettled =
-            receivers.filter_map(|(name, it)| Some((name.clone(), *it.unsettled.first()?)));
-        self.resumed.advanced(self.read, unsettled)
     }
 }

@@ -230,7 +230,7 @@ fn cluster_view(gateway: &Gateway) -> ClusterView {
         name: gateway.link.name.clone(),
         broker,
         reason,
-        leads: gateway.leads_now()(),
+        leads: gateway.is_leader(),
         lag_ms: gateway.log.lag().map(times::millis),
         members,
     }

@@ -1,12 +1,12 @@
-//! Fetches an issuer's keys from `jwks_url` on a thread of its own: at the start, periodically, and
+//! Fetches an issuer's keys from `jwks_url` in the background: at the start, periodically, and
 //! when a token has an unknown key.
 //!
 //! **Invariants**: a token with a known key never waits for the issuer. A failed fetch leaves the
 //! previous keys in use. The rate of fetches is bounded whatever tokens arrive.
 
 use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 
 use tokio::sync::watch;
 use url::{Host, Url};
@@ -21,11 +21,13 @@ const BURST: u32 = 3;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 
-/// The latest keys from one URL. Dropping the last clone ends the thread.
+/// The latest keys from one URL.
 #[derive(Clone)]
 pub(super) struct RemoteKeys {
     state: watch::Sender<State>,
-    wake: mpsc::SyncSender<()>,
+    /// One fetch serves all waiting requests.
+    wake: Arc<Notify>,
+    fetcher: Arc<Fetcher>,
 }
 
 struct State {
@@ -41,12 +43,11 @@ struct Fetcher {
     issuer: String,
     url: Url,
     interval: Duration,
-    state: watch::Sender<State>,
 }
 
 impl RemoteKeys {
-    /// Validates the URL and starts the first fetch, without waiting for it.
-    pub(super) fn start(url: &str, config: &Issuer) -> Result<Self, String> {
+    /// Validates the URL. [`RemoteKeys::run`] fetches the keys.
+    pub(super) fn new(url: &str, config: &Issuer) -> Result<Self, String> {
         let state = watch::Sender::new(State {
             keys: Arc::default(),
             is_fetching: true,
@@ -57,15 +58,12 @@ impl RemoteKeys {
             issuer: config.issuer.clone(),
             url: checked_url(url, config.jwks_allow_http)?,
             interval: config.jwks_refresh.0,
-            state: state.clone(),
         };
-        // One fetch serves all waiting requests.
-        let (wake, woken) = mpsc::sync_channel(1);
-        std::thread::Builder::new()
-            .name("jwks".to_owned())
-            .spawn(move || fetcher.run(&woken))
-            .map_err(|error| format!("failed to start a thread: {error}"))?;
-        Ok(Self { state, wake })
+        Ok(Self {
+            state,
+            wake: Arc::default(),
+            fetcher: Arc::new(fetcher),
+        })
     }
 
     pub(super) fn get(&self) -> Arc<Vec<Key>> {
@@ -83,7 +81,8 @@ impl RemoteKeys {
             let refilled_at = state.refilled_at.max(now) + RETRY_INTERVAL;
             if !state.is_fetching && refilled_at <= now + RETRY_INTERVAL * BURST {
                 state.refilled_at = refilled_at;
-                state.is_fetching = self.wake.try_send(()).is_ok();
+                state.is_fetching = true;
+                self.wake.notify_one();
             }
             // Requests wait only for the end of a fetch.
             false
@@ -93,13 +92,15 @@ impl RemoteKeys {
             let _ = tokio::time::timeout(2 * FETCH_TIMEOUT, state.changed()).await;
         }
     }
-}
 
-impl Fetcher {
-    fn run(&self, woken: &mpsc::Receiver<()>) {
-        let (agent, issuer, mut last) = (self.agent(), &self.issuer, None);
+    /// Runs forever.
+    pub(super) async fn run(&self) {
+        let (issuer, interval, mut last) = (&self.fetcher.issuer, self.fetcher.interval, None);
         loop {
-            let fetched = self.fetch(&agent);
+            let fetcher = Arc::clone(&self.fetcher);
+            let fetched =
+                tokio::task::spawn_blocking(move || fetcher.fetch(&fetcher.agent())).await;
+            let fetched = fetched.unwrap_or_else(|error| Err(error.to_string()));
             let outcome = fetched.as_ref().map(Vec::len).map_err(String::clone);
             match &outcome {
                 _ if last.as_ref() == Some(&outcome) => {}
@@ -111,8 +112,8 @@ impl Fetcher {
                 ),
             }
             let (result, up, pause) = match last.insert(outcome) {
-                Ok(_) => ("ok", 1.0, self.interval),
-                Err(_) => ("failed", 0.0, self.interval.min(RETRY_INTERVAL)),
+                Ok(_) => ("ok", 1.0, interval),
+                Err(_) => ("failed", 0.0, interval.min(RETRY_INTERVAL)),
             };
             metrics::gauge!("gavel_jwks_up", "issuer" => issuer.clone()).set(up);
             metrics::counter!("gavel_jwks_fetches_total", "issuer" => issuer.clone(), "result" => result).increment(1);
@@ -122,16 +123,16 @@ impl Fetcher {
                     state.keys = Arc::new(keys);
                 }
             });
-            if woken.recv_timeout(pause) == Err(RecvTimeoutError::Disconnected) {
-                return;
-            }
+            let _ = tokio::time::timeout(pause, self.wake.notified()).await;
             self.state.send_if_modified(|state| {
                 state.is_fetching = true;
                 false
             });
         }
     }
+}
 
+impl Fetcher {
     /// Returns a client that follows no redirects, because one could lead to plain HTTP.
     fn agent(&self) -> ureq::Agent {
         ureq::Agent::config_builder()

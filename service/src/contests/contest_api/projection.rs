@@ -1,9 +1,13 @@
 //! Keeps the projections of the contests that are in use. A request updates its projection first,
 //! and a task does so regularly while feeds are open.
 
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use std::collections::HashMap;
+use std::collections::HashSet;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 
 use contests::{Contest, Phase};
 use judging::ids::{ContestId, Timestamp};
@@ -26,6 +30,7 @@ const CONCURRENT_READS: usize = 2;
 
 pub(crate) struct Projections {
     by_contest: Mutex<HashMap<ContestId, Arc<Projection>>>,
+    added: Notify,
     pub(super) reads: Arc<Semaphore>,
 }
 
@@ -54,6 +59,7 @@ impl Default for Projections {
     fn default() -> Self {
         Self {
             by_contest: Mutex::default(),
+            added: Notify::new(),
             reads: Arc::new(Semaphore::new(CONCURRENT_READS)),
         }
     }
@@ -101,7 +107,8 @@ impl Projection {
     }
 
     fn start(service: &Arc<Service>, contest: Arc<Contest>) -> Arc<Self> {
-        let projection = Arc::new(Self {
+        service.projections.added.notify_one();
+        Arc::new(Self {
             id: contest.id.clone(),
             content: RwLock::new(Content {
                 contest,
@@ -114,12 +121,7 @@ impl Projection {
             updates: watch::Sender::new(()),
             updater: Arc::default(),
             used_at: Mutex::new(Instant::now()),
-        });
-        tokio::spawn(maintain(
-            Arc::downgrade(service),
-            Arc::downgrade(&projection),
-        ));
-        projection
+        })
     }
 
     async fn update(self: &Arc<Self>, service: &Arc<Service>) -> Result<(), Refusal> {
@@ -144,11 +146,31 @@ impl Projection {
     }
 }
 
+impl Service {
+    /// Keeps the projections up to date for their event feeds. Runs forever.
+    pub async fn update_event_feeds(self: Arc<Self>) {
+        let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
+        loop {
+            for projection in self.projections.by_contest.lock().values() {
+                let address = Arc::as_ptr(projection);
+                if started.insert(address) {
+                    running
+                        .push(maintain(&self, Arc::downgrade(projection)).map(move |()| address));
+                }
+            }
+            tokio::select! {
+                Some(address) = running.next() => drop(started.remove(&address)),
+                () = self.projections.added.notified() => {}
+            }
+        }
+    }
+}
+
 /// Updates a projection for its feeds, until it is evicted.
-async fn maintain(service: Weak<Service>, projection: Weak<Projection>) {
+async fn maintain(service: &Arc<Service>, projection: Weak<Projection>) {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let Some((service, projection)) = service.upgrade().zip(projection.upgrade()) else {
+        let Some(projection) = projection.upgrade() else {
             return;
         };
         if projection.updates.receiver_count() == 0 {
@@ -156,8 +178,8 @@ async fn maintain(service: Weak<Service>, projection: Weak<Projection>) {
             service.projections.evict();
             continue;
         }
-        let is_due = projection.updater.lock().await.is_due(&service);
-        if is_due && projection.update(&service).await.is_err() {
+        let is_due = projection.updater.lock().await.is_due(service);
+        if is_due && projection.update(service).await.is_err() {
             // The cause is logged, or the contest was deleted and its feeds must end.
             projection.updates.send_replace(());
             tokio::time::sleep(Duration::from_secs(1)).await;

@@ -5,6 +5,7 @@
 //! submits it, so a restart or a second leader judges nothing twice.
 
 use std::collections::VecDeque;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -69,32 +70,23 @@ fn window(slots: usize, urgent: usize) -> usize {
 }
 
 impl Service {
-    /// Runs forever, and queues the jobs of rejudgings whenever this process `leads`.
-    pub async fn run_rejudgings(&self, leads: impl Fn() -> bool) {
+    /// Queues the jobs of rejudgings. After an error, the next call resumes from the records.
+    pub async fn run_rejudgings(&self) -> Result<Infallible, Refusal> {
         let (mut records, mut log) = (self.parts.records.watch(), self.parts.log.watch());
+        let (mut feeds, mut is_stale) = (Feeds::default(), true);
         loop {
-            let (mut feeds, mut is_stale) = (Feeds::default(), true);
-            while leads() {
-                let fed = async {
-                    if is_stale {
-                        self.refresh(&mut feeds).await?;
-                    }
-                    self.feed(&mut feeds).await
-                };
-                if let Err(error) = fed.await {
-                    tracing::warn!(%error, "failed to queue the jobs of rejudgings; retrying");
-                    break;
-                }
-                let has_work = feeds.all.iter().any(Feed::has_work);
-                is_stale = tokio::select! {
-                    biased;
-                    Ok(()) = records.changed() => true,
-                    Ok(()) = log.changed(), if has_work => false,
-                    () = sleep(EVERY), if has_work => false,
-                    else => break,
-                };
+            if is_stale {
+                self.refresh(&mut feeds).await?;
             }
-            sleep(EVERY).await;
+            self.feed(&mut feeds).await?;
+            let has_work = feeds.all.iter().any(Feed::has_work);
+            is_stale = tokio::select! {
+                biased;
+                Ok(()) = records.changed() => true,
+                Ok(()) = log.changed(), if has_work => false,
+                () = sleep(EVERY), if has_work => false,
+                else => return Err(Refusal::Failed),
+            };
         }
     }
 

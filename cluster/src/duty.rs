@@ -1,6 +1,9 @@
-//! Decides whether this gateway sends replies and feeds. The leader does. If the leader does not
-//! keep up with the stream, or has a version without feeds, the other gateways stand in for it.
+//! Decides whether this process does the work that a cluster needs only once, such as sending
+//! webhooks. The leader does. If the leader does not keep up with the stream, or has a version
+//! without feeds, the other gateways stand in for it, so such work must be safe to repeat.
 
+use actors::in_full;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,14 +16,19 @@ use crate::rules::Millis;
 use crate::stream_log::StreamLog;
 
 /// The interval at which the duty should be checked.
-pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How far the leader may lag behind this gateway. It allows for several lost announcements.
 const STAND_IN_AFTER: Millis = 15_000;
 /// The maximum lag behind the stream at which the stored cursors are known to be recent.
 const MAX_LAG: Duration = Duration::from_secs(5);
+/// The delay before work that failed begins again.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Tracks whether this gateway sends replies and feeds.
-pub struct Duty {
+/// Tracks whether this process is on duty. The default is that of a single server, which always is.
+#[derive(Clone, Default)]
+pub struct Duty(Option<Arc<Replica>>);
+
+struct Replica {
     log: StreamLog,
     leading: Leading,
     members: Arc<Members>,
@@ -49,16 +57,55 @@ impl Duty {
     #[must_use]
     pub fn new(log: StreamLog, leading: Leading, members: Arc<Members>) -> Self {
         let since = log.shared.now();
-        Self {
+        Self(Some(Arc::new(Replica {
             log,
             leading,
             members,
             mark: Mutex::new(Mark { seq: 0, since }),
+        })))
+    }
+
+    /// Whether this process may begin such work. A replica that is catching up must not, because it
+    /// would act on old records and cursors.
+    #[must_use]
+    pub fn may_begin(&self) -> bool {
+        self.0
+            .as_ref()
+            .is_none_or(|it| it.is_on() && it.log.lag().is_some_and(|lag| lag <= MAX_LAG))
+    }
+
+    /// Runs `work` whenever this process is on duty, and again after it fails. Never returns.
+    pub async fn run<F, E>(&self, task: &'static str, work: impl Fn() -> F)
+    where
+        F: Future<Output = Result<Infallible, E>>,
+        E: std::error::Error,
+    {
+        loop {
+            while !self.may_begin() {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
+            tokio::select! {
+                () = self.ends() => {}
+                Err(error) = work() => {
+                    tracing::warn!(task, error = in_full(&error), "a task failed; retrying");
+                    tokio::time::sleep(RETRY_DELAY).await;
+                }
+            }
         }
     }
 
-    /// Whether this gateway should go on sending.
-    pub(super) fn is_on(&self) -> bool {
+    async fn ends(&self) {
+        let Some(replica) = &self.0 else {
+            return std::future::pending().await;
+        };
+        while replica.is_on() {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    }
+}
+
+impl Replica {
+    fn is_on(&self) -> bool {
         let (now, own) = (self.log.shared.now(), self.log.last_seq());
         let leads = self.leading.is_leader(now);
         let mut leader = leads.then_some(u64::MAX);
@@ -70,19 +117,6 @@ impl Duty {
             }
         });
         self.mark.lock().is_overdue(leader, own, now) || leads
-    }
-
-    /// Whether this gateway should begin to send. A replica that is catching up must not, because
-    /// it would resume from an old cursor.
-    pub(super) fn may_begin(&self) -> bool {
-        self.is_on() && self.log.lag().is_some_and(|lag| lag <= MAX_LAG)
-    }
-
-    /// Waits until [`Duty::may_begin`].
-    pub(super) async fn begins(&self) {
-        while !self.may_begin() {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-        }
     }
 }
 

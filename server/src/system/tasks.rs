@@ -1,0 +1,294 @@
+//! The list of all background tasks. Each is supervised under its own name, which
+//! `/api/v1/system` shows.
+//!
+//! A task is an actor, unless it blocks or other work must not delay it. Work that a cluster needs
+//! only once runs through [`Duty::run`]. The group of a task decides when a shutdown stops it.
+
+use std::net::TcpListener;
+use std::sync::Arc;
+
+use workspaces::apps::Apps;
+use anyhow::Context;
+use cluster::duty::Duty;
+use cluster::gateway::{Housekeeping, announce_and_listen};
+use cluster::stream_log::{self, HistorySource};
+use cluster::transfer::builds::BuildWorker;
+use gavel_config::model::Config;
+use gavel_service::Service;
+use gavel_service::access::Access;
+use gavel_service::problems::ImportRunner;
+use store::Store;
+use supervision::Supervision;
+use supervision::tasks::TaskGroup;
+use workspaces::tunnel;
+
+use super::storage::Storage;
+use super::{Launch, System, environments, judging};
+use crate::amqp::{self, ClusterLink, Gateway};
+
+/// The tasks, in the order in which they stop.
+pub(super) struct Tasks {
+    /// These stop before the pools do, so a shutdown never counts as a failed build.
+    pub(super) early: TaskGroup,
+    /// These stop after the last verdict.
+    pub(super) service: TaskGroup,
+    /// These stop last, because the others write through the cluster.
+    pub(super) cluster: TaskGroup,
+}
+
+impl Tasks {
+    pub(super) fn new(supervision: &Supervision) -> Self {
+        Self {
+            early: TaskGroup::new(supervision),
+            service: TaskGroup::new(supervision),
+            cluster: TaskGroup::new(supervision),
+        }
+    }
+}
+
+impl System {
+    /// Starts the tasks that this process needs for its role.
+    pub(super) fn start_tasks(&self, config: &Config, launch: &Launch) -> anyhow::Result<()> {
+        if let Some(follower) = environments::open(&self.catalogue, self.judging(), launch)? {
+            self.tasks
+                .service
+                .actor("environments", follower, environments::follow);
+        }
+        if let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) {
+            self.start_gateway_tasks(config, storage, gateway)?;
+            self.start_housekeeping(config, gateway)?;
+        }
+        if launch.in_background {
+            if let Some(storage) = &self.storage {
+                self.start_service_tasks(config, storage)?;
+            }
+            self.start_workspace_tasks(config)?;
+            self.start_import_tasks(config)?;
+        }
+        match &self.link {
+            Some(link) => self.start_member_tasks(config, link),
+            None => Ok(()),
+        }
+    }
+
+    fn start_service_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
+        let (tasks, service) = (&self.tasks.service, || Arc::clone(self.service()));
+        let duty = || {
+            self.gateway()
+                .map_or_else(Duty::default, |it| it.duty.clone())
+        };
+        tasks.actor(
+            "webhooks",
+            (service(), duty()),
+            |(service, duty)| async move {
+                duty.run("webhooks", || service.deliver_webhooks()).await;
+            },
+        );
+        tasks.actor(
+            "rejudgings",
+            (service(), duty()),
+            |(service, duty)| async move {
+                duty.run("rejudgings", || service.run_rejudgings()).await;
+            },
+        );
+        let state = (service(), duty(), config.store.clone());
+        tasks.actor(
+            "maintenance",
+            state,
+            |(service, duty, settings)| async move {
+                service.maintain(&settings, &duty).await;
+            },
+        );
+        let state = (service(), config.canary.clone());
+        tasks.actor("canary", state, |(service, settings)| async move {
+            service.run_canary(&settings).await;
+        });
+        tasks.actor("contest-files", service(), |service| async move {
+            service.store_contest_files().await;
+        });
+        tasks.actor("event-feeds", service(), Service::update_event_feeds);
+        tasks.actor(
+            "jwks",
+            Arc::clone(self.service().access()),
+            Access::fetch_issuer_keys,
+        );
+        if storage.store.has_object_store() {
+            tasks.thread(
+                "object-store",
+                storage.store.clone(),
+                Store::maintain_object_store,
+            )?;
+        }
+        Ok(())
+    }
+
+    fn start_workspace_tasks(&self, config: &Config) -> anyhow::Result<()> {
+        match (self.workspace_host.clone(), &self.link) {
+            (Some(host), Some(link)) => {
+                let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
+                let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
+                let state = (host, link.members.gateways(), path, secret.bearer());
+                self.tasks
+                    .cluster
+                    .thread("tunnels", state, |(host, gateways, path, bearer)| {
+                        tunnel::dial(host, gateways, path, bearer)
+                    })?;
+            }
+            (Some(host), None) => {
+                let directory = Arc::clone(self.service().directory());
+                self.tasks
+                    .early
+                    .actor("workspace-updates", host, move |host| directory.hear(host));
+            }
+            (None, _) => {}
+        }
+        if let Some(service) = &self.service {
+            let (state, keep) = (
+                (Arc::clone(service.directory()), self.host_may_live()),
+                config.workspaces.keep.0,
+            );
+            self.tasks
+                .early
+                .actor("workspace-records", state, move |(directory, may_live)| {
+                    directory.keep(keep, may_live)
+                });
+        }
+        Ok(())
+    }
+
+    /// Starts the proxy for apps.
+    ///
+    /// # Errors
+    /// Fails if its thread cannot be created.
+    pub fn serve_apps(&self, apps: Arc<Apps>, listener: TcpListener) -> anyhow::Result<()> {
+        let state = (apps, Arc::new(listener));
+        let started = self
+            .tasks
+            .early
+            .thread("apps", state, |(apps, listener)| async move {
+                match listener
+                    .try_clone()
+                    .and_then(tokio::net::TcpListener::from_std)
+                {
+                    Ok(listener) => apps.serve(listener).await,
+                    Err(error) => tracing::error!(%error, "apps are not served"),
+                }
+            });
+        started.context("failed to start the proxy for apps")
+    }
+
+    fn start_import_tasks(&self, config: &Config) -> anyhow::Result<()> {
+        // A member that is told not to judge leaves builds to the others.
+        let builds_here = config.pools.judging || self.link.is_none();
+        let environment = self.judging().filter(|_| builds_here);
+        let environment = environment.map(|it| Arc::clone(&it.environment));
+        if let (Some(link), Some(environment)) = (&self.link, environment.clone())
+            && let Some(secret) = amqp::secret(config)?
+        {
+            let scratch = std::path::absolute(config.paths.data.join("builds"))?;
+            let worker = BuildWorker::new(environment, Arc::clone(&link.members), secret, scratch);
+            self.tasks
+                .early
+                .thread("builds", worker, BuildWorker::run)?;
+        }
+        if let Some(service) = self.service.clone() {
+            let runner = ImportRunner {
+                service,
+                environment,
+                problems_changed: judging::measure(self.judging()),
+            };
+            self.tasks
+                .early
+                .thread("imports", runner, ImportRunner::run)?;
+        }
+        Ok(())
+    }
+
+    fn start_member_tasks(&self, config: &Config, link: &ClusterLink) -> anyhow::Result<()> {
+        let tasks = &self.tasks.cluster;
+        let state = (link.broker.clone(), link.topology.clone());
+        tasks.actor("partition-watch", state, |(broker, topology)| {
+            broker.monitor_partitions(topology)
+        });
+        if let Some(jobs) = self.judging().and_then(|it| it.jobs.clone()) {
+            tasks.thread("jobs", jobs, cluster::judgehost::run)?;
+        }
+        Ok(tasks.thread("live", self.live_parts(link, config), announce_and_listen)?)
+    }
+
+    fn start_gateway_tasks(
+        &self,
+        config: &Config,
+        storage: &Storage,
+        gateway: &Gateway,
+    ) -> anyhow::Result<()> {
+        let (tasks, link) = (&self.tasks.cluster, &gateway.link);
+        let (peers, changed) = (link.transfer(config)?, judging::measure(self.judging()));
+        if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
+            let state = (sharing, storage.records.clone(), link.members.gateways());
+            tasks.thread("packages", state, |(sharing, records, gateways)| {
+                sharing.run_with(records, gateways)
+            })?;
+        }
+        let history = HistorySource {
+            peers,
+            accept_missing: config.cluster.accept_missing_history,
+        };
+        tasks.thread(
+            "stream",
+            (gateway.log.clone(), history),
+            |(log, history)| stream_log::run(log, history),
+        )?;
+        let outbound = gateway.outbound(config, &storage.records);
+        tasks.thread("answering", outbound.clone(), |it| async move {
+            it.duty.run("answering", || it.send_replies()).await;
+        })?;
+        tasks.thread("feeds", outbound.clone(), |it| async move {
+            it.duty.run("feeds", || it.fill_feeds()).await;
+        })?;
+        tasks.actor(
+            "broker-watch",
+            (link.broker.clone(), Arc::clone(&storage.gate)),
+            amqp::watch_broker,
+        );
+        let intake = gateway.intake(config, self.service(), outbound);
+        let state = (intake, link.broker.clone(), gateway.stop_intake.subscribe());
+        let log = gateway.log.clone();
+        Ok(
+            tasks.thread("intake", state, move |(intake, broker, stop)| {
+                log.clone()
+                    .while_complete(move || intake.clone().run(broker.clone(), stop.clone()))
+            })?,
+        )
+    }
+
+    fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
+        let (tasks, state) = (&self.tasks.cluster, || gateway.housekeeping(config));
+        tasks.thread("leader", state(), |it| with_history(it, Housekeeping::lead))?;
+        tasks.actor("lost-jobs", state(), |it| {
+            with_history(it, Housekeeping::sweep)
+        });
+        tasks.actor("unconfirmed-jobs", state(), |it| {
+            with_history(it, Housekeeping::settle)
+        });
+        tasks.actor("dead-letters", state(), |it| {
+            with_history(it, Housekeeping::handle_dead_letters)
+        });
+        tasks.actor("stream-repair", state(), |it| {
+            with_history(it, Housekeeping::heal)
+        });
+        tasks.actor("deferred-jobs", state(), |it| {
+            with_history(it, Housekeeping::release)
+        });
+        Ok(())
+    }
+}
+
+/// Runs work for the whole cluster, which a gateway leaves to others while it lacks its history.
+async fn with_history<F: Future<Output = ()>>(state: Housekeeping, work: fn(Housekeeping) -> F) {
+    state
+        .log
+        .clone()
+        .while_complete(|| work(state.clone()))
+        .await;
+}
