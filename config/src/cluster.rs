@@ -192,16 +192,16 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         "cluster.gateway_secret_file",
         "requires cluster.secret_file, the secret shared with judgehosts",
     );
-    let is_url = |url: &String| url.starts_with("http://") || url.starts_with("https://");
+    let is_url = |url: &String| url.starts_with("http://");
     found.must(
         cluster.gateways.iter().all(is_url),
         "cluster.gateways",
-        "expected URLs like http://gateway:8081",
+        "expected URLs like http://gateway:8081; https:// is not supported",
     );
     found.must(
         cluster.advertise.is_empty() || is_url(&cluster.advertise),
         "cluster.advertise",
-        "expected a URL like http://gateway:8081",
+        "expected a URL like http://gateway:8081; https:// is not supported",
     );
 }
 
@@ -258,6 +258,26 @@ mod tests {
         for wrong in ["school", "school=", "school=gavel.", "school=gavel.v1.job"] {
             check(&[], &[wrong], &["amqp.producer_replies"]);
         }
+    }
+
+    #[test]
+    fn https_urls_of_gateways_are_refused() {
+        let check = |url: &str, expected: &[&str]| {
+            let cluster = Cluster {
+                advertise: url.to_owned(),
+                gateways: vec![url.to_owned()],
+                ..Cluster::default()
+            };
+            let mut found = Found::default();
+            problems(&Amqp::default(), &cluster, &mut found);
+            let keys: Vec<&str> = found.0.iter().map(|(key, _)| key.as_str()).collect();
+            assert_eq!(keys, expected, "{url}");
+        };
+        check("http://gateway:8081", &[]);
+        check(
+            "https://gateway:8081",
+            &["cluster.gateways", "cluster.advertise"],
+        );
     }
 
     #[test]
