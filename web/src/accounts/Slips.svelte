@@ -1,5 +1,6 @@
 <!-- Password slips to print and cut apart. Nothing else of the page is printed. -->
 <script lang="ts">
+  import { saveFile } from "../parts/download";
   import Failure from "../parts/Failure.svelte";
   import { count } from "../parts/format";
   import type { Passwords } from "./passwords.svelte";
@@ -7,9 +8,7 @@
   let { passwords, title }: { passwords: Passwords; title: string } = $props();
 
   function download() {
-    const href = URL.createObjectURL(new Blob([passwords.csv()], { type: "text/csv" }));
-    Object.assign(document.createElement("a"), { href, download: "passwords.csv" }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60_000);
+    saveFile("passwords.csv", new Blob([passwords.csv()], { type: "text/csv" }));
     passwords.isSaved = true;
   }
 

@@ -3,6 +3,7 @@
   import type { operations } from "../../generated/api";
   import { isFrozen } from "../contest/phase";
   import type { TabProps } from "../contest/tabs";
+  import { saveFile } from "../parts/download";
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
   import { api, unwrap } from "../server/api";
@@ -36,9 +37,7 @@
   async function download(file: File) {
     const params = { path: { id: context.id, file }, query: { frozen: keepsFreeze && /(html|csv|tsv)$/.test(file) } };
     const blob = await unwrap(api.GET("/api/v1/contests/{id}/exports/{file}", { params, parseAs: "blob" }));
-    const href = URL.createObjectURL(blob);
-    Object.assign(document.createElement("a"), { href, download: `${context.id}-${file}` }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60_000);
+    saveFile(`${context.id}-${file}`, blob);
   }
 </script>
 

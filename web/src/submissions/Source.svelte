@@ -1,6 +1,7 @@
 <!-- A source file with line numbers and highlighting, or its changes since an earlier version. -->
 <script lang="ts">
   import { copy } from "../parts/clipboard";
+  import { saveFile } from "../parts/download";
   import { fromBase64, textOf } from "../parts/encoding";
   import { count } from "../parts/format";
   import type { Schemas } from "../server/api";
@@ -43,9 +44,7 @@
 
   function download() {
     const content = file.content ?? fromBase64(file.contentBase64 ?? "");
-    const href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
-    Object.assign(document.createElement("a"), { href, download: file.name }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60_000);
+    saveFile(file.name, new Blob([content], { type: "application/octet-stream" }));
   }
 </script>
 

@@ -3,6 +3,7 @@
   referrer.
 -->
 <script lang="ts">
+  import { saveFile } from "../parts/download";
   import Failure from "../parts/Failure.svelte";
   import { span } from "../parts/format";
   import Loaded from "../parts/Loaded.svelte";
@@ -27,9 +28,7 @@
   /** A plain link would not show why a download is refused. */
   async function download() {
     const archive = await unwrap(api.GET("/api/v1/workspaces/{id}/files", { ...byId(id), parseAs: "blob" }));
-    const href = URL.createObjectURL(archive ?? new Blob());
-    Object.assign(document.createElement("a"), { href, download: `${id.slice(0, 8)}.tar.gz` }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60_000);
+    saveFile(`${id.slice(0, 8)}.tar.gz`, archive ?? new Blob());
   }
 
   // A connection has one subscription per workspace, so an open terminal passes the changes on.
