@@ -433,6 +433,7 @@ mod archives;
 mod cache;
 mod dirt;
 mod errors;
+mod extensions;
 mod function;
 mod named_files;
 mod names;

@@ -161,6 +161,9 @@ impl Service {
         if submission.extras.samples_only || submission.extras.rerun_with.is_some() {
             Box::pin(self.check_testcase_selection()).await?;
         }
+        if let Some(extension) = self.extension_to_check(&submission) {
+            Box::pin(self.check_extension_support(extension)).await?;
+        }
         if submission.contest.is_some() {
             Box::pin(self.enter(caller, &submission)).await?;
         }

@@ -9,6 +9,7 @@ mod doctor;
 mod draining;
 mod erasure;
 mod evidence;
+mod extensions;
 mod fairness;
 mod feeds;
 mod gateways;

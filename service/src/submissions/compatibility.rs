@@ -1,0 +1,67 @@
+//! Checks that the members of a cluster are new enough for a submission.
+
+use std::time::Duration;
+
+use cluster::gateway::TESTCASE_SELECTION;
+use cluster::rules::presence::Role as MemberRole;
+use judging::submissions::Submission;
+
+use crate::{Refusal, Service};
+
+/// How long a request waits for a gateway that has just started to hear from all members.
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(4);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+impl Service {
+    /// Names an extension of a submission's package that an old judgehost would ignore. Returns
+    /// `None` on a single server.
+    pub(super) fn extension_to_check(&self, submission: &Submission) -> Option<&'static str> {
+        if self.parts.availability.members.is_none() || submission.is_snippet() {
+            return None;
+        }
+        let package = self.parts.problems.get(&submission.problem)?;
+        package.unversioned_extension()
+    }
+
+    /// Checks that no judgehost would ignore a package's extension and fail correct programs.
+    pub(super) async fn check_extension_support(&self, extension: &str) -> Result<(), Refusal> {
+        // Judgehosts do not announce these extensions. They were released together with the
+        // selection of testcases, so its announcement covers them.
+        let older = self.find_lacking(Some(MemberRole::Judgehost), TESTCASE_SELECTION);
+        older.await?.map_or(Ok(()), |member| {
+            Err(Refusal::UpgradeUnfinished(format!(
+                "{member} cannot judge problems with {extension}: upgrade it or stop it"
+            )))
+        })
+    }
+
+    /// Names a member of the cluster that does not announce an ability, if there is one.
+    pub(crate) async fn member_lacking(&self, ability: &str) -> Result<Option<String>, Refusal> {
+        self.find_lacking(None, ability).await
+    }
+
+    async fn find_lacking(
+        &self,
+        role: Option<MemberRole>,
+        ability: &str,
+    ) -> Result<Option<String>, Refusal> {
+        let Some(members) = &self.parts.availability.members else {
+            return Ok(None);
+        };
+        let known = tokio::time::timeout(MEMBERS_TIMEOUT, async {
+            while !members.are_known() {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        });
+        known.await.map_err(|_| Refusal::Behind)?;
+        let mut older = None;
+        members.each(|member| {
+            if role.is_none_or(|role| role == member.role)
+                && !member.state.reads.iter().any(|it| it == ability)
+            {
+                older = Some(format!("{:?}", member.role).to_lowercase() + " " + member.name);
+            }
+        });
+        Ok(older)
+    }
+}
