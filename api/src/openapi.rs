@@ -95,6 +95,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contest_editing::edit,
         contest_editing::delete,
         contests::scoreboard,
+        contests::own_row,
         contests::problems,
         contest_editing::clone,
         contest_actions::start,

@@ -82,6 +82,10 @@ fn of_contests(all: &mut Routes) {
     all.add("PATCH /api/v1/contests/{id}", contest_editing::edit);
     all.add("DELETE /api/v1/contests/{id}", contest_editing::delete);
     all.add("GET /api/v1/contests/{id}/scoreboard", contests::scoreboard);
+    all.add(
+        "GET /api/v1/contests/{id}/teams/{team}/row",
+        contests::own_row,
+    );
     all.add("GET /api/v1/contests/{id}/problems", contests::problems);
     all.add("POST /api/v1/contests/{id}/clone", contest_editing::clone);
     all.add("POST /api/v1/contests/{id}/start", contest_actions::start);

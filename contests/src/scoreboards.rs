@@ -36,7 +36,7 @@ use serde::{Deserialize, Serialize};
 use self::board::Board;
 pub use self::outcome::Outcome;
 pub use self::resolving::{Resolution, ResolverStep};
-pub use self::rows::{Cell, GroupRank, Medal, Row};
+pub use self::rows::{Cell, GroupRank, Medal, OwnRow, Row};
 pub use self::supplement::Supplement;
 use crate::Contest;
 
@@ -287,6 +287,12 @@ impl Scoreboard {
     #[must_use]
     pub fn rows(&self, view: View) -> Vec<Row> {
         self.board(view).rows(&self.history.contest)
+    }
+
+    /// Returns a team's results, including frozen ones. The team need not be in the contest.
+    #[must_use]
+    pub fn own_row(&self, team: &TeamId) -> OwnRow {
+        self.jury.row_of(team, &self.history).into()
     }
 
     /// Returns the indices of the teams, in the order of [`Scoreboard::rows`].

@@ -7,6 +7,7 @@ pub(crate) mod demo;
 mod files;
 pub(crate) mod importing;
 mod large;
+mod own_row;
 mod results;
 mod running;
 pub(crate) mod scoreboards;

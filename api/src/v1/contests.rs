@@ -16,12 +16,13 @@ pub(crate) mod results;
 use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse, web};
 use actors::scoreboard::View;
+use contests::scoreboards::OwnRow;
 use gavel_service::Service;
 use gavel_service::contests::ContestProblems;
 use gavel_service::contests::scoreboards::Range;
 use gavel_service::contests::standings::{StandingsView, public};
 use gavel_service::contests::views::{ContestList, ContestView};
-use judging::ids::ContestId;
+use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -152,4 +153,18 @@ pub(crate) async fn scoreboard(
         conditional::respond(&request, board.digest(), caching, || board.json()).await?;
     response.headers_mut().insert(CURSOR, cursor);
     Ok(response)
+}
+
+/// Returns a team's results, including frozen ones, to that team or to staff.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/teams/{team}/row", operation_id = "read_team_row", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id")),
+    responses((status = 200, body = OwnRow), (status = 404, body = crate::error::ErrorBody)))]
+pub(crate) async fn own_row(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+) -> Result<web::Json<OwnRow>, ApiError> {
+    let (id, team) = path.into_inner();
+    let (id, team) = (ContestId(id), TeamId(team));
+    Ok(web::Json(service.own_row(&caller, &id, team).await?))
 }

@@ -13,7 +13,7 @@ use judging::verdicts::Verdict;
 use super::attempts::{Attempt, Attempts, Moment, Rule, Worth, to_score};
 use super::ranking::{Ranking, Score, Standing};
 use super::{Cell, Entry, GroupRank, History, Row, View};
-use crate::{Contest, Scoring, Team};
+use crate::{Contest, JURY_TEAM, Scoring, Team};
 
 #[derive(Clone, Debug)]
 pub(super) struct Board {
@@ -94,6 +94,32 @@ impl TeamLine {
     /// Returns the sort key that the team has with this score. It is unique for each team.
     fn key(&self, score: Score) -> (Score, &str, &str, &TeamId) {
         (score, &self.lowercase_name, &self.team.name, &self.team.id)
+    }
+
+    /// Adds, replaces or removes a submission. Returns whether the problem's cell has changed.
+    fn set_attempt(
+        &mut self,
+        problem: usize,
+        rule: Rule,
+        moment: Moment,
+        attempt: Option<Attempt>,
+        contest: &Contest,
+    ) -> bool {
+        let (attempts, known) = self.tried.entry(problem).or_default();
+        attempts.set(rule, moment, attempt);
+        let worth = attempts.worth(rule);
+        if std::mem::replace(known, worth) == worth {
+            return false;
+        }
+        let cell = &mut self.row.problems[problem];
+        (cell.num_judged, cell.num_penalised) = (worth.judged, worth.penalised);
+        (cell.num_pending, cell.solved) = (worth.pending, worth.solved);
+        cell.time = worth
+            .at
+            .map(|at| contest.schedule.elapsed(at).as_secs() / 60);
+        let has_score = rule.scoring != Scoring::Icpc && worth.judged > 0;
+        cell.score = has_score.then(|| to_score(worth.points));
+        true
     }
 
     /// Computes the score and the totals of the row from the cells.
@@ -206,18 +232,7 @@ impl Board {
             };
         }
         let line = &mut self.teams[team];
-        let (attempts, known) = line.tried.entry(problem).or_default();
-        attempts.set(rule, moment, attempt);
-        let worth = attempts.worth(rule);
-        if std::mem::replace(known, worth) != worth {
-            let cell = &mut line.row.problems[problem];
-            (cell.num_judged, cell.num_penalised) = (worth.judged, worth.penalised);
-            (cell.num_pending, cell.solved) = (worth.pending, worth.solved);
-            cell.time = worth
-                .at
-                .map(|at| contest.schedule.elapsed(at).as_secs() / 60);
-            let has_score = rule.scoring != Scoring::Icpc && worth.judged > 0;
-            cell.score = has_score.then(|| to_score(worth.points));
+        if line.set_attempt(problem, rule, moment, attempt, contest) {
             self.rescore(team, history);
         }
         self.mark_first(problem);
@@ -247,6 +262,27 @@ impl Board {
             row
         });
         rows.collect()
+    }
+
+    /// Returns the row of a team, whose ranks may be out of date. A team that is not on the board
+    /// is scored on demand. The jury's submissions count whenever they were made.
+    pub(super) fn row_of(&self, team: &TeamId, history: &History) -> Row {
+        if let Some(&index) = self.team_index.get(team) {
+            return self.teams[index].row.clone();
+        }
+        let contest = &history.contest;
+        let mut line = TeamLine::new(&Arc::new(Team::new(team.clone(), 0)), history);
+        for id in self.strays.get(team).into_iter().flatten() {
+            if let Some(entry) = history.entries.get(id)
+                && let Some(problem) = self.column(&entry.problem, contest)
+                && (team.as_str() == JURY_TEAM || contest.schedule.counts(entry.at))
+            {
+                let (rule, attempt) = (self.problems[problem].rule, self.attempt(entry, history));
+                line.set_attempt(problem, rule, (entry.at, *id), Some(attempt), contest);
+            }
+        }
+        line.total(history);
+        line.row
     }
 
     pub(super) fn order(&self) -> &[usize] {

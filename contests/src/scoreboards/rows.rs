@@ -47,6 +47,43 @@ pub struct Row {
     pub problems: Vec<Cell>,
 }
 
+/// A team's results, including those that the freeze hides. Nothing in it depends on another team.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OwnRow {
+    /// The id of the team.
+    #[schema(value_type = String)]
+    pub team_id: TeamId,
+    /// The number of problems solved.
+    pub num_solved: u32,
+    /// The total penalty time in minutes. It is 0 under IOI rules.
+    pub total_time: u64,
+    /// The same in seconds, under AtCoder rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total_seconds: Option<u64>,
+    /// The sum of the points. Absent under ICPC rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub score: Option<f64>,
+    /// One cell per problem, in contest order. `firstToSolve` is always false.
+    pub problems: Vec<Cell>,
+}
+
+impl From<Row> for OwnRow {
+    fn from(mut row: Row) -> Self {
+        for cell in &mut row.problems {
+            cell.first_to_solve = false;
+        }
+        Self {
+            team_id: row.team_id,
+            num_solved: row.num_solved,
+            total_time: row.total_time,
+            total_seconds: row.total_seconds,
+            score: row.score,
+            problems: row.problems,
+        }
+    }
+}
+
 /// A team's rank among the teams of one group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GroupRank {

@@ -3,9 +3,11 @@
 //!
 //! Each row is encoded once, and all documents and messages are assembled from those encodings.
 
+mod catching_up;
 mod cursor;
 mod document;
 mod feed;
+mod own_row;
 mod selection;
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,5 @@
 //! What rejudgings and decisions share, and reading the generations that they create.
 
-use std::time::Duration;
-
 use judging::amendments::{Action, Amendment, Current};
 use judging::audiences::Audience;
 use judging::events::Event;
@@ -9,7 +7,6 @@ use judging::ids::{JudgementId, SubmissionId};
 use judging::records::REJUDGING;
 use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
-use tokio::time::Instant;
 
 use super::views::rejudgings::{GenerationView, Generations};
 use crate::submissions::views::shapes::SubmissionView;
@@ -17,9 +14,6 @@ use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 const MAX_REASON_CHARS: usize = 500;
-/// How long a response waits for the scoreboards to show its change.
-const BOARDS_TIMEOUT: Duration = Duration::from_secs(5);
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Returns a reason without the space around it.
 pub(crate) fn checked_reason(reason: &str) -> Result<String, Refusal> {
@@ -76,10 +70,7 @@ impl Service {
     pub(crate) async fn amend(&self, amendments: Vec<Amendment>) -> Result<(), Refusal> {
         let events = amendments.into_iter().map(Box::new).map(Event::Amended);
         let seq = self.parts.log.append(events.collect()).await?;
-        let deadline = Instant::now() + BOARDS_TIMEOUT;
-        while self.parts.boards.reached() < seq && Instant::now() < deadline {
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
+        self.wait_for_scoreboards(seq).await;
         Ok(())
     }
 

@@ -44,6 +44,7 @@ GET /api/v1/contests/{id}                            404  200  200  200  200  20
 PATCH /api/v1/contests/{id}                          401  403  403  403  200  200  404  403  200
 DELETE /api/v1/contests/{id}                         401  403  403  403  409  409  404  403  409
 GET /api/v1/contests/{id}/scoreboard                 404  403  403  200  200  200  404  200  200
+GET /api/v1/contests/{id}/teams/{team}/row           404  403  200  200  200  200  404  200  200
 GET /api/v1/contests/{id}/problems                   404  403  403  200  200  200  404  200  200
 POST /api/v1/contests/{id}/clone                     401  403  403  403  400  400  404  403  400
 POST /api/v1/contests/{id}/start                     401  403  403  403  409  409  404  403  409
@@ -282,6 +283,7 @@ fn contest_request(route: &str) -> (String, Value) {
     };
     let line = route.replace("{id}", contest).replace(['{', '}'], "");
     match last {
+        "row" => (line.replace("/team/", "/otters/"), body),
         "past-submissions" => (line + "?at=", body),
         "scoreboard" | "problems" => (line + "?view=jury", body),
         _ => (line, body),

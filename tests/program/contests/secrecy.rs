@@ -47,6 +47,7 @@ GET /api/v1/contests/{id}
 PATCH /api/v1/contests/{id}
 DELETE /api/v1/contests/{id}
 GET /api/v1/contests/{id}/scoreboard ?view=jury ?to=1 ?team=otters&to=1 ?group=north ?at=2999-01-01T00:00Z
+GET /api/v1/contests/{id}/teams/{team}/row
 GET /api/v1/contests/{id}/problems ?view=jury
 POST /api/v1/contests/{id}/clone
 POST /api/v1/contests/{id}/start

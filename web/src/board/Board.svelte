@@ -1,5 +1,6 @@
 <!-- The scoreboard. -->
 <script lang="ts">
+  import { untrack } from "svelte";
   import Letter from "../contest/Letter.svelte";
   import { MINUTE, momentOf } from "../contest/phase";
   import type { TabProps } from "../contest/tabs";
@@ -61,6 +62,12 @@
   const hasLogos = $derived(contest.teams.some((one) => one.logo));
   const onchoose = (id: string) => (chosen = id);
   const onsight = (isInSight: boolean) => (isOwnInSight = isInSight);
+
+  // A penalty from the jury changes no submission, so only the public row announces it.
+  const frozenTime = $derived(isFrozen && !at ? selected.find((row) => row.teamId === team)?.totalTime : undefined);
+  $effect(() => {
+    if (frozenTime !== undefined) untrack(() => context.own.refresh());
+  });
 
   $effect(() => (isShow ? present() : undefined));
   $effect(() => {

@@ -1,6 +1,5 @@
 /** The rows of a scoreboard: live, or as they were at a past moment. */
 import type { ContestContext } from "../contest/context.svelte";
-import { addedMinutes, totalsOf } from "../contest/scoring";
 import { api, unwrap, type Schemas } from "../server/api";
 import { live } from "../server/live.svelte";
 import type { Message } from "../server/messages";
@@ -38,11 +37,11 @@ export class Standings {
 }
 
 /** Adds a team's own frozen results to its row. The rank stays that of the frozen scoreboard. */
-export function withOwnResults(row: Row, { own, view }: ContestContext): Row {
-  if (!own.cells.length || !row.problems.some((cell) => cell.numPending)) return row;
+export function withOwnResults(row: Row, { own }: ContestContext): Row {
+  if (own.row?.teamId !== row.teamId || !row.problems.some((cell) => cell.numPending)) return row;
   const problems = row.problems.map((cell) => {
     const known = own.cell(cell.problemId);
     return known && known.numJudged > cell.numJudged ? { ...known, isPrivate: true } : cell;
   });
-  return { ...row, ...totalsOf(view, own.cells, addedMinutes(view, row)), problems };
+  return { ...row, ...own.row, problems };
 }

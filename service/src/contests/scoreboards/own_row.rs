@@ -1,0 +1,46 @@
+//! A team's own results, which the public scoreboard hides during the freeze.
+//!
+//! **Invariant**: the row depends only on the team's penalties, verdicts and scores, including
+//! those of subtasks. Every feedback level shows these to the team.
+
+use std::sync::Arc;
+
+use contests::scoreboards::{OwnRow, View};
+use contests::{JURY_TEAM, Phase};
+use judging::ids::{ContestId, TeamId};
+
+use crate::views::times;
+use crate::{Caller, Refusal, Service};
+
+impl Service {
+    /// Returns a team's row to that team or to staff. It includes every verdict that this server
+    /// had reported when the call began.
+    pub async fn own_row(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        team: TeamId,
+    ) -> Result<OwnRow, Refusal> {
+        let contest = self.watched(caller, id, View::Public)?;
+        let is_staff = caller.is_staff_of(&contest);
+        if caller.team_in(&contest).as_ref() != Some(&team) {
+            if !is_staff {
+                return Err(caller.may_not("see the results of this team"));
+            }
+            if team.as_str() != JURY_TEAM && contest.teams.get(&team).is_none() {
+                return Err(Refusal::NoSuch("team"));
+            }
+        }
+        if !self.wait_for_scoreboards(self.parts.log.last_seq()).await {
+            return Err(Refusal::Behind);
+        }
+        // The scoreboard of a past contest may have to be built first.
+        let (boards, id) = (Arc::clone(&self.parts.boards), id.clone());
+        let row = self.blocking(move |_| Ok(boards.inspect(&id, |it| it.own_row(&team))));
+        let mut row = row.await?.ok_or(Refusal::NoContest)?;
+        if !is_staff && contest.phase(times::now()) == Phase::Before {
+            row.problems.clear();
+        }
+        Ok(row)
+    }
+}

@@ -1,0 +1,82 @@
+//! A team's own row: its true results, and nothing about other teams.
+
+use serde_json::{Value, json};
+
+use super::{Arena, RIGHT, WRONG, in_minutes};
+use crate::common::packages::Package;
+use crate::common::people::Caller;
+
+fn path(team: &str) -> String {
+    format!("contests/final/teams/{team}/row")
+}
+
+/// Submits, and requests the row as soon as the verdict event arrives.
+fn row_after(arena: &Arena, who: &Caller, team: &str, problem: &str, source: &str) -> Value {
+    let entry = json!({"contest": "final", "team": team, "problem": problem, "source": source});
+    let id = who.submit(arena.url(), &entry);
+    who.follow(arena.url(), &id);
+    arena.get(who, &path(team))
+}
+
+#[test]
+fn problem_with_objective_min_gives_full_points_under_ioi_rules() {
+    let mut arena = Arena::open();
+    let problems = arena.dir.path().join("problems");
+    Package::new(&problems, "tour", 64).testcase("secret/1", "1 2\n", "3\n");
+    let settings = "name: Tour\ntype: scoring\ngrading: {objective: min}\nlimits: {memory: 64}\n";
+    std::fs::write(problems.join("tour/problem.yaml"), settings).unwrap();
+    let grading = "accept_score: 7\nrange: 0 50\n";
+    std::fs::write(problems.join("tour/data/testdata.yaml"), grading).unwrap();
+    arena.restart();
+    arena.create(&json!({"scoring": "ioi", "problems": [{"id": "tour"}]}));
+    arena.act("freeze");
+
+    let row = row_after(&arena, &arena.otters, "otters", "tour", RIGHT);
+    let list = arena.get(&arena.otters, "submissions?contest=final");
+    assert_eq!(list["submissions"][0]["score"], 7.0);
+    assert_eq!(row["score"], 100.0);
+    assert_eq!(row["problems"][0]["score"], 100.0);
+    assert_eq!(row["problems"][0]["solved"], true);
+    assert_eq!(
+        arena.standings(&arena.otters, ""),
+        ["1 newts 0", "1 otters 0"]
+    );
+}
+
+#[test]
+fn frozen_row_has_each_verdict_and_nothing_about_other_teams() {
+    let arena = Arena::open();
+    arena.create(&json!({"medals": {"gold": 1}}));
+    arena.act("freeze");
+    let rival = row_after(&arena, &arena.newts, "newts", "sum", WRONG);
+    assert_eq!(rival["problems"][0]["numJudged"], 1);
+
+    row_after(&arena, &arena.otters, "otters", "sum", WRONG);
+    let row = row_after(&arena, &arena.otters, "otters", "sum", RIGHT);
+    let minute = row["problems"][0]["time"].as_u64().unwrap();
+    let expected = json!({
+        "teamId": "otters", "numSolved": 1, "totalTime": minute + 20,
+        "problems": [{
+            "problemId": "sum", "label": "A", "numJudged": 2, "numPenalised": 1, "numPending": 0,
+            "solved": true, "time": minute, "firstToSolve": false,
+        }],
+    });
+    assert_eq!(row, expected);
+    assert_eq!(arena.get(&arena.newts, &path("newts")), rival);
+    for team in ["otters", "@jury", "unknown"] {
+        let response = arena.newts.get(arena.url(), &path(team));
+        response.refused(403, "forbidden");
+    }
+    let response = arena.judge.get(arena.url(), &path("unknown"));
+    response.refused(404, "not_found");
+}
+
+#[test]
+fn only_staff_get_cells_before_the_start() {
+    let arena = Arena::open();
+    arena.create(&json!({"startTime": in_minutes(60)}));
+    let row = arena.get(&arena.otters, &path("otters"));
+    assert_eq!(row["problems"], json!([]));
+    let row = row_after(&arena, &arena.judge, "@jury", "sum", RIGHT);
+    assert_eq!(row["problems"][0]["solved"], true);
+}
