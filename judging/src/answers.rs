@@ -1,10 +1,8 @@
 //! Unpacks a zip archive of answers to a submit-answer problem.
 
-use std::io::{Cursor, Read};
-
 use crate::packages::ProblemPackage;
 use crate::submissions::{SourceFile, is_file_name};
-use crate::zips::{self, OpenError};
+use crate::zips::{self, Entry, ReadError};
 
 /// The maximum number of files, which is more than any problem has testcases.
 const MOST_FILES: usize = 10_000;
@@ -27,35 +25,13 @@ pub fn unpack(
     content: &[u8],
     most_bytes: u64,
 ) -> Result<Vec<SourceFile>, String> {
-    let broken = |error| format!("the archive of answers cannot be read: {error}");
-    let mut archive =
-        zips::open(Cursor::new(content), MOST_FILES).map_err(|error| match error {
-            OpenError::TooManyEntries => format!("the archive has more than {MOST_FILES} files"),
-            OpenError::Invalid(error) => broken(error),
-        })?;
-    let mut left = most_bytes;
-    let mut files: Vec<(String, Vec<u8>)> = Vec::new();
-    for index in 0..archive.len() {
-        let entry = archive.by_index(index).map_err(broken)?;
-        let name = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-        let parts: Vec<&str> = name
-            .split('/')
-            .filter(|part| !part.is_empty() && *part != ".")
-            .collect();
-        let is_hidden = parts
-            .iter()
-            .any(|part| part.starts_with('.') || *part == "__MACOSX");
-        if entry.is_dir() || parts.is_empty() || is_hidden {
-            continue;
-        }
-        let mut bytes = Vec::new();
-        let read = entry.take(left.saturating_add(1)).read_to_end(&mut bytes);
-        read.map_err(|error| format!("the archive of answers cannot be read: {error}"))?;
-        left = left
-            .checked_sub(bytes.len() as u64)
-            .ok_or_else(|| format!("the answers have more than {most_bytes} bytes"))?;
-        files.push((parts.join("/"), bytes));
-    }
+    let is_answer = |entry: &Entry| entry.is_visible_file() && entry.parts().all(|it| it != "..");
+    let files = zips::read_files(content, MOST_FILES, most_bytes, is_answer);
+    let mut files = files.map_err(|error| match error {
+        ReadError::TooManyEntries => format!("the archive has more than {MOST_FILES} files"),
+        ReadError::TooLarge => format!("the answers have more than {most_bytes} bytes"),
+        ReadError::Invalid(reason) => format!("the archive of answers cannot be read: {reason}"),
+    })?;
     while let Some(top) = common_directory(&files)
         && !is_group(package, &top)
     {

@@ -1,12 +1,10 @@
 //! Unpacks the zip archive in which a client of the Contest API submits its sources.
 
 use std::fmt::Display;
-use std::io::{Cursor, Read};
 
 use judging::drafts::{Code, Refusal};
 use judging::submissions::SourceFile;
-use judging::zips;
-use judging::zips::OpenError;
+use judging::zips::{self, Entry, ReadError};
 
 /// The most entries, including directories and hidden files.
 const MAX_ENTRIES: usize = 1000;
@@ -16,30 +14,25 @@ const MAX_ENTRIES: usize = 1000;
 /// # Errors
 /// Fails if the archive is damaged, or unpacks to more than `max_bytes`.
 pub fn unpack_sources(content: &[u8], max_bytes: usize) -> Result<Vec<SourceFile>, Refusal> {
-    let opened = zips::open(Cursor::new(content), MAX_ENTRIES);
-    let mut archive = opened.map_err(|error| match error {
-        OpenError::TooManyEntries => unreadable(format!("it has more than {MAX_ENTRIES} entries")),
-        OpenError::Invalid(error) => unreadable(error),
-    })?;
-    let (mut files, mut left) = (Vec::new(), max_bytes);
-    for index in 0..archive.len() {
-        let entry = archive.by_index(index).map_err(unreadable)?;
-        let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-        let name = path.rsplit('/').next().unwrap_or_default().to_owned();
-        let is_hidden = |part: &str| part.starts_with('.') && part != "." && part != "..";
-        if name.is_empty() || path.split('/').any(is_hidden) {
-            continue;
-        }
-        let mut content = Vec::new();
-        let mut limited = entry.take((left as u64).saturating_add(1));
-        limited.read_to_end(&mut content).map_err(unreadable)?;
-        left = left.checked_sub(content.len()).ok_or_else(|| {
+    let files = zips::read_files(
+        content,
+        MAX_ENTRIES,
+        max_bytes as u64,
+        Entry::is_visible_file,
+    );
+    let files = files.map_err(|error| match error {
+        ReadError::TooManyEntries => unreadable(format!("it has more than {MAX_ENTRIES} entries")),
+        ReadError::TooLarge => {
             let message = format!("the sources have more than {max_bytes} bytes");
             Refusal::new(Code::SourceTooLarge, message)
-        })?;
-        files.push(SourceFile { name, content });
-    }
-    Ok(files)
+        }
+        ReadError::Invalid(reason) => unreadable(reason),
+    })?;
+    let sources = files.into_iter().map(|(path, content)| SourceFile {
+        name: path.rsplit('/').next().unwrap_or_default().to_owned(),
+        content,
+    });
+    Ok(sources.collect())
 }
 
 fn unreadable(reason: impl Display) -> Refusal {

@@ -37,29 +37,25 @@ impl Archive {
         })?;
         let shared = Arc::new(Mutex::new(zip));
         let mut zip = shared.lock().unwrap_or_else(PoisonError::into_inner);
-        if zip.has_duplicate_names() || zip.has_overlapping_files().map_err(invalid)? {
-            return Err("has duplicate or overlapping entries".to_owned());
+        if let Some(conflict) = zips::find_conflict(&mut zip).map_err(invalid)? {
+            return Err(format!("has {conflict}"));
         }
         let most = bounds.unpacked_bytes(file.bytes);
         let (mut members, mut total) = (BTreeMap::new(), 0u64);
         let mut order = Vec::new();
-        for index in 0..zip.len() {
-            let entry = zip.by_index_raw(index).map_err(invalid)?;
-            let raw = match std::str::from_utf8(entry.name_raw()) {
-                Ok(name) => name.to_owned(),
-                Err(_) => entry.name().map_err(invalid)?.into_owned(),
-            };
-            let parts = parts(&raw).map_err(|why| format!("the entry \"{raw:.200}\" {why}"))?;
-            if entry.is_dir() || parts.contains(&"__MACOSX") {
+        for entry in zips::entries(&mut zip).map_err(invalid)? {
+            let (raw, index) = (&entry.path, entry.index);
+            let parts = parts(raw).map_err(|why| format!("the entry \"{raw:.200}\" {why}"))?;
+            if entry.is_dir() || entry.is_macos_metadata() {
                 continue;
             }
-            total = total.saturating_add(entry.size());
+            total = total.saturating_add(entry.declared_bytes);
             if total > most {
                 return Err(format!("has more than {most} unpacked bytes"));
             }
             let (name, zip) = (parts.join("/"), Arc::clone(&shared));
             let path = format!("{}/{name}", file.path.display());
-            let content = Content::of_member(path, entry.size(), Member { zip, index });
+            let content = Content::of_member(path, entry.declared_bytes, Member { zip, index });
             order.push(name.clone());
             if members.insert(name, content).is_some() {
                 return Err(format!("the entry \"{raw}\" appears more than once"));

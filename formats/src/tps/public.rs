@@ -42,7 +42,7 @@ pub(super) fn add(task: &Task<'_>, problem: &mut Problem) -> Result<()> {
     if let Some(file) = archive.filter(|_| problem.samples.is_empty()) {
         match source.archive(file.content.path()) {
             Ok(archive) => {
-                let names = archive.names().filter(|name| !name.starts_with("__MACOSX"));
+                let names = archive.names();
                 let members = names.filter_map(|it| Some(NamedFile::new(it, archive.find(it)?)));
                 problem.samples = public::samples(&Vec::from_iter(members));
             }

@@ -184,14 +184,8 @@ fn unpack_part(
         },
         OpenError::Invalid(error) => ArchiveError::Invalid(error),
     })?;
-    if archive.has_duplicate_names() {
-        return Err(ArchiveError::Deceitful("two entries with the same name"));
-    }
-    if archive
-        .has_overlapping_files()
-        .map_err(ArchiveError::Invalid)?
-    {
-        return Err(ArchiveError::Deceitful("overlapping entries"));
+    if let Some(conflict) = zips::find_conflict(&mut archive).map_err(ArchiveError::Invalid)? {
+        return Err(ArchiveError::Deceitful(conflict));
     }
     let names = names(&mut archive)?;
     let top = place(&names)?;
@@ -219,18 +213,11 @@ fn unpack_part(
     Ok(layout)
 }
 
-/// Returns the names of all entries, after checking that none escapes the target directory. Some
-/// Windows programs separate directories with `\` and use the DOS encoding, which is the zip
-/// default (APPNOTE, appendix D).
+/// Returns the names of all entries, after checking that none escapes the target directory.
 fn names<R: Read + Seek>(archive: &mut ZipArchive<R>) -> Result<Vec<String>, ArchiveError> {
     let mut names = Vec::with_capacity(archive.len());
-    for index in 0..archive.len() {
-        let entry = archive.by_index_raw(index).map_err(ArchiveError::Invalid)?;
-        let name = match std::str::from_utf8(entry.name_raw()) {
-            Ok(name) => name.to_owned(),
-            Err(_) => entry.name().map_err(ArchiveError::Invalid)?.into_owned(),
-        };
-        let name = name.replace('\\', "/");
+    for entry in zips::entries(archive).map_err(ArchiveError::Invalid)? {
+        let name = entry.path;
         let broken = |rule| {
             Err(ArchiveError::Entry {
                 entry: name.clone(),

@@ -173,9 +173,9 @@ impl Snippet {
             Err(OpenError::TooManyEntries) => return Err(too_large()),
             Err(OpenError::Invalid(error)) => return Err(broken(error)),
         };
-        for index in 0..archive.len() {
-            let mut entry = archive.by_index(index).map_err(broken)?;
-            let path = plain_path(&String::from_utf8_lossy(entry.name_raw()));
+        for entry in zips::entries(&mut archive).map_err(broken)? {
+            let path = plain_path(&entry.path);
+            // Hidden files are kept, because a program may read them.
             if entry.is_dir()
                 || path.ends_with('/')
                 || path.starts_with("__MACOSX/")
@@ -183,8 +183,11 @@ impl Snippet {
             {
                 continue;
             }
-            left = left.checked_sub(entry.size()).ok_or_else(too_large)?;
-            visit(path, entry.size(), &mut entry)?;
+            let mut file = archive.by_index(entry.index).map_err(broken)?;
+            left = left
+                .checked_sub(entry.declared_bytes)
+                .ok_or_else(too_large)?;
+            visit(path, entry.declared_bytes, &mut file)?;
         }
         Ok(())
     }

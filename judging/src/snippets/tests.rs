@@ -42,6 +42,18 @@ fn an_archive_stays_below_the_working_directory_and_within_its_bound() {
 }
 
 #[test]
+fn dos_names_are_decoded_and_hidden_files_are_kept() {
+    let mut snippet = Snippet {
+        archive: crate::zips::tests::with_raw_names(&[b"\x81.txt", b"\x84.txt", b".env"]),
+        ..Snippet::default()
+    };
+    snippet.check_files().unwrap();
+    snippet.extract().unwrap();
+    let paths = Vec::from_iter(snippet.files.iter().map(|file| &*file.path));
+    assert_eq!(paths, ["ü.txt", "ä.txt", ".env"]);
+}
+
+#[test]
 fn what_version_1_stored_is_read() {
     let content = b"[[1,2,3,0],{\"files\":[{\"path\":\"a\",\"isSource\":true}],\"inputs\":[{\"expected\":[]}]}]\nxyyzzz".to_vec();
     let read = Snippet::unpack(&[SourceFile {

@@ -39,6 +39,7 @@ fn answers_are_called_by_their_paths_whatever_is_around_them() {
     check(&["1.out", "2.out"], &["1.out", "2.out"]);
     check(&["answers/1.out", "answers/2.out"], &["1.out", "2.out"]);
     check(&["my answers\\1.out"], &["1.out"]);
+    check(&["../2.out", "x/1.out"], &["1.out"]);
     check(&["a/b/secret/1.ans"], &["secret-1.ans"]);
     check(
         &["group1/1.out", "group1/2.out"],
