@@ -119,7 +119,20 @@ impl<'a> Reader<'a> {
     }
 
     fn value(&self, key: &str) -> Option<&'a Value> {
-        self.map.get(key).filter(|value| !value.is_null())
+        yaml::get(self.map, key)
+    }
+
+    /// Converts the value of a key. `expected` describes the valid ones.
+    fn read<T>(
+        &mut self,
+        key: &str,
+        expected: &str,
+        convert: impl FnOnce(&Value) -> Option<T>,
+    ) -> Option<T> {
+        yaml::read(self.map, key, expected, convert).unwrap_or_else(|error| {
+            self.error(key, &error.to_string());
+            None
+        })
     }
 
     fn unknown(&mut self, known: &[&str]) {
@@ -134,12 +147,9 @@ impl<'a> Reader<'a> {
     }
 
     fn text(&mut self, key: &str) -> Option<String> {
-        let value = self.value(key)?;
-        let text = yaml::text(value).filter(|text| !text.trim().is_empty());
-        if text.is_none() {
-            self.error(key, &format!("must be text, found {}", yaml::shown(value)));
-        }
-        text
+        self.read(key, "text", |value| {
+            yaml::text(value).filter(|text| !text.trim().is_empty())
+        })
     }
 
     fn id(&mut self, key: &str) -> String {
@@ -158,26 +168,12 @@ impl<'a> Reader<'a> {
 
     /// Reads a value that has the same form as in JSON. `form` describes it.
     fn typed<T: DeserializeOwned>(&mut self, key: &str, form: &str) -> Option<T> {
-        let value = self.value(key)?;
-        let typed = T::deserialize(value).ok();
-        if typed.is_none() {
-            self.error(
-                key,
-                &format!("must be {form}, found {}", yaml::shown(value)),
-            );
-        }
-        typed
+        self.read(key, form, |value| T::deserialize(value).ok())
     }
 
     fn texts(&mut self, key: &str) -> Vec<String> {
-        let texts = self.value(key).map_or(Some(Vec::new()), |value| {
-            let items = value.as_array()?.iter();
-            items.map(yaml::text).collect()
-        });
-        texts.unwrap_or_else(|| {
-            self.error(key, "must be a list of names");
-            Vec::new()
-        })
+        self.read(key, "a list of names", yaml::texts)
+            .unwrap_or_default()
     }
 
     fn settings(&mut self, id: &str) -> Settings {
@@ -243,11 +239,7 @@ impl<'a> Reader<'a> {
     }
 
     fn flag(&mut self, key: &str) -> Option<bool> {
-        let flag = yaml::flag(self.value(key)?);
-        if flag.is_none() {
-            self.error(key, "must be true or false");
-        }
-        flag
+        self.read(key, "true or false", yaml::flag)
     }
 
     fn time(&mut self, key: &str) -> Option<Timestamp> {
@@ -261,22 +253,16 @@ impl<'a> Reader<'a> {
     }
 
     fn length(&mut self, key: &str, required: bool) -> Option<Duration> {
-        let Some(value) = self.value(key) else {
-            if required {
-                self.error(key, "is missing");
-            }
-            return None;
-        };
-        let time = yaml::text(value).and_then(|text| parse_length(&text));
-        match time {
-            None => {
-                let what = format!("must be like 5:00:00 or 5h, found {}", yaml::shown(value));
-                self.error(key, &what);
-            }
-            Some(Duration::ZERO) if required => self.error(key, "must be longer than zero"),
-            Some(_) => {}
+        if required && self.value(key).is_none() {
+            self.error(key, "is missing");
         }
-        time
+        let length = self.read(key, "like 5:00:00 or 5h", |value| {
+            parse_length(&yaml::text(value)?)
+        });
+        if required && length == Some(Duration::ZERO) {
+            self.error(key, "must be longer than zero");
+        }
+        length
     }
 
     fn start(&mut self, now: Timestamp) -> Timestamp {
@@ -300,17 +286,13 @@ impl<'a> Reader<'a> {
 
     /// Reads whole minutes, or a length such as `0:20:00`, which newer contest packages have.
     fn penalty(&mut self) -> Option<u32> {
-        let value = self.value("penalty_time")?;
-        let length = yaml::text(value).and_then(|text| parse_length(&text));
-        let length = length.filter(|it| it.as_millis() % 60_000 == 0);
-        let minutes = yaml::whole(value).and_then(|minutes| u32::try_from(minutes).ok());
-        let minutes = minutes.or(length.and_then(|it| u32::try_from(it.as_secs() / 60).ok()));
-        let minutes = minutes.filter(|minutes| *minutes <= Settings::MAX_PENALTY);
-        if minutes.is_none() {
-            let what = format!("must be whole minutes, found {}", yaml::shown(value));
-            self.error("penalty_time", &what);
-        }
-        minutes
+        self.read("penalty_time", "whole minutes", |value| {
+            let length = yaml::text(value).and_then(|text| parse_length(&text));
+            let length = length.filter(|it| it.as_millis() % 60_000 == 0);
+            let minutes = yaml::whole(value).and_then(|minutes| u32::try_from(minutes).ok());
+            let minutes = minutes.or(length.and_then(|it| u32::try_from(it.as_secs() / 60).ok()));
+            minutes.filter(|minutes| *minutes <= Settings::MAX_PENALTY)
+        })
     }
 
     /// Reads each map of a list with `read`.

@@ -298,3 +298,14 @@ fn an_invalid_file_still_names_its_problems() {
         assert!(words.contains("hello") && words.contains("sums"), "{wrong}");
     }
 }
+
+#[test]
+fn invalid_flags_and_lists_are_quoted_like_other_values() {
+    let errors = Contest::parse("public: 7\nlanguages: 8", Timestamp(0)).unwrap_err();
+    for expected in [
+        "public must be true or false, found 7",
+        "languages must be a list of names, found 8",
+    ] {
+        assert!(errors.0.iter().any(|it| it == expected), "{errors}");
+    }
+}

@@ -73,7 +73,7 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn value(&self, key: &str) -> Option<&'a Value> {
-        self.map.get(key).filter(|value| !value.is_null())
+        yaml::get(self.map, key)
     }
 
     /// Reads a scalar. Empty text counts as absent.
@@ -203,8 +203,7 @@ impl<'a> Node<'a> {
                 .source()
                 .too_many(&self.document.path, what, MAX_COPIED_BYTES as u64));
         }
-        let wrong = || format!("must be {expected}, not {}", yaml::shown(value));
-        convert(value).ok_or_else(|| self.error(key, &wrong()))
+        yaml::convert(value, expected, convert).map_err(|why| self.error(key, &why.to_string()))
     }
 }
 

@@ -3,12 +3,23 @@
 //! **Invariant:** Text keeps its original spelling. YAML treats `0012`, `1.10`, `No` and `0x3f` as
 //! numbers and booleans. Here they are converted only when the caller asks for that type (`number`,
 //! `whole`, `flag`).
+//!
+//! Readers of settings convert values with [`read`] or [`convert`], and add the file and the key to
+//! the error.
 
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::Spanned;
+
+/// A setting has a value of the wrong form. The message follows the name of the key.
+#[derive(Debug, thiserror::Error)]
+#[error("must be {expected}, found {found}")]
+pub struct InvalidValue {
+    expected: String,
+    found: String,
+}
 
 /// Parses a YAML document whose top level is a map. An empty document is an empty map. For
 /// duplicate keys, the last value wins.
@@ -223,6 +234,41 @@ pub(crate) fn quoted_words(text: &str) -> Option<Vec<String>> {
     quote.is_none().then_some(words)
 }
 
+/// Returns the value of a key. A null value counts as absent.
+pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
+    map.get(key).filter(|value| !value.is_null())
+}
+
+/// Converts the value of a key, unless it is absent or null.
+///
+/// # Errors
+/// As [`convert`].
+pub fn read<'a, T>(
+    map: &'a Map<String, Value>,
+    key: &str,
+    expected: &str,
+    conversion: impl FnOnce(&'a Value) -> Option<T>,
+) -> Result<Option<T>, InvalidValue> {
+    get(map, key)
+        .map(|value| convert(value, expected, conversion))
+        .transpose()
+}
+
+/// Applies a conversion such as [`flag`]. `expected` describes the values that it accepts.
+///
+/// # Errors
+/// Fails if the conversion returns `None`. The error quotes the value, which must not be a secret.
+pub fn convert<'a, T>(
+    value: &'a Value,
+    expected: &str,
+    conversion: impl FnOnce(&'a Value) -> Option<T>,
+) -> Result<T, InvalidValue> {
+    conversion(value).ok_or_else(|| InvalidValue {
+        expected: expected.to_owned(),
+        found: shown(value),
+    })
+}
+
 /// A number, also one in quotes or in another spelling, such as `0x10`.
 pub fn number(value: &Value) -> Option<f64> {
     match value {
@@ -266,6 +312,11 @@ pub fn text(value: &Value) -> Option<String> {
         Value::Bool(flag) => Some(flag.to_string()),
         _ => None,
     }
+}
+
+/// Converts a list of scalars, each with [`text`].
+pub fn texts(value: &Value) -> Option<Vec<String>> {
+    value.as_array()?.iter().map(text).collect()
 }
 
 #[cfg(test)]
@@ -387,5 +438,14 @@ mod tests {
             (flag(&found["g"]), number(&found["g"]), whole(&found["b"])),
             (None, None, None)
         );
+    }
+
+    #[test]
+    fn null_is_absent_and_an_invalid_value_is_quoted() {
+        let map = parse("{a: ~, b: [x, 007], c: [[]]}").unwrap();
+        let list = |key| read(&map, key, "a list", texts).map_err(|it| it.to_string());
+        assert_eq!((list("a"), list("z")), (Ok(None), Ok(None)));
+        assert_eq!(list("b").unwrap().unwrap(), ["x", "007"]);
+        assert_eq!(list("c").unwrap_err(), "must be a list, found [[]]");
     }
 }

@@ -31,7 +31,8 @@ impl Entry {
         all.into_iter().find(|it| !it.is_null() && *it != "")
     }
 
-    /// Reads a value with `read`. `form` describes the values that it accepts.
+    /// Reads a value with `read`. `form` describes the values that it accepts. Unlike with
+    /// [`yaml::convert`], the error does not quote the value, which may be a password.
     pub(super) fn typed<T>(
         &mut self,
         keys: &[&str],
@@ -56,9 +57,8 @@ impl Entry {
 
     /// Reads a list of texts, or a single one.
     pub(super) fn texts(&mut self, keys: &[&str], notes: &mut Notes) -> Option<Vec<String>> {
-        self.typed(keys, "a list of names", notes, |value| match value {
-            Value::Array(all) => all.iter().map(yaml::text).collect(),
-            one => Some(vec![yaml::text(one)?]),
+        self.typed(keys, "a list of names", notes, |value| {
+            yaml::texts(value).or_else(|| Some(vec![yaml::text(value)?]))
         })
     }
 

@@ -238,7 +238,11 @@ fn faults_and_unsupported_tasks_are_named() {
         ("check/controller.cpp", "", "tasks with a controller"),
         ("task.yaml", "output_only_testcases: '1'", "BatchAndOutput"),
         ("task.yaml", "task_type: TwoSteps", "TwoSteps tasks"),
-        ("task.yaml", "timeout: soon", "must be a number of seconds"),
+        (
+            "task.yaml",
+            "timeout: soon",
+            "must be a number of seconds, found \"soon\"",
+        ),
         ("task.yaml", "infile: ../x", "the input or output"),
         ("task.yaml", &scored("Best", "[]"), "the score_type Best"),
         (

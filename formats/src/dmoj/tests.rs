@@ -215,6 +215,7 @@ fn faults_and_foreign_code_are_refused_by_name() {
         ("in: ../other/1.in", "leads out of the package"),
         ("in: 1.in", "1.in: the file is missing"),
         ("archive: g.c", "not a valid zip"),
+        ("archive: [a]", "archive must be text, found ["),
         (inherited.as_str(), "bytes of settings"),
     ] {
         let init = format!("test_cases: [{{}}]\n{init}");

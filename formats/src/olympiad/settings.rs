@@ -26,7 +26,7 @@ impl<'a> Settings<'a> {
     }
 
     pub(crate) fn get(&self, key: &str) -> Option<&Value> {
-        self.map.get(key).filter(|value| !value.is_null())
+        yaml::get(&self.map, key)
     }
 
     /// Converts the value of `key`, which must be `what`.
@@ -36,10 +36,7 @@ impl<'a> Settings<'a> {
         what: &str,
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<Option<T>> {
-        let wrong = |value| self.error(format!("{key} must be {what}, not {}", yaml::shown(value)));
-        self.get(key)
-            .map(|value| convert(value).ok_or_else(|| wrong(value)))
-            .transpose()
+        yaml::read(&self.map, key, what, convert).map_err(|why| self.error(format!("{key} {why}")))
     }
 
     /// Returns the map under `key`, which is empty if the key is missing.
@@ -56,10 +53,8 @@ impl<'a> Settings<'a> {
     }
 
     pub(crate) fn texts(&self, key: &str) -> Result<Vec<String>> {
-        let convert = |value: &Value| value.as_array()?.iter().map(yaml::text).collect();
-        Ok(self
-            .typed(key, "a list of texts", convert)?
-            .unwrap_or_default())
+        let texts = self.typed(key, "a list of strings", yaml::texts)?;
+        Ok(texts.unwrap_or_default())
     }
 
     pub(crate) fn flag(&self, key: &str) -> Result<Option<bool>> {

@@ -66,7 +66,18 @@ impl<'a> Fields<'a> {
     /// Returns the value of a key, or `None` if it is absent or null.
     pub(super) fn value(&self, key: &'static str) -> Option<&Value> {
         self.read.borrow_mut().insert(key);
-        self.map.get(key).filter(|value| !value.is_null())
+        yaml::get(&self.map, key)
+    }
+
+    /// Converts the value of a key. `expected` describes the valid ones.
+    fn typed<T>(
+        &self,
+        key: &'static str,
+        expected: &'static str,
+        convert: impl FnOnce(&Value) -> Option<T>,
+    ) -> Result<Option<T>, PackageError> {
+        self.know(&[key]);
+        yaml::read(&self.map, key, expected, convert).map_err(|_| self.wrong(key, expected))
     }
 
     /// All keys, in order.
@@ -153,11 +164,8 @@ impl<'a> Fields<'a> {
 
     /// A map below a key.
     pub(super) fn map(&self, key: &'static str) -> Result<Option<Fields<'a>>, PackageError> {
-        match self.value(key) {
-            None => Ok(None),
-            Some(Value::Object(map)) => Ok(Some(self.below(key, map.clone()))),
-            Some(_) => Err(self.wrong(key, "a map")),
-        }
+        self.know(&[key]);
+        self.entry(key)
     }
 
     /// Reads a list of maps, which is empty if the key is absent.
@@ -176,12 +184,7 @@ impl<'a> Fields<'a> {
 
     /// Reads a string. Numbers and booleans are converted to text.
     pub(super) fn text(&self, key: &'static str) -> Result<Option<String>, PackageError> {
-        match self.value(key) {
-            None => Ok(None),
-            Some(value) => yaml::text(value)
-                .map(Some)
-                .ok_or_else(|| self.wrong(key, "text")),
-        }
+        self.typed(key, "text", yaml::text)
     }
 
     /// Reads a keyword and converts it to lower case.
@@ -199,19 +202,10 @@ impl<'a> Fields<'a> {
 
     /// Reads a list of strings, or a string that is split at white space.
     pub(super) fn words(&self, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
-        match self.value(key) {
-            None => Ok(None),
-            Some(Value::Array(values)) => {
-                let words: Option<Vec<String>> = values.iter().map(yaml::text).collect();
-                words
-                    .map(Some)
-                    .ok_or_else(|| self.wrong(key, "a string or a list of strings"))
-            }
-            Some(value) => match yaml::text(value) {
-                Some(text) => Ok(Some(text.split_whitespace().map(str::to_owned).collect())),
-                None => Err(self.wrong(key, "a string or a list of strings")),
-            },
-        }
+        let split = |text: String| text.split_whitespace().map(str::to_owned).collect();
+        self.typed(key, "a string or a list of strings", |value| {
+            yaml::texts(value).or_else(|| yaml::text(value).map(split))
+        })
     }
 
     /// Reads program arguments: a list, or text that is split at white space. Quotes group words,
@@ -226,13 +220,9 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn number(&self, key: &'static str) -> Result<Option<f64>, PackageError> {
-        match self.value(key) {
-            None => Ok(None),
-            Some(value) => {
-                let number = yaml::number(value).filter(|number| !number.is_nan());
-                number.map(Some).ok_or_else(|| self.wrong(key, "a number"))
-            }
-        }
+        self.typed(key, "a number", |value| {
+            yaml::number(value).filter(|number| !number.is_nan())
+        })
     }
 
     /// A number above 0 and at most `most`.
@@ -249,11 +239,6 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn flag(&self, key: &'static str) -> Result<Option<bool>, PackageError> {
-        match self.value(key) {
-            None => Ok(None),
-            Some(value) => yaml::flag(value)
-                .map(Some)
-                .ok_or_else(|| self.wrong(key, "true or false")),
-        }
+        self.typed(key, "true or false", yaml::flag)
     }
 }
