@@ -4,6 +4,7 @@
 //! **Invariants**: reading goes on after an error, so that all errors are reported together. No
 //! message quotes a password. Nothing outside the directory of a package is read.
 
+pub mod accounts;
 mod contest_yaml;
 mod entries;
 mod lists;

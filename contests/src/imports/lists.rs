@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use judging::yaml;
 use serde_json::Value;
 
+use super::accounts::role_name;
 use super::contest_yaml::as_in_json;
 use super::entries::Entry;
 use super::{AccountKind, ListedAccount, ListedProblem, ListedTeam, Notes};
@@ -203,10 +204,10 @@ pub(super) fn account(
     let password = entry.text(&["password"], notes);
     let kind = entry
         .text(&["type", "role"], notes)
-        .map(|it| it.to_lowercase());
+        .map(|it| role_name(&it));
     entry.finish(&USUAL, notes);
     let kind = match kind.as_deref().unwrap_or("team") {
-        "judge" | "jury" => AccountKind::Judge,
+        "judge" => AccountKind::Judge,
         "admin" => AccountKind::Admin,
         "team" => {
             // The older format has the number of the team only in the name: `team-007`.

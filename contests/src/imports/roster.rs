@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use judging::ids::ContentHash;
 
+use super::accounts::{LOGIN, PASSWORD, ROLE, role_name};
 use super::{AccountKind, Import, ListedAccount, ListedTeam, is_unsupported_account_type};
 use crate::sheets::{Row, Sheet, SheetError, heading};
 use crate::{TeamBody, TeamStatus, Teams};
@@ -20,11 +21,8 @@ const ORGANIZATION: &str = "organization organisation institution university sch
     universität schule université universidad";
 const GROUP: &str = "group groups category division site region gruppe kategorie";
 const LOCATION: &str = "location room seat table desk workstation raum platz";
-const LOGIN: &str = "login username user account loginname userid benutzername";
-const PASSWORD: &str = "password pass pw passwort";
 const STATUS: &str = "status";
 const HIDDEN: &str = "hidden";
-const ROLE: &str = "role type";
 const FIELDS: [&str; 10] = [
     NAME,
     ID,
@@ -106,8 +104,8 @@ impl Import {
                 password: roster.cell(row, PASSWORD).map(str::to_owned),
                 kind,
             };
-            let role = roster.cell(row, ROLE).unwrap_or_default().to_lowercase();
-            if ["judge", "jury"].contains(&&*role) {
+            let role = role_name(roster.cell(row, ROLE).unwrap_or_default());
+            if role == "judge" {
                 self.notes.warn(format!(
                     "{place} is a judge, who sees all secrets of the contest"
                 ));
