@@ -93,15 +93,6 @@ pub(crate) fn split_word(line: &str) -> (&str, &str) {
     (word, rest.trim_start())
 }
 
-/// Returns a key that sorts `2` before `10`.
-pub(crate) fn natural_key(name: &str) -> Vec<(usize, Vec<u8>)> {
-    let runs = name
-        .as_bytes()
-        .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-    let digits = |run: &[u8]| run.iter().filter(|byte| byte.is_ascii_digit()).count();
-    runs.map(|run| (digits(run), run.to_vec())).collect()
-}
-
 /// Calls `parse` with each line of the file `path` that is not blank. Errors get the line number.
 pub(crate) fn each_line(
     source: &Source,

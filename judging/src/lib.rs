@@ -30,6 +30,7 @@ pub mod packages;
 pub mod records;
 pub mod rules;
 pub mod snippets;
+pub mod sorting;
 pub mod submissions;
 pub mod tenants;
 pub mod test_reports;

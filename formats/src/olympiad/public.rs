@@ -5,7 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{Result, natural_key, split_extension};
+use judging::sorting::natural_key;
+
+use super::{Result, split_extension};
 use crate::model::{Content, NamedFile, Problem, Sample, Statement};
 use crate::source::Source;
 

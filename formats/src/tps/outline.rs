@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use judging::sorting::natural_key;
+
 use super::gen_data;
 use super::task::{Kind, Task};
 use crate::model::scoring::Subtask;
 use crate::olympiad::settings::Settings;
 use crate::olympiad::{
-    MAX_SUBTASKS, Result, each_line, even_shares, natural_key, remove_empty, split_word, subtask,
+    MAX_SUBTASKS, Result, each_line, even_shares, remove_empty, split_word, subtask,
 };
 use crate::source::Source;
 

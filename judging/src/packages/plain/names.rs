@@ -79,29 +79,6 @@ pub(super) fn is_sample(key: &str) -> bool {
     })
 }
 
-/// A run of digits or of other characters. Numbers compare by their value.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Chunk {
-    /// The number of digits and the digits, without leading zeros.
-    Number(usize, Vec<u8>),
-    Text(Vec<u8>),
-}
-
-/// Returns a value that sorts keys in natural order: `2` before `10`, and `a` before `B`.
-pub(super) fn natural(key: &str) -> Vec<Chunk> {
-    let runs = key
-        .as_bytes()
-        .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-    let chunk = |run: &[u8]| {
-        if !run[0].is_ascii_digit() {
-            return Chunk::Text(run.to_ascii_lowercase());
-        }
-        let zeros = run.iter().take_while(|digit| **digit == b'0').count();
-        Chunk::Number(run.len() - zeros, run[zeros..].to_vec())
-    };
-    runs.map(chunk).collect()
-}
-
 /// Returns valid, distinct names whose lexicographic order is the order of `keys`. Numbers are
 /// padded with zeros. Other keys get their position as a prefix.
 pub(super) fn in_order(keys: &[&str]) -> Vec<String> {

@@ -7,6 +7,7 @@ use super::names::{self, Role};
 use crate::packages::error::PackageError;
 use crate::packages::programs::is_source;
 use crate::packages::tree::{Dir, Entry, File, Tree};
+use crate::sorting::natural_key;
 
 /// The maximum number of files, which is also that of an archive.
 const MAX_FILES: usize = 50_000;
@@ -126,7 +127,7 @@ impl Folder {
             return Err(broken(tree, Path::new(""), rule));
         }
         strip_common_directory(&mut pairs);
-        pairs.sort_by_cached_key(|pair| names::natural(&pair.key));
+        pairs.sort_by_cached_key(|pair| natural_key(&pair.key));
         Ok(pairs)
     }
 
