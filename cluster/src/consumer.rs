@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use judging::events::Sequenced;
-use judging::records::DELIVERY;
+use judging::records::{DELIVERY, TypedKey};
 use store::StoreError;
 use store::event_log::{LogError, follow};
 use store::records::{RecordError, Records};
@@ -58,7 +58,7 @@ pub struct Consumer<T = ()> {
     /// Whether a cursor is stored although nothing is delivered.
     pub is_in_use: bool,
     records: Records,
-    key: String,
+    key: Arc<TypedKey<Cursor>>,
     resumed: Cursor,
     /// Each batch, and the position that it reaches.
     batches: BoxStream<'static, (Vec<Arc<Sequenced>>, u64)>,
@@ -80,7 +80,7 @@ impl<T: Send + 'static> Consumer<T> {
     /// Fails if the log cannot be read.
     pub fn resume(
         records: &Records,
-        key: &str,
+        key: TypedKey<Cursor>,
         cursor: Cursor,
         batch: usize,
     ) -> Result<Self, FollowError> {
@@ -91,7 +91,7 @@ impl<T: Send + 'static> Consumer<T> {
             max_deliveries: usize::MAX,
             is_in_use: true,
             records: records.clone(),
-            key: key.to_owned(),
+            key: Arc::new(key),
             resumed,
             batches: follow(log, read, batch)
                 .map(|it| (it.events, it.through))
@@ -193,7 +193,7 @@ impl<T: Send + 'static> Consumer<T> {
         let cursor = self.resumed.advanced(self.read, unsettled);
         let (records, key) = (self.records.clone(), self.key.clone());
         self.writing
-            .spawn(async move { records.set(DELIVERY, &key, &cursor).await.is_ok() });
+            .spawn(async move { records.set(&key, &cursor).await.is_ok() });
         (self.written, self.has_moved) = (self.read, false);
         self.next_write = Instant::now() + WRITE_INTERVAL;
     }

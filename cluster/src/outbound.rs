@@ -14,6 +14,6 @@ mod replies;
 mod sender;
 
 pub use addresses::Address;
-pub use feeds::Feed;
+pub use feeds::{FEEDS, Feed};
 pub use parts::{Describe, Outbound, Outputs};
 pub use sender::Sender;

@@ -1,17 +1,17 @@
 //! The jury's decisions about a contest as a whole: penalty time, and pauses of judging.
-//!
-//! Each is a [record](judging::records::DECISION) with the key `penalty/CONTEST/ID` or
-//! `pause/CONTEST/ID`.
 
 use std::collections::BTreeMap;
 
 use judging::ids::{ContestId, ProblemId, TeamId, Timestamp, UserId};
+use judging::records::{DECISION, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
 
-/// The beginning of the keys of penalties.
-pub const PENALTIES: &str = "penalty/";
-/// The beginning of the keys of pauses.
-pub const PAUSES: &str = "pause/";
+/// The decisions that add penalty time.
+pub const PENALTIES: RecordType<ContestDecision, 2> =
+    RecordType::new(DECISION, "penalty/{contest}/{id}");
+/// The decisions that pause judging.
+pub const PAUSES: RecordType<ContestDecision, 2> =
+    RecordType::new(DECISION, "pause/{contest}/{id}");
 
 /// A decision about a contest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,10 +57,10 @@ pub struct Signature {
 impl ContestDecision {
     /// Returns the key of the record.
     #[must_use]
-    pub fn key(&self, contest: &ContestId, id: &str) -> String {
+    pub fn key(&self, contest: &ContestId, id: &str) -> TypedKey<Self> {
         match self.effect {
-            Effect::Penalty { .. } => format!("{PENALTIES}{contest}/{id}"),
-            Effect::Pause { .. } => format!("{PAUSES}{contest}/{id}"),
+            Effect::Penalty { .. } => PENALTIES.key([contest, &id]),
+            Effect::Pause { .. } => PAUSES.key([contest, &id]),
         }
     }
 

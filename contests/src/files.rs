@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::records::{Write, json};
+use super::records::{FILE_TEXTS, Write};
 use super::{Contest, ContestErrors, ContestProblem, Freeze, Phase, Schedule, Team};
 
 /// The characters in one record of a file's text. Escaped, they still fit into a record.
@@ -101,7 +101,9 @@ impl ContestFile {
     pub fn text_writes(&self) -> Vec<Write> {
         let characters = Vec::from_iter(self.text.chars());
         let pieces = characters.chunks(PIECE_CHARS).map(String::from_iter);
-        let write = |(number, piece)| (format!("{}/text/{number}", self.contest.id), json(&piece));
+        let write = |(number, piece): (usize, String)| {
+            FILE_TEXTS.key([&self.contest.id, &number]).write(&piece)
+        };
         pieces.enumerate().map(write).collect()
     }
 

@@ -1,28 +1,39 @@
 //! The records of the kind [`judging::records::CONTEST`]. Each independent decision has its own, so
 //! that edits at two gateways rarely overwrite each other.
-//!
-//! | Key | Value |
-//! |---|---|
-//! | `ID` | The owner. The contest exists once this is written. |
-//! | `ID/settings`, `ID/schedule` | [`Settings`] and [`Schedule`] |
-//! | `ID/problem/NAME`, `ID/team/TEAM` | One problem or team, with its position |
-//! | `ID/file` | [`FileState`] |
-//! | `ID/text/N` | A piece of the file that was last applied |
 
 use std::collections::BTreeMap;
 
 use judging::ids::ContestId;
-use serde::de::DeserializeOwned;
+pub use judging::records::Write;
+use judging::records::{CONTEST, RecordType};
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{Contest, ContestProblem, FileState, Schedule, Settings, Team, Teams};
 
-/// The key of a record and its JSON. An empty value deletes the record.
-pub type Write = (String, String);
+/// The head. The contest exists once this is written.
+pub const OWNERS: RecordType<Head, 1> = RecordType::new(CONTEST, "{contest}");
+/// Its name and rules.
+const SETTINGS: RecordType<Settings, 1> = RecordType::new(CONTEST, "{contest}/settings");
+/// Its times.
+const SCHEDULES: RecordType<Schedule, 1> = RecordType::new(CONTEST, "{contest}/schedule");
+/// Each problem with its position.
+const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
+    RecordType::new(CONTEST, "{contest}/problem/{name}");
+/// Each team with its position.
+const TEAMS: RecordType<Placed<Team>, 2> = RecordType::new(CONTEST, "{contest}/team/{id}");
 
+/// Any record of a contest except its head.
+pub const CONTEST_PARTS: RecordType<IgnoredAny, 2> = RecordType::new(CONTEST, "{contest}/{part}");
+/// The version of the file that was last applied.
+pub const FILE_STATES: RecordType<FileState, 1> = RecordType::new(CONTEST, "{contest}/file");
+/// The text of that version, in pieces.
+pub const FILE_TEXTS: RecordType<String, 2> = RecordType::new(CONTEST, "{contest}/text/{number}");
+
+/// The owner of a contest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Head {
+pub struct Head {
     tenant: String,
     external_id: Option<String>,
 }
@@ -112,17 +123,21 @@ impl Assembly {
 #[must_use]
 pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     let (mut before, after) = (old.map(parts).unwrap_or_default(), parts(new));
-    let is_new = |(key, value): &Write| before.remove(key).as_ref() != Some(value);
-    let mut all: Vec<Write> = after.into_iter().filter(is_new).collect();
-    all.extend(before.into_keys().map(|key| (key, String::new())));
+    let is_new = |write: &Write| before.remove(&write.key).as_ref() != Some(write);
+    let mut all: Vec<Write> = after.into_values().filter(is_new).collect();
+    all.extend(
+        before
+            .into_keys()
+            .map(|key| CONTEST_PARTS.stored_key(key).deletion()),
+    );
     let none = Teams::default();
     for change in new.teams.changes_since(old.map_or(&none, |it| &it.teams)) {
         all.extend(match change {
             [_, Some(team)] => Some(team_write(&new.id, team)),
-            [team, None] => team.map(|it| (format!("{}/team/{}", new.id, it.id), String::new())),
+            [team, None] => team.map(|it| TEAMS.key([&new.id, &it.id]).deletion()),
         });
     }
-    let is_early = |(key, _): &Write| !matches!(split_key(key).1, "" | "file");
+    let is_early = |write: &Write| !matches!(split_key(&write.key).1, "" | "file");
     let (early, late) = all.into_iter().partition(is_early);
     [early, late]
 }
@@ -133,46 +148,41 @@ pub fn team_write(contest: &ContestId, team: &Team) -> Write {
     let placed = Placed {
         position: team.position,
         granted: false,
-        item: team,
+        item: team.clone(),
     };
-    (format!("{contest}/team/{}", team.id), json(&placed))
+    TEAMS.key([contest, &team.id]).write(&placed)
 }
 
 /// Returns the records of a contest other than its teams.
-fn parts(contest: &Contest) -> BTreeMap<String, String> {
+fn parts(contest: &Contest) -> BTreeMap<String, Write> {
     let id = &contest.id;
     let head = Head {
         tenant: contest.tenant.clone(),
         external_id: contest.external_id.clone(),
     };
-    let mut all = BTreeMap::from([
-        (id.to_string(), json(&head)),
-        (format!("{id}/settings"), json(&contest.settings)),
-        (format!("{id}/schedule"), json(&contest.schedule)),
-    ]);
+    let mut all = vec![
+        OWNERS.key([id]).write(&head),
+        SETTINGS.key([id]).write(&contest.settings),
+        SCHEDULES.key([id]).write(&contest.schedule),
+    ];
     all.extend(
         contest
             .file
             .iter()
-            .map(|it| (format!("{id}/file"), json(it))),
+            .map(|it| FILE_STATES.key([id]).write(it)),
     );
     for (position, problem) in (0..).zip(&contest.problems) {
         let placed = Placed {
             position,
             granted: problem.is_granted,
-            item: problem,
+            item: problem.clone(),
         };
-        all.insert(format!("{id}/problem/{}", problem.id), json(&placed));
+        all.push(PROBLEMS.key([id, &problem.id]).write(&placed));
     }
-    all
+    all.into_iter().map(|it| (it.key.clone(), it)).collect()
 }
 
 fn parse<T: DeserializeOwned>(value: &str) -> Result<Option<T>, serde_json::Error> {
     let value = Some(value).filter(|it| !it.is_empty());
     value.map(serde_json::from_str).transpose()
-}
-
-pub(crate) fn json(value: &impl Serialize) -> String {
-    // Serialisation fails only for maps with non-string keys, and no part has one.
-    serde_json::to_string(value).unwrap_or_default()
 }

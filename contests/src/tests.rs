@@ -24,7 +24,7 @@ fn a_contest_is_read() {
     let text = demo("2026-11-20 09:00") + "time_zone: Europe/Berlin\nscoreboard_type: score\n";
     let [early, late] = writes(None, &Contest::parse(&text, NOW).unwrap());
     let lines = early.into_iter().chain(late);
-    let lines = Vec::from_iter(lines.map(|(key, value)| format!("{key} {value}")));
+    let lines = Vec::from_iter(lines.map(|it| format!("{} {}", it.key, it.value)));
     insta::assert_snapshot!(lines.join("\n"));
 }
 
@@ -236,12 +236,15 @@ fn records_give_the_contest_back_and_an_edit_writes_only_what_changed() {
     let body = json!({"duration": "6h", "teams": [{"id": "t2"}, {"id": "new"}]});
     let new = edit(&old, &body, 0).unwrap();
     for (from, to) in [(None, &old), (Some(&old), &new)] {
-        for (key, value) in writes(from, to).concat() {
+        for records::Write { key, value, .. } in writes(from, to).concat() {
             assembly.set(split_key(&key).1, &value).unwrap();
         }
         assert_eq!(assembly.contest(&to.id).as_ref(), Some(to));
     }
-    let keys = writes(Some(&old), &new).concat().into_iter().map(|it| it.0);
+    let keys = writes(Some(&old), &new)
+        .concat()
+        .into_iter()
+        .map(|it| it.key);
     assert_eq!(
         Vec::from_iter(keys),
         ["demo/schedule", "demo/team/1", "demo/team/new"]

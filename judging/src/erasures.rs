@@ -5,7 +5,11 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::records::{ERASURE, RecordType};
 use crate::ids::{TenantId, Timestamp, UserId};
+
+/// The erasures, by the owner of the data and its user.
+pub const ERASURES: RecordType<Erasure, 2> = RecordType::new(ERASURE, "{owner}/{user}");
 
 /// The latest erasure of a user. What the user creates afterwards is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +42,7 @@ impl Erasure {
     /// Returns the key of the record: `TENANT/USER`, or `/USER` for data without a tenant.
     #[must_use]
     pub fn key(tenant: &TenantId, user: &UserId) -> String {
-        format!("{}/{user}", tenant.data_owner())
+        ERASURES.key([&tenant.data_owner(), user]).text
     }
 
     /// Whether it covers what was created at a time. The jury's copies are newer than their

@@ -14,6 +14,7 @@ pub mod importing;
 pub mod keys;
 mod logins;
 mod personal;
+mod records;
 pub mod retention;
 mod revoking;
 pub(crate) mod rights;
@@ -43,6 +44,7 @@ use tokio::sync::watch;
 pub(crate) use self::account_states::EnabledAccount;
 pub use self::authentication::{Credentials, Grant};
 use self::logins::Logins;
+use self::records::SITE_STATE;
 pub use self::revoking::revoked_value;
 pub(crate) use self::secrets::random;
 pub use self::secrets::{Secret, random_bytes};
@@ -186,7 +188,7 @@ impl Access {
     }
 
     fn site(&self) -> Result<Option<Site>, Refusal> {
-        Ok(self.records.get(SITE, "")?)
+        Ok(self.records.get(&SITE_STATE.key([]))?)
     }
 }
 

@@ -23,6 +23,7 @@ mod importing;
 mod logos;
 mod overview;
 mod past_submissions;
+mod records;
 mod resolver;
 pub mod scoreboards;
 pub mod standings;

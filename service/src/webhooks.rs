@@ -9,12 +9,15 @@ mod disabling;
 mod endpoints;
 mod following;
 mod guard;
+mod records;
 mod sealing;
 mod sending;
 
 use std::sync::OnceLock;
 
 use cluster::cursor::MARGIN;
+use gavel_config::model::Config;
+use gavel_config::runs;
 use judging::drafts::{self, Fields};
 use judging::ids::Timestamp;
 use judging::records::WEBHOOK;
@@ -24,14 +27,13 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use self::guard::Guard;
+use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS};
 pub(crate) use self::sealing::KEY_FILE;
 pub use self::sealing::KeySource;
 use self::sealing::Sealer;
 use super::access::{Secret, random_bytes};
 use super::views::times;
 use super::{Caller, Refusal, Role, RunState, Scope, Service};
-use gavel_config::model::Config;
-use gavel_config::runs;
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
 const MOST: usize = 16;
@@ -178,7 +180,7 @@ impl Service {
         self.begin_delivering().await?;
         self.parts
             .records
-            .set(WEBHOOK, &format!("{tenant}/{}", one.id), &one)
+            .set(&TENANT_WEBHOOKS.key([&tenant, &one.id]), &one)
             .await?;
         Ok(one.view(Some(secret)))
     }
@@ -193,12 +195,12 @@ impl Service {
 
     /// Removes a webhook and drops its pending deliveries.
     pub async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
-        let key = format!("{}/{id}", managed_tenant(caller, Scope::Admin)?);
+        let key = TENANT_WEBHOOKS.key([&managed_tenant(caller, Scope::Admin)?, &id]);
         self.parts
             .records
-            .get::<TenantWebhook>(WEBHOOK, &key)?
+            .get(&key)?
             .ok_or(Refusal::NoSuch("webhook"))?;
-        self.parts.records.delete(WEBHOOK, &key).await?;
+        self.parts.records.delete(&key).await?;
         self.clear_disabled_webhook(id).await
     }
 
@@ -243,12 +245,11 @@ impl Service {
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
         static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
         let _alone = ALONE.lock().await;
-        if self.parts.records.get::<u64>(WEBHOOK, "")?.is_none() {
+        if self.parts.records.get(&IN_USE_SINCE.key([]))?.is_none() {
             self.parts
                 .records
                 .set(
-                    WEBHOOK,
-                    "",
+                    &IN_USE_SINCE.key([]),
                     &self.parts.log.last_seq().saturating_sub(MARGIN),
                 )
                 .await?;
@@ -257,7 +258,7 @@ impl Service {
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
-        let all = self.parts.records.all(WEBHOOK, &format!("{tenant}/"))?;
+        let all = self.parts.records.all(&TENANT_WEBHOOKS.below([&tenant]))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 

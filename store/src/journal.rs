@@ -8,8 +8,6 @@ use parking_lot::Mutex;
 
 use super::Store;
 
-/// The kinds whose changes are remembered.
-pub(crate) const KINDS: [&str; 4] = [CONTEST, CLARIFICATION, BALLOON, DECISION];
 /// A reader that is further behind loads everything.
 const CAPACITY: usize = 4096;
 

@@ -142,7 +142,10 @@ mod tests {
             .unwrap();
         let records = Records::new(&store, store.clone());
         records
-            .set(WITHDRAWN, &id(1).to_string(), &true)
+            .set(
+                &judging::records::RecordType::new(WITHDRAWN, "{id}").key([&id(1)]),
+                &true,
+            )
             .await
             .unwrap();
         assert_eq!(store.delete_before(Timestamp(i64::MAX), 1).await, 1);

@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::ContentHash;
 use judging::records::{
-    AUDIT, DELIVERY, ERASURE, IMPORT, KINDS, RUN_FILE, RecordSet, SIGN_IN, WORKSPACE,
+    AUDIT, DELIVERY, ERASURE, IMPORT, KINDS, Property, RUN_FILE, RecordSet, SIGN_IN, WORKSPACE,
 };
 use tokio::sync::watch;
 
@@ -49,12 +49,8 @@ pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
     }
     let row = RecordRow::from(set);
     batch.put(Table::Records, key, &row)?;
-    batch.changes_records |=
-        ![DELIVERY, WORKSPACE, AUDIT, SIGN_IN, RUN_FILE, IMPORT].contains(&row.kind.as_str());
-    let kind = journal::KINDS
-        .into_iter()
-        .chain([WORKSPACE])
-        .find(|kind| *kind == row.kind);
+    batch.changes_records |= !Property::Quiet.applies_to(&row.kind);
+    let kind = Property::Journaled.kinds().find(|kind| *kind == row.kind);
     batch.journaled.extend(kind.map(|kind| (kind, row.key)));
     Ok(true)
 }

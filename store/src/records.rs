@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
-use judging::records::{MAX_BYTES, RecordSet, WORKSPACE};
+use judging::records::{MAX_BYTES, Prefix, RecordSet, RecordType, TypedKey, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
@@ -78,29 +78,26 @@ impl Records {
         }
     }
 
-    /// The value under a kind and a key.
+    /// Returns the value of a record.
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
-    pub fn get<T: DeserializeOwned>(
-        &self,
-        kind: &str,
-        key: &str,
-    ) -> Result<Option<T>, RecordError> {
-        let set = self.known(kind, key)?.filter(|set| !set.value.is_empty());
+    pub fn get<T: DeserializeOwned>(&self, key: &TypedKey<T>) -> Result<Option<T>, RecordError> {
+        let set = self
+            .known(key.kind, &key.text)?
+            .filter(|set| !set.value.is_empty());
         set.as_ref().map(value).transpose()
     }
 
-    /// Returns the values of a kind whose keys start with `beginning`, ordered by key.
+    /// Returns the keys and values that a prefix selects, ordered by key.
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
     pub fn all<T: DeserializeOwned>(
         &self,
-        kind: &str,
-        beginning: &str,
+        prefix: &Prefix<T>,
     ) -> Result<Vec<(String, T)>, RecordError> {
-        let sets = self.store.records(Some((kind, beginning)));
+        let sets = self.store.records(Some((prefix.kind, &prefix.text)));
         let sets = sets.map_err(RecordError::Read)?.into_iter();
         sets.filter(|set| !set.value.is_empty())
             .map(|set| value(&set).map(|value| (set.key, value)))
@@ -114,16 +111,17 @@ impl Records {
     /// [`RecordError::Read`] or [`RecordError::Value`].
     pub fn changed_workspaces<T: DeserializeOwned>(
         &self,
+        workspaces: &RecordType<T, 1>,
         cursor: Option<u64>,
     ) -> Result<(Vec<T>, u64), RecordError> {
         let (next, keys) = self.store.workspaces_since(cursor.unwrap_or(0));
         let Some(keys) = cursor.and(keys) else {
-            let all = self.all(WORKSPACE, "")?.into_iter();
+            let all = self.all(&workspaces.all())?.into_iter();
             return Ok((all.map(|(_, value)| value).collect(), next));
         };
         let values = keys
             .iter()
-            .filter_map(|(kind, key)| self.get(kind, key).transpose());
+            .filter_map(|(_, key)| self.get(&workspaces.stored_key(key)).transpose());
         Ok((values.collect::<Result<_, _>>()?, next))
     }
 
@@ -131,36 +129,46 @@ impl Records {
     ///
     /// # Errors
     /// [`RecordError`]. After [`RecordError::Write`], the write may still take effect.
-    pub async fn set(
-        &self,
-        kind: &str,
-        key: &str,
-        value: &impl Serialize,
-    ) -> Result<(), RecordError> {
+    pub async fn set<T: Serialize>(&self, key: &TypedKey<T>, value: &T) -> Result<(), RecordError> {
         let value = serde_json::to_string(value).map_err(RecordError::Value)?;
-        self.write(kind, key, value).await
+        self.write(key.kind, &key.text, value).await
     }
 
     /// Deletes a value.
     ///
     /// # Errors
     /// As [`Records::set`].
-    pub async fn delete(&self, kind: &str, key: &str) -> Result<(), RecordError> {
-        self.write(kind, key, String::new()).await
+    pub async fn delete<T>(&self, key: &TypedKey<T>) -> Result<(), RecordError> {
+        self.write(key.kind, &key.text, String::new()).await
     }
 
-    /// Writes values that are JSON already, by key. An empty one deletes its record. A value that
-    /// loses against a concurrent write is not written again, as if it had been replaced at once.
+    /// Returns the writes that delete what a prefix selects, without reading the values.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`].
+    pub fn deletions<T>(&self, prefix: &Prefix<T>) -> Result<Vec<Write>, RecordError> {
+        let sets = self.store.records(Some((prefix.kind, &prefix.text)));
+        let present = sets
+            .map_err(RecordError::Read)?
+            .into_iter()
+            .filter(|set| !set.value.is_empty());
+        Ok(present
+            .map(|set| Write {
+                kind: prefix.kind,
+                key: set.key,
+                value: String::new(),
+            })
+            .collect())
+    }
+
+    /// Applies several writes. One that loses against a concurrent write is not repeated, as if it
+    /// had been replaced at once.
     ///
     /// # Errors
     /// As [`Records::set`]. Nothing is written if one value is too large.
-    pub async fn write_all(
-        &self,
-        kind: &str,
-        values: Vec<(String, String)>,
-    ) -> Result<(), RecordError> {
-        let mut sets = Vec::with_capacity(values.len());
-        for (key, value) in values {
+    pub async fn write_all(&self, writes: Vec<Write>) -> Result<(), RecordError> {
+        let mut sets = Vec::with_capacity(writes.len());
+        for Write { kind, key, value } in writes {
             let known = self.known(kind, &key)?;
             let set = RecordSet {
                 revision: RecordSet::revision_after(known.as_ref(), self.store.clock().now()),

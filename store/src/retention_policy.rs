@@ -6,12 +6,15 @@ use std::ops::Range;
 use std::str::FromStr;
 
 use judging::ids::Timestamp;
-use judging::records::{RETENTION, SITE};
+use judging::records::{RETENTION, RecordType, SITE};
 use judging::submissions::Submission;
 use judging::units::{Span, parse_span};
 use serde::{Deserialize, Serialize};
 
 use crate::{Kind, Store, StoreError, Target};
+
+/// A tenant's own periods, by their names in [`PERIOD_NAMES`].
+pub const TENANT_PERIODS: RecordType<Period, 2> = RecordType::new(RETENTION, "{tenant}/{period}");
 
 const BEGINNING: Timestamp = Timestamp(i64::MIN);
 

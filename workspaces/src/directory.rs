@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::future::{join_all, try_join_all};
-use judging::records::WORKSPACE;
+use judging::records::{RecordType, WORKSPACE};
 use parking_lot::Mutex;
 use store::records::{RecordError, Records};
 use tokio::sync::{Notify, watch};
@@ -27,6 +27,9 @@ pub use self::following::News;
 use crate::link::{Greeting, HostOrder, Io, Link, Refused, StartOptions, StreamTarget};
 use crate::profiles::Offer;
 use crate::state::{Head, Status, Workspace};
+
+/// The last stored state of each workspace.
+const WORKSPACES: RecordType<Workspace, 1> = RecordType::new(WORKSPACE, "{id}");
 
 /// Why an order failed.
 #[derive(Debug, thiserror::Error)]
@@ -138,7 +141,7 @@ impl Directory {
     pub fn watch(&self, id: Uuid) -> Option<watch::Receiver<Workspace>> {
         let known = || self.entries.lock().get(&id).map(|it| it.now.subscribe());
         known().or_else(|| {
-            self.learn(self.records.get(WORKSPACE, &id.to_string()).ok()??, false);
+            self.learn(self.records.get(&WORKSPACES.key([&id])).ok()??, false);
             known()
         })
     }

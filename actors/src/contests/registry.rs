@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use contests::records::{Assembly, Write, split_key, writes};
+use contests::records::{Assembly, FILE_TEXTS, Write, split_key, writes};
 use contests::{Contest, ContestFile, FileState};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, RecordSet};
@@ -167,7 +167,9 @@ impl Registry {
     /// Reads the version of a file that was last applied.
     fn previous_file(&self, id: &ContestId, applied: &FileState) -> Option<ContestFile> {
         let piece = |number| {
-            let record = self.store.record(CONTEST, &format!("{id}/text/{number}"));
+            let record = self
+                .store
+                .record(CONTEST, &FILE_TEXTS.key([id, &number]).text);
             serde_json::from_str::<String>(&record.ok()??.value).ok()
         };
         let text: Option<String> = (0..applied.pieces).map(piece).collect();

@@ -46,11 +46,6 @@ struct Members {
 }
 
 impl RecordScan {
-    /// The kinds whose records can become obsolete.
-    pub const EXPIRING: [&str; 7] = [
-        IMPORT, WORKSPACE, WITHDRAWN, DELIVERY, REJUDGING, PACKAGE, RUN_FILE,
-    ];
-
     /// Starts a scan of one kind, or of all.
     #[must_use]
     pub fn new(store: &Store, kind: Option<&'static str>) -> Self {
@@ -218,8 +213,8 @@ mod tests {
         store.keep_records(others).await.unwrap();
         for (days, left) in [(1, 306), (1, 3), (30, 2), (0, 0)] {
             clock.advance(std::time::Duration::from_secs(days * 86_400));
-            for kind in RecordScan::EXPIRING
-                .into_iter()
+            for kind in judging::records::Property::Expiring
+                .kinds()
                 .chain(["key", "account", "contest"])
             {
                 let mut scan = RecordScan::new(&store, Some(kind));

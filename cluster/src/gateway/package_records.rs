@@ -8,11 +8,14 @@ use std::time::Duration;
 
 use actors::in_full;
 use actors::problems::{Entry, Inventory};
-use judging::records::PACKAGE;
+use judging::records::{PACKAGE, RecordType};
 use store::records::{RecordError, Records};
 use tokio::sync::{Notify, watch};
 
 use super::sharing::{ShareError, Sharing, blocking};
+
+/// The last action on each version.
+const PACKAGE_VERSIONS: RecordType<Entry, 2> = RecordType::new(PACKAGE, "{problem}/{hash}");
 
 /// Retry delay after a failure, or while an upgrade is unfinished.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -87,16 +90,16 @@ impl Sharing {
 }
 
 fn recorded(records: &Records) -> Result<Inventory, RecordError> {
-    let all = records.all::<Entry>(PACKAGE, "")?.into_iter();
+    let all = records.all(&PACKAGE_VERSIONS.all())?.into_iter();
     Ok(Vec::from_iter(all.map(|(_, entry)| entry)).into())
 }
 
 async fn write(records: &Records, here: &Inventory) -> Result<(), RecordError> {
     for entry in here.entries() {
-        let key = format!("{}/{}", entry.problem, entry.hash);
-        let known = records.get::<Entry>(PACKAGE, &key)?;
+        let key = PACKAGE_VERSIONS.key([&entry.problem, &entry.hash]);
+        let known = records.get(&key)?;
         if known.is_none_or(|known| known.mark < entry.mark) {
-            records.set(PACKAGE, &key, &entry).await?;
+            records.set(&key, &entry).await?;
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //! request is stored with the submission. A repeated request may name another, which is a record.
 
 use judging::ids::{JudgementId, SubmissionId};
-use judging::records::DELIVERY;
+use judging::records::{DELIVERY, RecordType};
 use serde::{Deserialize, Serialize};
 use store::Fetch;
 use store::records::RecordError;
@@ -11,6 +11,10 @@ use super::Outbound;
 use crate::cursor::receiver_name;
 use crate::intake::Outcome;
 use crate::messages::{JobNote, ReplyTo};
+
+/// The additional addresses of a submission.
+pub(super) const REPLY_ADDRESSES: RecordType<Address, 2> =
+    RecordType::new(DELIVERY, "reply {submission} {name}");
 
 /// The maximum number of additional addresses. A producer may have a new one after each restart.
 const ADDITIONAL: usize = 4;
@@ -22,10 +26,6 @@ pub struct Address {
     pub to: ReplyTo,
     /// The W3C trace context of the request.
     pub traceparent: Option<String>,
-}
-
-fn key_prefix(submission: SubmissionId) -> String {
-    format!("reply {submission} ")
 }
 
 fn name(to: &ReplyTo) -> String {
@@ -52,14 +52,16 @@ impl Outbound {
         }
         let additional = known.iter().filter_map(|(key, _)| key.as_ref());
         for key in additional.skip(ADDITIONAL - 1) {
-            self.records.delete(DELIVERY, key).await?;
+            self.records
+                .delete(&REPLY_ADDRESSES.stored_key(key))
+                .await?;
         }
-        let key = key_prefix(submission) + &name;
-        self.records.set(DELIVERY, &key, &address).await?;
+        let key = REPLY_ADDRESSES.key([&submission, &name]);
+        self.records.set(&key, &address).await?;
         // A verdict that reached the stream before the address did not find it.
         let outcome = self.first_outcome(submission).await?;
         if outcome.is_some() {
-            self.records.delete(DELIVERY, &key).await?;
+            self.records.delete(&key).await?;
         }
         Ok(outcome)
     }
@@ -89,7 +91,7 @@ impl Outbound {
             .unwrap_or_default();
         let traceparent = note.traceparent;
         let first = note.reply.map(|to| (None, Address { to, traceparent }));
-        let additional = self.records.all(DELIVERY, &key_prefix(submission))?;
+        let additional = self.records.all(&REPLY_ADDRESSES.below([&submission]))?;
         let additional = additional.into_iter().map(|(key, it)| (Some(key), it));
         Ok(first.into_iter().chain(additional).collect())
     }

@@ -14,7 +14,7 @@ use actors::in_full;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
-use judging::records::{DELIVERY, FEED};
+use judging::records::{DELIVERY, FEED, RecordType, TypedKey};
 use lapin::options::QueueDeleteOptions;
 use serde::{Deserialize, Serialize};
 use store::event_log::{EventLog, follow};
@@ -31,6 +31,12 @@ use crate::duty::CHECK_INTERVAL;
 use crate::intake::amqp::message;
 use crate::publisher::{Message, PublishError};
 use crate::topology::declare_queue;
+
+/// The position of each feed in the log.
+const FEED_CURSORS: RecordType<Cursor, 1> = RecordType::new(DELIVERY, "feed {id}");
+
+/// The feeds, by the broker user that reads them.
+pub const FEEDS: RecordType<Feed, 1> = RecordType::new(FEED, "{broker user}");
 
 /// The first delay after an error.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -58,8 +64,8 @@ pub struct Feed {
 }
 
 impl Feed {
-    fn cursor_key(&self) -> String {
-        format!("feed {}", self.id)
+    fn cursor_key(&self) -> TypedKey<Cursor> {
+        FEED_CURSORS.key([&self.id])
     }
 
     /// Returns whether the leader has declared the feed's queue.
@@ -67,7 +73,7 @@ impl Feed {
     /// # Errors
     /// Fails if the records cannot be read.
     pub fn has_started(&self, records: &Records) -> Result<bool, RecordError> {
-        let cursor = records.get::<Cursor>(DELIVERY, &self.cursor_key())?;
+        let cursor = records.get(&self.cursor_key())?;
         Ok(cursor.is_some())
     }
 }
@@ -87,7 +93,7 @@ impl Outbound {
             if changes.has_changed().unwrap_or(false) && self.duty.may_begin() {
                 changes.mark_unchanged();
                 let feeds: HashMap<String, Feed> =
-                    self.records.all(FEED, "")?.into_iter().collect();
+                    self.records.all(&FEEDS.all())?.into_iter().collect();
                 let outdated = running.extract_if(|user, (feed, _)| feeds.get(user) != Some(feed));
                 outdated.for_each(|(_, (_, task))| task.abort());
                 for (user, feed) in feeds {
@@ -155,8 +161,8 @@ impl FeedTask {
         .await?;
         let records = &self.outbound.records;
         let deleted = async {
-            records.delete(DELIVERY, &self.feed.cursor_key()).await?;
-            records.delete(FEED, &self.user).await
+            records.delete(&self.feed.cursor_key()).await?;
+            records.delete(&FEEDS.key([&self.user])).await
         };
         Ok(deleted.await.map_err(FollowError::from)?)
     }
@@ -200,15 +206,15 @@ impl FeedTask {
     /// Resumes from the stored cursor, or stores the first one.
     async fn resume(&self) -> Result<Consumer, FollowError> {
         let (records, key) = (&self.outbound.records, self.feed.cursor_key());
-        if let Some(cursor) = records.get(DELIVERY, &key)? {
-            return Consumer::resume(records, &key, cursor, BATCH);
+        if let Some(cursor) = records.get(&key)? {
+            return Consumer::resume(records, key, cursor, BATCH);
         }
         let cursor = match self.feed.has_history {
             true => Cursor::at(0),
             false => Cursor::at(self.feed.created_after),
         };
-        records.set(DELIVERY, &key, &cursor).await?;
-        Consumer::resume(records, &key, cursor, BATCH)
+        records.set(&key, &cursor).await?;
+        Consumer::resume(records, key, cursor, BATCH)
     }
 
     /// Builds the messages for the tenant's verdicts among the events that follow `read`.

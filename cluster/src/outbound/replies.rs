@@ -5,17 +5,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use judging::events::{Event, Sequenced};
 use judging::ids::JudgementId;
-use judging::records::DELIVERY;
+use judging::records::{DELIVERY, RecordType};
 use store::event_log::EventLog;
 
+use super::addresses::REPLY_ADDRESSES;
 use super::sender::MAX_WAITING;
 use super::{Address, Outbound};
 use crate::consumer::{Consumer, FollowError, Step};
 use crate::cursor::{Cursor, MARGIN, receiver_name};
 use crate::intake::amqp::{message, traced};
 
-/// The key of the cursor's record.
-const CURSOR: &str = "replies";
+/// The position of the replies in the log.
+const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "replies");
+
 /// The number of events per read. Each can have several megabytes.
 const BATCH: usize = 32;
 /// Where the cursor is only a guess, verdicts older than this many milliseconds count as sent.
@@ -63,7 +65,7 @@ impl Outbound {
     /// Also returns the event up to which the cursor is a guess, because it was missing or had to
     /// be rewound.
     fn resume_replies(&self) -> Result<(Consumer, u64), FollowError> {
-        let stored: Option<Cursor> = self.records.get(DELIVERY, CURSOR)?;
+        let stored: Option<Cursor> = self.records.get(&REPLY_CURSOR.key([]))?;
         // No cursor is stored until a producer has asked for a reply.
         let is_in_use = stored.is_some();
         let of_older_version = self.store.cursor(&format!("replies/{}", self.name))?;
@@ -72,7 +74,7 @@ impl Outbound {
             Some(cursor) => (cursor.least(), cursor),
             None => (newest, Cursor::at(newest.saturating_sub(MARGIN))),
         };
-        let mut consumer = Consumer::resume(&self.records, CURSOR, cursor, BATCH)?;
+        let mut consumer = Consumer::resume(&self.records, REPLY_CURSOR.key([]), cursor, BATCH)?;
         (consumer.is_in_use, consumer.max_deliveries) = (is_in_use, 2 * MAX_WAITING);
         Ok((consumer, guessed_through))
     }
@@ -93,7 +95,10 @@ impl Outbound {
             consumer.deliver(receiver, event.seq, async move {
                 outbound.reply(judgement, &address).await;
                 if let Some(key) = record
-                    && let Err(error) = outbound.records.delete(DELIVERY, &key).await
+                    && let Err(error) = outbound
+                        .records
+                        .delete(&REPLY_ADDRESSES.stored_key(key))
+                        .await
                 {
                     tracing::debug!(%error, "failed to delete an unused reply address");
                 }

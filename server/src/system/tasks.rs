@@ -7,7 +7,6 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use workspaces::apps::Apps;
 use anyhow::Context;
 use cluster::duty::Duty;
 use cluster::gateway::{Housekeeping, announce_and_listen};
@@ -20,6 +19,7 @@ use gavel_service::problems::ImportRunner;
 use store::Store;
 use supervision::Supervision;
 use supervision::tasks::TaskGroup;
+use workspaces::apps::Apps;
 use workspaces::tunnel;
 
 use super::storage::Storage;

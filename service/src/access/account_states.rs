@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use serde::de::IgnoredAny;
 
 use super::accounts::{Account, UserView, check_password};
+use super::records::{ACCOUNTS, DISABLED_AT, SESSIONS, SIGNED_IN_AT};
 use super::{Access, Grant, Secret};
 use crate::operations::audit;
 use crate::operations::audit::Subject;
@@ -89,13 +90,11 @@ impl Access {
         if account.disabled != disabled {
             if disabled {
                 self.records
-                    .set(DISABLED, &account.id, &times::now())
+                    .set(&DISABLED_AT.key([&account.id]), &times::now())
                     .await?;
             } else {
-                let ended = self.sessions_of(&account)?.into_iter();
-                let ended = ended.map(|key| (key, String::new()));
-                self.records.write_all(SESSION, ended.collect()).await?;
-                self.records.delete(DISABLED, &account.id).await?;
+                self.end_sessions(&account).await?;
+                self.records.delete(&DISABLED_AT.key([&account.id])).await?;
             }
             let action = if disabled {
                 "user.disable"
@@ -134,20 +133,19 @@ impl Access {
         &self,
         wants: impl Fn(&str) -> bool,
     ) -> Result<Vec<Account>, Refusal> {
-        let all = self.records.all::<Account>(ACCOUNT, "")?.into_iter();
+        let all = self.records.all(&ACCOUNTS.all())?.into_iter();
         all.filter(|(_, it)| wants(&it.tenant))
             .map(|(_, it)| self.current(it))
             .collect()
     }
 
     pub(super) fn signed_in_at(&self, account: &Account) -> Result<Option<Timestamp>, Refusal> {
-        Ok(self.records.get(SIGN_IN, &account.id)?)
+        Ok(self.records.get(&SIGNED_IN_AT.key([&account.id]))?)
     }
 
-    pub(super) fn sessions_of(&self, account: &Account) -> Result<Vec<String>, Refusal> {
-        let prefix = format!("{}/", account.key());
-        let all = self.records.all::<IgnoredAny>(SESSION, &prefix)?;
-        Ok(all.into_iter().map(|(key, _)| key).collect())
+    pub(super) async fn end_sessions(&self, account: &Account) -> Result<(), Refusal> {
+        let deletions = self.records.deletions(&SESSIONS.below([&account.key()]))?;
+        Ok(self.records.write_all(deletions).await?)
     }
 
     /// Records a sign-in in the background. The request works even if that fails.
@@ -160,7 +158,7 @@ impl Access {
         due.insert(id.clone(), now + RETRY_INTERVAL);
         let (records, due) = (self.records.clone(), self.sign_ins_due.clone());
         tokio::spawn(async move {
-            match records.set(SIGN_IN, &id, &times::now()).await {
+            match records.set(&SIGNED_IN_AT.key([&id]), &times::now()).await {
                 Ok(()) => drop(due.lock().insert(id, now + RECORD_INTERVAL)),
                 Err(error) => tracing::debug!(%error, "a sign-in was not recorded"),
             }

@@ -10,6 +10,7 @@ use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::records::{ACCOUNTS, CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SITE_STATE};
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Site};
 use crate::views::times;
@@ -91,7 +92,7 @@ impl Account {
     /// Returns the record key. The name comes first, so that an account can be found without its
     /// tenant.
     pub(super) fn key_of(tenant: &str, name: &str) -> String {
-        format!("{name}/{tenant}")
+        ACCOUNTS.key([&name, &tenant]).text
     }
 
     pub(super) fn key(&self) -> String {
@@ -174,7 +175,7 @@ impl Access {
             since: times::now(),
             heir: None,
         };
-        self.records.set(SITE, "", &site).await?;
+        self.records.set(&SITE_STATE.key([]), &site).await?;
         self.closed().await;
         Ok(made)
     }
@@ -208,7 +209,7 @@ impl Access {
         account.rights = new.over(account.rights)?;
         self.managed(caller, Some(&account.tenant), account.rights.role)?;
         self.records
-            .set(RIGHTS, &account.id, &account.rights)
+            .set(&CHANGED_RIGHTS.key([&account.id]), &account.rights)
             .await?;
         self.note(caller, &account.tenant, "user.set", &account.describe())
             .await;
@@ -236,9 +237,13 @@ impl Access {
         let _alone = self.changing.lock().await;
         let account = self.managed_account(caller, login)?;
         self.revoke_keys_of(&account.id).await?;
-        self.records.delete(ACCOUNT, &account.key()).await?;
-        self.records.delete(RIGHTS, &account.id).await?;
-        self.records.delete(PASSWORD, &account.id).await?;
+        self.records
+            .delete(&ACCOUNTS.stored_key(account.key()))
+            .await?;
+        self.records
+            .delete(&CHANGED_RIGHTS.key([&account.id]))
+            .await?;
+        self.records.delete(&PASSWORDS.key([&account.id])).await?;
         self.note(caller, &account.tenant, "user.remove", &account.name)
             .await;
         Ok(())
@@ -275,28 +280,28 @@ impl Access {
 
     pub(super) fn account(&self, key: &str) -> Result<Option<Account>, Refusal> {
         self.records
-            .get(ACCOUNT, key)?
+            .get(&ACCOUNTS.stored_key(key))?
             .map(|it| self.current(it))
             .transpose()
     }
 
     pub(super) fn current(&self, first: Account) -> Result<Account, Refusal> {
         Ok(Account {
-            rights: self.records.get(RIGHTS, &first.id)?.unwrap_or(first.rights),
+            rights: self
+                .records
+                .get(&CHANGED_RIGHTS.key([&first.id]))?
+                .unwrap_or(first.rights),
             password: self
                 .records
-                .get(PASSWORD, &first.id)?
+                .get(&PASSWORDS.key([&first.id]))?
                 .unwrap_or(first.password),
-            disabled: self
-                .records
-                .get::<Timestamp>(DISABLED, &first.id)?
-                .is_some(),
+            disabled: self.records.get(&DISABLED_AT.key([&first.id]))?.is_some(),
             ..first
         })
     }
 
     fn namesakes(&self, name: &str) -> Result<Vec<Account>, Refusal> {
-        let all = self.records.all(ACCOUNT, &Account::key_of("", name))?;
+        let all = self.records.all(&ACCOUNTS.below([&name]))?;
         Ok(all.into_iter().map(|(_, it)| it).collect())
     }
 
@@ -341,10 +346,12 @@ impl Access {
         let is_new = account.password.is_empty();
         account.password = self.logins.hash(&password).await?;
         if is_new {
-            self.records.set(ACCOUNT, &account.key(), &account).await?;
+            self.records
+                .set(&ACCOUNTS.stored_key(account.key()), &account)
+                .await?;
         } else {
             self.records
-                .set(PASSWORD, &account.id, &account.password)
+                .set(&PASSWORDS.key([&account.id]), &account.password)
                 .await?;
         }
         self.view(account, is_made.then_some(password))

@@ -11,6 +11,7 @@ use judging::submissions::{USER_NAME_RULE, is_user_name};
 use super::Access;
 use super::accounts::Account;
 use super::keys::Key;
+use super::records::{API_KEYS, PRODUCERS};
 use super::secrets::{Hash, Secret};
 use super::tokens::Bearer;
 use crate::views::times;
@@ -120,7 +121,7 @@ impl Access {
         if self.is_open()? {
             return Ok(Caller::new(own, user, Role::Operator.into()));
         }
-        let tenant = self.records.get::<String>(PRODUCER, producer.as_str())?;
+        let tenant = self.records.get(&PRODUCERS.key([&producer.as_str()]))?;
         let tenant = tenant.as_deref().map_or(own, TenantId::named);
         Ok(Caller::new(tenant, user, Role::Service.into()))
     }
@@ -249,7 +250,7 @@ impl Access {
         {
             return Ok(Some(caller.clone()));
         }
-        let Some(key) = self.records.get::<Key>(KEY, &hash.to_string())? else {
+        let Some(key) = self.records.get(&API_KEYS.key([&hash]))? else {
             return Ok(None);
         };
         let caller = match &key.account {

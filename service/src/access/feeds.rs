@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use cluster::outbound::Feed;
+use cluster::outbound::{FEEDS, Feed};
 use judging::records::FEED;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -68,7 +68,7 @@ impl Access {
     /// Lists the feeds of the tenants that the caller manages.
     pub fn feeds(&self, caller: &Caller) -> Result<Vec<FeedView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.records.all::<Feed>(FEED, "")?.into_iter();
+        let all = self.records.all(&FEEDS.all())?.into_iter();
         all.filter(|(_, feed)| caller.is_of(&feed.tenant))
             .map(|(user, feed)| self.feed_view(user, feed))
             .collect()
@@ -90,7 +90,7 @@ impl Access {
         }
         let user = self.reader(&tenant, new.broker_user)?;
         self.check_has_no_feed(&user)?;
-        if self.records.all::<Feed>(FEED, "")?.len() >= MAX_FEEDS {
+        if self.records.all(&FEEDS.all())?.len() >= MAX_FEEDS {
             let sentence = format!("there can be at most {MAX_FEEDS} feeds; remove one first");
             return Err(Refusal::Conflict(sentence));
         }
@@ -102,7 +102,7 @@ impl Access {
             max_messages,
             is_removed: false,
         };
-        self.records.set(FEED, &user, &feed).await?;
+        self.records.set(&FEEDS.key([&user]), &feed).await?;
         drop(alone);
         wait_until(|| feed.has_started(&self.records).unwrap_or(false)).await;
         self.feed_view(user, feed)
@@ -112,19 +112,19 @@ impl Access {
     pub async fn remove_feed(&self, caller: &Caller, broker_user: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
         let alone = self.changing.lock().await;
-        let feed = self.records.get::<Feed>(FEED, broker_user)?;
+        let feed = self.records.get(&FEEDS.key([&broker_user]))?;
         let feed = Feed {
             is_removed: true,
             ..feed.ok_or(Refusal::NoSuch("feed"))?
         };
-        self.records.set(FEED, broker_user, &feed).await?;
+        self.records.set(&FEEDS.key([&broker_user]), &feed).await?;
         drop(alone);
         wait_until(|| self.check_has_no_feed(broker_user).is_ok()).await;
         Ok(())
     }
 
     pub(super) fn check_has_no_feed(&self, broker_user: &str) -> Result<(), Refusal> {
-        match self.records.get::<Feed>(FEED, broker_user)? {
+        match self.records.get(&FEEDS.key([&broker_user]))? {
             None => Ok(()),
             Some(feed) if feed.is_removed => Err(Refusal::Conflict(format!(
                 "the feed of {broker_user:?} is still being removed; retry later"

@@ -15,6 +15,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use super::accounts::{Account, blank, check_password, generated_password};
+use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS};
 use super::{Access, Secret};
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -214,12 +215,14 @@ impl Access {
             }
             let has_new_rights = one.before.as_ref().is_some_and(|it| it.0 != account.rights);
             if has_new_rights {
-                rights.push((account.id.clone(), json!(account.rights).to_string()));
+                rights.push(CHANGED_RIGHTS.key([&account.id]).write(&account.rights));
             }
             match one.state {
-                AccountState::Created => accounts.push((account.key(), json!(account).to_string())),
+                AccountState::Created => {
+                    accounts.push(ACCOUNTS.stored_key(account.key()).write(account))
+                }
                 AccountState::Reset => {
-                    passwords.push((account.id.clone(), json!(account.password).to_string()));
+                    passwords.push(PASSWORDS.key([&account.id]).write(&account.password));
                 }
                 AccountState::Kept if !has_new_rights => continue,
                 AccountState::Kept => {}
@@ -240,9 +243,9 @@ impl Access {
             self.note(caller, &first.account.tenant, "user.import", &detail)
                 .await;
         }
-        self.records.write_all(RIGHTS, rights).await?;
-        self.records.write_all(ACCOUNT, accounts).await?;
-        Ok(self.records.write_all(PASSWORD, passwords).await?)
+        self.records.write_all(rights).await?;
+        self.records.write_all(accounts).await?;
+        Ok(self.records.write_all(passwords).await?)
     }
 
     /// Describes the accounts of a plan. Blocks.

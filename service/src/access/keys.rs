@@ -2,6 +2,7 @@
 //! of its record.
 
 use actors::admission::{BucketLimits, QuotaLimits, Rule};
+use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
 use judging::records::KEY;
 use judging::times::parse_time;
@@ -9,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::accounts::check_name;
+use super::records::API_KEYS;
 use super::secrets::{Hash, Secret, random};
 use super::{Access, after};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
-use gavel_config::units::parse_span;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -191,7 +192,7 @@ impl Access {
     /// Lists the keys of the tenants that the caller manages, oldest first.
     pub fn keys(&self, caller: &Caller) -> Result<Vec<KeyView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let mut all = self.records.all::<Key>(KEY, "")?;
+        let mut all = self.records.all(&API_KEYS.all())?;
         all.retain(|(_, key)| caller.is_of(&key.tenant));
         all.sort_by_key(|(_, key)| key.created_at);
         Ok(all.into_iter().map(|(_, key)| key.view(None)).collect())
@@ -224,7 +225,7 @@ impl Access {
         }
         let made = Secret(format!("gvl_{id}_{}", random(32)));
         let hash = Hash::of(&new.token.as_ref().unwrap_or(&made).0).to_string();
-        if self.records.get::<Key>(KEY, &hash)?.is_some() {
+        if self.records.get(&API_KEYS.key([&hash]))?.is_some() {
             return Err(Refusal::Conflict(
                 "a key with this token already exists".to_owned(),
             ));
@@ -240,7 +241,7 @@ impl Access {
             created_at: times::now(),
             expires_at: new.expires.as_deref().map(end).transpose()?,
         };
-        self.records.set(KEY, &hash, &key).await?;
+        self.records.set(&API_KEYS.key([&hash]), &key).await?;
         self.note(caller, &key.tenant, "key.add", &key.describe())
             .await;
         Ok(key.view(new.token.is_none().then_some(made)))
@@ -249,20 +250,20 @@ impl Access {
     /// Revokes a key and closes the WebSockets that were opened with it.
     pub async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         caller.needs(Scope::Admin)?;
-        let mut all = self.records.all::<Key>(KEY, "")?.into_iter();
+        let mut all = self.records.all(&API_KEYS.all())?.into_iter();
         let found = all.find(|(_, key)| key.id == id && caller.is_of(&key.tenant));
         let (hash, key) = found.ok_or(Refusal::NoSuch("key"))?;
         self.managed(caller, Some(&key.tenant), key.role)?;
-        self.records.delete(KEY, &hash).await?;
+        self.records.delete(&API_KEYS.key([&hash])).await?;
         self.note(caller, &key.tenant, "key.revoke", &key.describe())
             .await;
         Ok(())
     }
 
     pub(super) async fn revoke_keys_of(&self, account: &str) -> Result<(), Refusal> {
-        for (hash, key) in self.records.all::<Key>(KEY, "")? {
+        for (hash, key) in self.records.all(&API_KEYS.all())? {
             if key.account.as_deref() == Some(account) {
-                self.records.delete(KEY, &hash).await?;
+                self.records.delete(&API_KEYS.key([&hash])).await?;
             }
         }
         Ok(())

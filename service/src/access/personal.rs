@@ -9,12 +9,13 @@ use serde::de::IgnoredAny;
 
 use super::Access;
 use super::accounts::{Account, UserView};
+use super::records::{DISABLED_AT, SIGNED_IN_AT, TENANTS};
 use crate::{Caller, Refusal};
 
 impl Access {
     /// Whether a tenant exists or was removed.
     pub(crate) fn had_tenant(&self, name: &str) -> Result<bool, Refusal> {
-        Ok(self.records.get::<IgnoredAny>(TENANT, name)?.is_some())
+        Ok(self.records.get(&TENANTS.key([&name]))?.is_some())
     }
 
     /// Returns the times within which data without a tenant counts as that of `tenant`. A tenant
@@ -70,13 +71,13 @@ impl Access {
         let Some(account) = self.account(&Account::key_of(tenant, name))? else {
             return Ok(false);
         };
-        for session in self.sessions_of(&account)? {
-            self.records.delete(SESSION, &session).await?;
-        }
-        self.records.delete(SIGN_IN, &account.id).await?;
+        self.end_sessions(&account).await?;
+        self.records
+            .delete(&SIGNED_IN_AT.key([&account.id]))
+            .await?;
         self.remove_user(caller, &format!("{tenant}/{name}"))
             .await?;
-        self.records.delete(DISABLED, &account.id).await?;
+        self.records.delete(&DISABLED_AT.key([&account.id])).await?;
         Ok(true)
     }
 }

@@ -12,7 +12,7 @@ use judging::units::Span;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use store::retention_guard::{Guard, Setting};
-use store::retention_policy::{PERIOD_NAMES, Period, Periods, Policy};
+use store::retention_policy::{PERIOD_NAMES, Period, Periods, Policy, TENANT_PERIODS};
 use store::{Store, StoreError};
 use supervision::clock::Clock;
 use utoipa::ToSchema;
@@ -203,10 +203,10 @@ impl Access {
         }
         for (index, period) in changes {
             let name = PERIOD_NAMES[index];
-            let key = format!("{tenant}/{name}");
+            let key = TENANT_PERIODS.key([&tenant, &name]);
             match period {
-                Some(period) => self.records.set(RETENTION, &key, &period).await?,
-                None => self.records.delete(RETENTION, &key).await?,
+                Some(period) => self.records.set(&key, &period).await?,
+                None => self.records.delete(&key).await?,
             }
             let value = period.map_or("default".to_owned(), String::from);
             self.note(caller, tenant, "retention.set", &format!("{name}: {value}"))

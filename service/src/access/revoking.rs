@@ -1,6 +1,6 @@
 //! Invalidates stored credentials when a recovery cannot show that they are current.
 
-use judging::records::{ACCOUNT, KEY, PASSWORD, RecordSet, SESSION};
+use judging::records::{ACCOUNT, KEY, PASSWORD, Property, RecordSet, SESSION};
 use serde_json::Value;
 
 /// A placeholder hash that no password matches.
@@ -12,14 +12,16 @@ pub fn revoked_value(record: &RecordSet) -> Option<String> {
     if record.value.is_empty() {
         return None;
     }
-    match record.kind.as_str() {
-        KEY | SESSION => Some(String::new()),
-        PASSWORD => Some(Value::from(NO_PASSWORD).to_string()),
-        ACCOUNT => {
-            let mut account: Value = serde_json::from_str(&record.value).ok()?;
-            *account.get_mut("password")? = NO_PASSWORD.into();
-            Some(account.to_string())
-        }
-        _ => None,
+    if Property::Credential.applies_to(&record.kind) {
+        return Some(String::new());
     }
+    if !Property::HasPassword.applies_to(&record.kind) {
+        return None;
+    }
+    let mut value: Value = serde_json::from_str(&record.value).unwrap_or_default();
+    match value.get_mut("password") {
+        Some(password) => *password = NO_PASSWORD.into(),
+        None => value = NO_PASSWORD.into(),
+    }
+    Some(value.to_string())
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use url::form_urlencoded;
 
 use super::accounts::Account;
+use super::records::SESSIONS;
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Grant, after};
 use crate::views::times;
@@ -21,7 +22,7 @@ const PLACES: usize = 32;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Session {
+pub(super) struct Session {
     hash: String,
     /// The account's password stamp. A new password invalidates the session.
     stamp: String,
@@ -46,7 +47,9 @@ impl Access {
         };
         let _alone = self.changing.lock().await;
         let key = self.place_for(&account.key())?;
-        self.records.set(SESSION, &key, &session).await?;
+        self.records
+            .set(&SESSIONS.stored_key(&key), &session)
+            .await?;
         let cookie = Secret(format!("{}/{secret}", escaped(&key)));
         let caller = self.granted(&Grant::Session(key, hash), from)?;
         Ok((
@@ -59,16 +62,18 @@ impl Access {
     /// Ends the session, if `grant` is a session.
     pub async fn sign_out(&self, grant: &Grant) -> Result<(), Refusal> {
         if let Grant::Session(key, _) = grant {
-            self.records.delete(SESSION, key).await?;
+            self.records.delete(&SESSIONS.stored_key(key)).await?;
         }
         Ok(())
     }
 
     /// Lets a session outlive the change of its account's password.
     pub(super) async fn keep_session(&self, key: &str, account: &Account) -> Result<(), Refusal> {
-        if let Some(mut session) = self.records.get::<Session>(SESSION, key)? {
+        if let Some(mut session) = self.records.get(&SESSIONS.stored_key(key))? {
             session.stamp = account.stamp();
-            self.records.set(SESSION, key, &session).await?;
+            self.records
+                .set(&SESSIONS.stored_key(key), &session)
+                .await?;
         }
         Ok(())
     }
@@ -82,7 +87,7 @@ impl Access {
     }
 
     pub(super) fn of_session(&self, key: &str, hash: Hash) -> Result<Option<Caller>, Refusal> {
-        let session = self.records.get::<Session>(SESSION, key)?;
+        let session = self.records.get(&SESSIONS.stored_key(key))?;
         let Some(session) = session.filter(|it| it.hash == hash.to_string()) else {
             return Ok(None);
         };
@@ -97,16 +102,14 @@ impl Access {
     /// Returns a free session key, or else that of the oldest session. The choice is random so that
     /// two gateways rarely pick the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
-        let taken = self
-            .records
-            .all::<Session>(SESSION, &format!("{account}/"))?;
+        let taken = self.records.all(&SESSIONS.below([&account]))?;
         let ends = |key: &String| {
             let session = taken.iter().find(|(place, _)| place == key);
             session
                 .map(|(_, it)| it.expires_at)
                 .filter(|at| *at > times::now())
         };
-        let places = (0..PLACES).map(|place| format!("{account}/{place}"));
+        let places = (0..PLACES).map(|place| SESSIONS.key([&account, &place]).text);
         Ok(places
             .min_by_key(|key| (ends(key), random(4)))
             .unwrap_or_default())

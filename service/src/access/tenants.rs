@@ -6,13 +6,14 @@ use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::records::{PRODUCERS, SITE_STATE, TENANTS};
 use super::{Access, Site};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Tenant {
+pub(super) struct Tenant {
     created_at: Timestamp,
     /// A removed tenant's name stays reserved, because a new tenant with that name would see its
     /// submissions.
@@ -36,7 +37,7 @@ impl Access {
     /// Lists the tenants that the caller manages.
     pub fn tenants(&self, caller: &Caller) -> Result<Vec<TenantView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.records.all::<Tenant>(TENANT, "")?.into_iter();
+        let all = self.records.all(&TENANTS.all())?.into_iter();
         all.filter(|(name, it)| !it.removed && caller.is_of(name))
             .map(|(name, _)| {
                 Ok(TenantView {
@@ -66,7 +67,7 @@ impl Access {
                 "a tenant's name must be 1 to 36 lowercase letters, digits, '_' or '-'",
             ));
         }
-        if self.records.get::<Tenant>(TENANT, name)?.is_some() {
+        if self.records.get(&TENANTS.key([&name]))?.is_some() {
             return Err(Refusal::Conflict(format!(
                 "tenant {name} exists or was removed; choose another name"
             )));
@@ -117,7 +118,7 @@ impl Access {
             heir: Some(self.managed(caller, Some(name), Role::Admin)?),
             ..self.begun()?
         };
-        Ok(self.records.set(SITE, "", &site).await?)
+        Ok(self.records.set(&SITE_STATE.key([]), &site).await?)
     }
 
     /// Returns the `named` tenant, or else the caller's own, if the caller may manage users with
@@ -146,18 +147,17 @@ impl Access {
     }
 
     pub(crate) fn has_tenant(&self, name: &str) -> Result<bool, Refusal> {
-        let tenant = self.records.get::<Tenant>(TENANT, name)?;
+        let tenant = self.records.get(&TENANTS.key([&name]))?;
         Ok(tenant.is_some_and(|tenant| !tenant.removed))
     }
 
     pub(super) async fn write_tenant(&self, name: &str, removed: bool) -> Result<(), Refusal> {
-        let known = self.records.get::<Tenant>(TENANT, name)?;
+        let known = self.records.get(&TENANTS.key([&name]))?;
         let created_at = known.map_or_else(times::now, |known| known.created_at);
         Ok(self
             .records
             .set(
-                TENANT,
-                name,
+                &TENANTS.key([&name]),
                 &Tenant {
                     created_at,
                     removed,
@@ -175,7 +175,7 @@ impl Access {
     }
 
     pub(super) fn producers_of(&self, name: &str) -> Result<Vec<String>, Refusal> {
-        let all = self.records.all::<String>(PRODUCER, "")?.into_iter();
+        let all = self.records.all(&PRODUCERS.all())?.into_iter();
         Ok(all
             .filter_map(|(user, of)| (of == name).then_some(user))
             .collect())
@@ -188,7 +188,7 @@ impl Access {
                     "a broker user name must be 1 to 255 bytes",
                 ));
             }
-            let owner = self.records.get::<String>(PRODUCER, user)?;
+            let owner = self.records.get(&PRODUCERS.key([&user]))?;
             if let Some(other) = owner.filter(|owner| *owner != new.name) {
                 return Err(Refusal::Conflict(format!("{user:?} belongs to {other}")));
             }
@@ -203,10 +203,10 @@ impl Access {
             self.check_has_no_feed(user)?;
         }
         for user in &leaving {
-            self.records.delete(PRODUCER, user).await?;
+            self.records.delete(&PRODUCERS.key([&user])).await?;
         }
         for user in &new.broker_users {
-            self.records.set(PRODUCER, user, &new.name).await?;
+            self.records.set(&PRODUCERS.key([&user]), &new.name).await?;
         }
         Ok(new)
     }

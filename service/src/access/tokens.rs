@@ -7,8 +7,8 @@ mod claims;
 mod key_sets;
 mod remote_keys;
 
-use std::sync::Arc;
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use base64::Engine;

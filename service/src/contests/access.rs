@@ -5,6 +5,7 @@ use std::sync::Arc;
 use actors::scoreboard::View;
 use contests::Contest;
 use judging::ids::ContestId;
+use judging::records::Prefix;
 use serde::de::DeserializeOwned;
 
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -80,13 +81,10 @@ impl Service {
     /// Reads the records below a prefix, and returns them with the rest of their keys.
     pub(crate) async fn records_below<T: DeserializeOwned + Send + 'static>(
         &self,
-        kind: &'static str,
-        prefix: String,
+        prefix: Prefix<T>,
     ) -> Result<Vec<(String, T)>, Refusal> {
-        let (records, length) = (self.parts.records.clone(), prefix.len());
-        let all = self
-            .blocking(move |_| Ok(records.all(kind, &prefix)))
-            .await??;
+        let (records, length) = (self.parts.records.clone(), prefix.text.len());
+        let all = self.blocking(move |_| Ok(records.all(&prefix))).await??;
         let all = all.into_iter();
         Ok(all
             .map(|(mut key, it)| (key.split_off(length), it))

@@ -11,11 +11,12 @@ use judging::records::BALLOON;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::records::DELIVERED_BALLOONS;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 #[derive(Serialize, Deserialize)]
-struct Delivery {
+pub(super) struct Delivery {
     at: Timestamp,
     by: String,
 }
@@ -52,7 +53,7 @@ impl Service {
     /// Lists the balloons of a contest.
     pub async fn balloons(&self, caller: &Caller, id: &ContestId) -> Result<Balloons, Refusal> {
         self.staffed(caller, id, Scope::Read)?;
-        let delivered = self.records_below::<Delivery>(BALLOON, format!("{id}/"));
+        let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
         let mut balloons = self.earned_balloons(id)?;
         for balloon in &mut balloons {
@@ -76,19 +77,19 @@ impl Service {
         let found = all.find(|it| it.team == team.0 && it.problem == problem);
         found.ok_or(Refusal::NoSuch("balloon"))?;
         let (key, detail) = (
-            format!("{id}/{team}/{problem}"),
+            DELIVERED_BALLOONS.key([id, &team, &problem]),
             format!("{problem} for {team}"),
         );
         if !is_delivered {
             self.audit(caller, id, "balloon.undo", &detail).await?;
-            return Ok(self.parts.records.delete(BALLOON, &key).await?);
+            return Ok(self.parts.records.delete(&key).await?);
         }
         let delivery = Delivery {
             at: times::now(),
             by: caller.user.to_string(),
         };
         self.audit(caller, id, "balloon.deliver", &detail).await?;
-        Ok(self.parts.records.set(BALLOON, &key, &delivery).await?)
+        Ok(self.parts.records.set(&key, &delivery).await?)
     }
 
     fn earned_balloons(&self, id: &ContestId) -> Result<Vec<Balloon>, Refusal> {

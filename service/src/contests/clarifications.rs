@@ -10,11 +10,12 @@ use actors::scoreboard::View;
 use contests::{Contest, Phase, check_text};
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
-use judging::records::CLARIFICATION;
+use judging::records::{CLARIFICATION, RecordType};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::editing::check_provisional;
+use super::records::{ANSWERS, MESSAGES};
 use crate::operations::audit::ordered_id;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
@@ -31,7 +32,7 @@ const MAX_ALL_QUESTIONS: usize = 10_000;
 /// A record. That of a question is written once, and its answer is a second record.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Message {
+pub(super) struct Message {
     at: Timestamp,
     by: String,
     text: String,
@@ -230,8 +231,8 @@ impl Service {
         let to = if body.public { "everybody" } else { "the team" };
         let detail = format!("{question} to {to}: {}", answer.text);
         self.audit(caller, id, "answer", &detail).await?;
-        let key = format!("{id}/{question}/answer");
-        self.parts.records.set(CLARIFICATION, &key, &answer).await?;
+        let key = ANSWERS.key([id, &question]);
+        self.parts.records.set(&key, &answer).await?;
         found.answer = Some(answer);
         found
             .view(caller, &contest)
@@ -252,12 +253,8 @@ impl Service {
         let detail = format!("{which}: {}", found.first.text);
         self.audit(caller, id, "clarification.delete", &detail)
             .await?;
-        let keys = ["", "/answer"].map(|part| (format!("{id}/{which}{part}"), String::new()));
-        Ok(self
-            .parts
-            .records
-            .write_all(CLARIFICATION, keys.into())
-            .await?)
+        let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).deletion());
+        Ok(self.parts.records.write_all(keys.into()).await?)
     }
 
     /// Returns a clarification for a subscriber. It is `None` if there is none, and `Some(None)` if
@@ -286,8 +283,8 @@ impl Service {
         first: Message,
     ) -> Result<ClarificationView, Refusal> {
         let id = ordered_id();
-        let key = format!("{}/{id}", contest.id);
-        self.parts.records.set(CLARIFICATION, &key, &first).await?;
+        let key = MESSAGES.key([&contest.id, &id]);
+        self.parts.records.set(&key, &first).await?;
         let new = Clarification {
             id,
             first,
@@ -305,20 +302,17 @@ impl Service {
         if !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Ok(None);
         }
-        let get = |part| {
-            self.parts
-                .records
-                .get(CLARIFICATION, &format!("{contest}/{id}{part}"))
-        };
-        let (id, answer) = (id.to_owned(), get("/answer")?);
-        Ok(get("")?.map(|first| Clarification { id, first, answer }))
+        let get =
+            |records: RecordType<Message, 2>| self.parts.records.get(&records.key([contest, &id]));
+        let (id, answer) = (id.to_owned(), get(ANSWERS)?);
+        Ok(get(MESSAGES)?.map(|first| Clarification { id, first, answer }))
     }
 
     /// Returns all clarifications, oldest first.
     async fn all_clarifications(&self, id: &ContestId) -> Result<Vec<Clarification>, Refusal> {
         let mut all: Vec<Clarification> = Vec::new();
         // An answer's key follows that of its question.
-        for (key, message) in self.records_below(CLARIFICATION, format!("{id}/")).await? {
+        for (key, message) in self.records_below(MESSAGES.below([id])).await? {
             match (key.strip_suffix("/answer"), all.last_mut()) {
                 (Some(id), Some(question)) if question.id == id => question.answer = Some(message),
                 (Some(_), _) => {}

@@ -6,13 +6,15 @@
 use std::sync::Arc;
 
 use contests::decisions::{PAUSES, PENALTIES};
-use contests::records::writes;
+use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
 use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
 use judging::ids::ContestId;
-use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION, LOGO};
+use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION, LOGO, Write};
 use judging::tenants::OPERATOR;
 use serde::de::IgnoredAny;
+use store::records::{RecordError, Records};
 
+use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES};
 use super::views::ContestView;
 use super::{Precondition, changes};
 use crate::access::random;
@@ -80,26 +82,12 @@ impl Service {
         }
         self.audit(caller, id, "delete", &edit.old.settings.name)
             .await?;
-        self.parts.records.delete(CONTEST, id.as_str()).await?;
-        let own = [CONTEST, CLARIFICATION, BALLOON, LOGO].map(|kind| (kind, ""));
-        // A pause that stayed would hold its submissions forever.
-        for (kind, start) in own
-            .into_iter()
-            .chain([(DECISION, PAUSES), (DECISION, PENALTIES)])
-        {
-            let prefix = format!("{start}{id}/");
-            let all = self
-                .records_below::<IgnoredAny>(kind, prefix.clone())
-                .await?;
-            // The state of the file keeps an unchanged file from creating the contest again.
-            let all = all.into_iter().filter(|(part, _)| part != "file");
-            let deletions = all.map(|(part, _)| (format!("{prefix}{part}"), String::new()));
-            self.parts
-                .records
-                .write_all(kind, deletions.collect())
-                .await?;
-        }
-        Ok(())
+        self.parts.records.delete(&OWNERS.key([id])).await?;
+        let (records, id) = (self.parts.records.clone(), id.clone());
+        let deletions = self
+            .blocking(move |_| Ok(deletions(&records, &id)))
+            .await??;
+        Ok(self.parts.records.write_all(deletions).await?)
     }
 
     /// Returns the contest of a tenant that was created with this requested id.
@@ -151,15 +139,10 @@ impl Service {
         let [parts, head] = writes(None, &contest);
         // An interrupted creation or deletion may have left records under an id that is reused.
         let left = self
-            .records_below::<IgnoredAny>(CONTEST, format!("{}/", contest.id))
-            .await?;
-        let left = left
-            .into_iter()
-            .map(|(part, _)| (format!("{}/{part}", contest.id), String::new()));
-        self.parts
+            .parts
             .records
-            .write_all(CONTEST, left.collect())
-            .await?;
+            .deletions(&CONTEST_PARTS.below([&contest.id]))?;
+        self.parts.records.write_all(left).await?;
         self.write_contest([parts, head]).await?;
         let stored = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
         Ok(self.contest_view(caller, &stored))
@@ -231,4 +214,19 @@ fn with_suffix(name: &str) -> ContestId {
         stem.unwrap_or("contest"),
         random(SUFFIX_CHARS)
     ))
+}
+
+/// Returns the writes that delete what belonged to a contest.
+fn deletions(records: &Records, id: &ContestId) -> Result<Vec<Write>, RecordError> {
+    let mut all = records.deletions(&CONTEST_PARTS.below([id]))?;
+    // The state of the file keeps an unchanged file from creating the contest again.
+    let file = FILE_STATES.key([id]);
+    all.retain(|it| it.key != file.text);
+    all.extend(records.deletions(&MESSAGES.below([id]))?);
+    all.extend(records.deletions(&DELIVERED_BALLOONS.below([id]))?);
+    all.extend(records.deletions(&LOGOS.below([id]))?);
+    // A pause that stayed would hold its submissions forever.
+    all.extend(records.deletions(&PAUSES.below([id]))?);
+    all.extend(records.deletions(&PENALTIES.below([id]))?);
+    Ok(all)
 }

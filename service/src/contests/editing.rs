@@ -186,7 +186,7 @@ impl Service {
 
     pub(super) async fn write_contest(&self, steps: [Vec<Write>; 2]) -> Result<(), Refusal> {
         for step in steps {
-            self.parts.records.write_all(CONTEST, step).await?;
+            self.parts.records.write_all(step).await?;
         }
         Ok(())
     }

@@ -116,7 +116,7 @@ impl Service {
             }
             let team = Team::new(team.clone(), contest.teams.next_position());
             let write = team_write(&contest.id, &team);
-            self.parts.records.write_all(CONTEST, vec![write]).await?;
+            self.parts.records.write_all(vec![write]).await?;
         }
         Ok(())
     }

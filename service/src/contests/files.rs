@@ -5,6 +5,7 @@ use std::time::Duration;
 use judging::ids::ContestId;
 use judging::records::CONTEST;
 
+use super::records::FILE_READ_AT;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -40,9 +41,7 @@ impl Service {
         // A write returns when this gateway has read everything before it. Another gateway may have
         // stored the same file meanwhile, followed by edits that must not be undone.
         let records = &self.parts.records;
-        records
-            .set(CONTEST, &format!("{id}/read"), &times::now())
-            .await?;
+        records.set(&FILE_READ_AT.key([id]), &times::now()).await?;
         if let Some(steps) = registry.file_writes(id)? {
             let detail = match registry.files().valid.get(id) {
                 Some(file) => format!("applied the version {:.12}", file.hash()),

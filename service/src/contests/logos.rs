@@ -13,6 +13,7 @@ use judging::records::LOGO;
 
 use super::Precondition;
 use super::editing::Editing;
+use super::records::LOGOS;
 use super::views::ContestView;
 use crate::{Caller, Refusal, Service};
 
@@ -32,8 +33,8 @@ impl Service {
         };
         let team = contest.teams.get(team).filter(|it| is_shown(it));
         let hash = team.and_then(|it| it.logo.as_ref());
-        let key = format!("{id}/{}", hash.ok_or(Refusal::NoSuch("logo"))?);
-        let logo = self.parts.records.get(LOGO, &key)?;
+        let key = LOGOS.key([id, hash.ok_or(Refusal::NoSuch("logo"))?]);
+        let logo = self.parts.records.get(&key)?;
         logo.ok_or(Refusal::NoSuch("logo"))
     }
 
@@ -67,8 +68,8 @@ impl Service {
         let (old, new) = (hashes(&edit.old), hashes(&edit.new));
         for hash in new.difference(&old) {
             if let Some(logo) = logos.get(*hash) {
-                let key = format!("{}/{hash}", edit.new.id);
-                self.parts.records.set(LOGO, &key, logo).await?;
+                let key = LOGOS.key([&edit.new.id, &hash]);
+                self.parts.records.set(&key, logo).await?;
             }
         }
         Ok(())
@@ -78,8 +79,8 @@ impl Service {
     pub(super) async fn delete_unused_logos(&self, edit: &Editing<'_>) -> Result<(), Refusal> {
         let (old, new) = (hashes(&edit.old), hashes(&edit.new));
         for hash in old.difference(&new) {
-            let key = format!("{}/{hash}", edit.old.id);
-            self.parts.records.delete(LOGO, &key).await?;
+            let key = LOGOS.key([&edit.old.id, &hash]);
+            self.parts.records.delete(&key).await?;
         }
         Ok(())
     }
@@ -88,10 +89,8 @@ impl Service {
     pub(super) async fn copy_logos(&self, from: &ContestId, to: &Contest) -> Result<(), Refusal> {
         let records = &self.parts.records;
         for hash in hashes(to) {
-            if let Some(logo) = records.get::<Logo>(LOGO, &format!("{from}/{hash}"))? {
-                records
-                    .set(LOGO, &format!("{}/{hash}", to.id), &logo)
-                    .await?;
+            if let Some(logo) = records.get(&LOGOS.key([from, &hash]))? {
+                records.set(&LOGOS.key([&to.id, &hash]), &logo).await?;
             }
         }
         Ok(())

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use judging::ids::{ContestId, Timestamp};
-use judging::records::AUDIT;
+use judging::records::{AUDIT, RecordType};
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records};
 use utoipa::{IntoParams, ToSchema};
@@ -13,6 +13,9 @@ use utoipa::{IntoParams, ToSchema};
 use crate::access::random;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
+
+/// The entries of each subject, in the order of time.
+const AUDIT_ENTRIES: RecordType<Entry, 2> = RecordType::new(AUDIT, "{subject}/{id}");
 
 const USUAL_PAGE: usize = 100;
 const MAX_PAGE: usize = 1000;
@@ -69,10 +72,10 @@ pub struct AuditEntry {
 }
 
 impl Subject<'_> {
-    fn prefix(self) -> String {
+    fn name(self) -> String {
         match self {
-            Self::Contest(id) => format!("{id}/"),
-            Self::Tenant(name) => format!("~{name}/"),
+            Self::Contest(id) => id.to_string(),
+            Self::Tenant(name) => format!("~{name}"),
         }
     }
 }
@@ -93,8 +96,8 @@ pub(crate) async fn write(
         action: action.to_owned(),
         detail: format!("{detail:.MAX_DETAIL_CHARS$}"),
     };
-    let key = format!("{}{}", subject.prefix(), ordered_id());
-    Ok(records.set(AUDIT, &key, &entry).await?)
+    let key = AUDIT_ENTRIES.key([&subject.name(), &ordered_id()]);
+    Ok(records.set(&key, &entry).await?)
 }
 
 /// Like [`write()`], for an action that must work even while the entry cannot be stored, for
@@ -172,7 +175,7 @@ impl Service {
             let sentence = format!("limit must be between 1 and {MAX_PAGE}");
             return Err(Refusal::invalid(sentence));
         }
-        let prefix = subject.prefix();
+        let prefix = AUDIT_ENTRIES.below([&subject.name()]).text;
         // Ids start with a hexadecimal digit.
         let end = [&prefix, query.before.as_deref().unwrap_or("~")].concat();
         let (length, mut older) = (prefix.len(), Vec::new());

@@ -7,6 +7,7 @@ use actors::janitor::RecordScan;
 use cluster::duty::Duty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
+use judging::records::Property;
 use store::{Filter, Phase, Store, StoreError};
 
 use crate::views::times;
@@ -44,7 +45,7 @@ impl Service {
 
     async fn purge_records(&self) -> Result<(), Refusal> {
         let store = &self.parts.store;
-        for kind in RecordScan::EXPIRING {
+        for kind in Property::Expiring.kinds() {
             let mut scan = RecordScan::new(store, Some(kind));
             while let Some((chunk, rest)) = scan.advance().await? {
                 scan = rest;

@@ -10,13 +10,16 @@ use judging::audiences::Audience;
 use judging::definitions::Visibility;
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;
-use judging::records::PROBLEM;
+use judging::records::{PROBLEM, RecordType};
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
+
+/// The visibility that was decided for each problem.
+const VISIBILITIES: RecordType<ProblemRecord, 1> = RecordType::new(PROBLEM, "{id}");
 
 /// The record of a problem. A tenant's problem gets one before its first version, and keeps it
 /// after its deletion.
@@ -151,11 +154,7 @@ impl Service {
     /// Returns the visibility that was decided. Without one, a tenant's problem is private, and one
     /// of the operator's is public unless a contest hides it.
     pub(crate) fn decided_visibility(&self, id: &ProblemId) -> Option<Visibility> {
-        match self
-            .parts
-            .records
-            .get::<ProblemRecord>(PROBLEM, id.as_str())
-        {
+        match self.parts.records.get(&VISIBILITIES.key([&id.as_str()])) {
             Ok(record) => record.map(|it| it.visibility),
             Err(_) => Some(Visibility::Private),
         }
@@ -170,7 +169,7 @@ impl Service {
             let record = ProblemRecord { visibility };
             self.parts
                 .records
-                .set(PROBLEM, id.as_str(), &record)
+                .set(&VISIBILITIES.key([&id.as_str()]), &record)
                 .await?;
         }
         Ok(())

@@ -11,13 +11,21 @@ use std::time::Duration;
 use actors::admission::{self, RefusalKind};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use judging::records::RUN_FILE;
+use judging::records::{RUN_FILE, RecordType, TypedKey};
 use judging::snippets::MOST_FILE_BYTES;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
+
+/// The uploaded files.
+const RUN_FILES: RecordType<RunFile, 1> = RecordType::new(RUN_FILE, "file/{id hash}");
+/// Their content in Base64.
+const FILE_PARTS: RecordType<String, 2> = RecordType::new(RUN_FILE, "part/{content hash}/{number}");
+/// The daily totals.
+const UPLOADED_BYTES: RecordType<u64, 3> =
+    RecordType::new(RUN_FILE, "usage/{day}/{group}/{tenant}");
 
 /// In base64, a part fits into one record.
 const PART_BYTES: usize = 45 << 10;
@@ -38,8 +46,8 @@ pub struct RunFile {
 }
 
 impl RunFile {
-    fn part_key(&self, index: usize) -> String {
-        format!("part/{}/{index}", self.hash)
+    fn part_key(&self, index: usize) -> TypedKey<String> {
+        FILE_PARTS.key([&self.hash, &index])
     }
 }
 
@@ -66,21 +74,15 @@ impl Service {
             day: times::now().0 / DAY_MS,
         };
         // Clients upload all files of a run if one of them is missing.
-        if records.get(RUN_FILE, &key)?.as_ref() == Some(&file)
-            && self.read_run_file(&file).await?.is_some()
+        if records.get(&key)?.as_ref() == Some(&file) && self.read_run_file(&file).await?.is_some()
         {
             return Ok(());
         }
         self.charge(caller, &file, daily_bytes).await?;
         let parts = content.chunks(PART_BYTES).enumerate();
-        let parts = parts.map(|(index, part)| {
-            (
-                file.part_key(index),
-                format!("\"{}\"", STANDARD.encode(part)),
-            )
-        });
-        records.write_all(RUN_FILE, parts.collect()).await?;
-        Ok(records.set(RUN_FILE, &key, &file).await?)
+        let parts = parts.map(|(index, part)| file.part_key(index).write(&STANDARD.encode(part)));
+        records.write_all(parts.collect()).await?;
+        Ok(records.set(&key, &file).await?)
     }
 
     /// Looks up a file of the caller.
@@ -88,7 +90,7 @@ impl Service {
         caller.needs(Scope::Submit)?;
         let (key, deadline) = (key_of(caller, id), Instant::now() + REPLICATION);
         loop {
-            let found = self.parts.records.get(RUN_FILE, &key)?;
+            let found = self.parts.records.get(&key)?;
             if found.is_some() || !self.is_replica() || Instant::now() >= deadline {
                 return Ok(found);
             }
@@ -100,7 +102,7 @@ impl Service {
     pub async fn read_run_file(&self, file: &RunFile) -> Result<Option<Vec<u8>>, Refusal> {
         let mut content = Vec::with_capacity(file.bytes);
         for index in 0..file.bytes.div_ceil(PART_BYTES) {
-            let part: Option<String> = self.parts.records.get(RUN_FILE, &file.part_key(index))?;
+            let part: Option<String> = self.parts.records.get(&file.part_key(index))?;
             match part.and_then(|text| STANDARD.decode(text).ok()) {
                 Some(part) => content.extend(part),
                 None => return Ok(None),
@@ -113,9 +115,9 @@ impl Service {
     /// Counts an upload. Concurrent uploads at different gateways may count as one.
     async fn charge(&self, caller: &Caller, file: &RunFile, most: u64) -> Result<(), Refusal> {
         let group = if is_user(caller) { "users" } else { "services" };
-        let key = format!("usage/{}/{group}/{}", file.day, caller.tenant.as_str());
+        let key = UPLOADED_BYTES.key([&file.day, &group, &caller.tenant.as_str()]);
         let _turn = self.counting_uploads.lock().await;
-        let before: u64 = self.parts.records.get(RUN_FILE, &key)?.unwrap_or(0);
+        let before: u64 = self.parts.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
             let until_midnight = (DAY_MS - times::now().0 % DAY_MS).unsigned_abs();
@@ -126,7 +128,7 @@ impl Service {
                 retry_after: Some(Duration::from_millis(until_midnight)),
             }));
         }
-        Ok(self.parts.records.set(RUN_FILE, &key, &used).await?)
+        Ok(self.parts.records.set(&key, &used).await?)
     }
 }
 
@@ -134,8 +136,8 @@ fn is_user(caller: &Caller) -> bool {
     caller.rights.role < Role::Service
 }
 
-fn key_of(caller: &Caller, id: &str) -> String {
-    format!("file/{}", hash_for(caller, id.as_bytes()))
+fn key_of(caller: &Caller, id: &str) -> TypedKey<RunFile> {
+    RUN_FILES.key([&hash_for(caller, id.as_bytes())])
 }
 
 /// Hashes `bytes` together with their owner.

@@ -8,13 +8,16 @@ use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
-use judging::records::WITHDRAWN;
+use judging::records::{RecordType, WITHDRAWN};
 use judging::snippets::{Head, Snippet};
 use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
 
 use crate::submissions::views::shapes::Status;
 use crate::{Caller, Refusal, Scope, Service};
+
+/// The runs that are no longer visible.
+const WITHDRAWN_RUNS: RecordType<bool, 1> = RecordType::new(WITHDRAWN, "{id}");
 
 const NO_RUN: Refusal = Refusal::NoSuch("run");
 /// The number of runs read per batch for a list.
@@ -147,13 +150,13 @@ impl Service {
         Ok(self
             .parts
             .records
-            .set(WITHDRAWN, &id.to_string(), &true)
+            .set(&WITHDRAWN_RUNS.key([&id]), &true)
             .await?)
     }
 
     pub(crate) fn is_withdrawn(&self, id: SubmissionId) -> bool {
         matches!(
-            self.parts.records.get(WITHDRAWN, &id.to_string()),
+            self.parts.records.get(&WITHDRAWN_RUNS.key([&id])),
             Ok(Some(true))
         )
     }

@@ -1,12 +1,13 @@
 //! Webhook events that could not be delivered. Each tenant has a ring buffer of records, because
 //! record keys are never removed.
 
-use judging::records::DELIVERY;
+use judging::records::{DELIVERY, TypedKey};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::managed_tenant;
+use super::records::DEAD_LETTERS;
 use super::sending::Letter;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
@@ -38,8 +39,8 @@ pub struct Resent {
     reason: Option<String>,
 }
 
-fn key(tenant: &str, id: u64) -> String {
-    format!("{tenant}/{}", id % KEPT)
+fn key(tenant: &str, id: u64) -> TypedKey<DeadLetter> {
+    DEAD_LETTERS.key([&tenant, &(id % KEPT)])
 }
 
 impl Service {
@@ -51,19 +52,12 @@ impl Service {
     /// Makes one more attempt to deliver a dead letter.
     pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
         let key = key(managed_tenant(caller, Scope::Submit)?, id);
-        let find = || {
-            Ok::<_, Refusal>(
-                self.parts
-                    .records
-                    .get::<DeadLetter>(DELIVERY, &key)?
-                    .filter(|it| it.id == id),
-            )
-        };
+        let find = || Ok::<_, Refusal>(self.parts.records.get(&key)?.filter(|it| it.id == id));
         let sent = self
             .send(&find()?.ok_or(Refusal::NoSuch("dead letter"))?.letter)
             .await;
         if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
-            self.parts.records.delete(DELIVERY, &key).await?;
+            self.parts.records.delete(&key).await?;
         }
         Ok(Resent {
             delivered: sent.is_ok(),
@@ -90,15 +84,11 @@ impl Service {
             reason: format!("{reason:.200}"),
             at: times::iso(times::now()),
         };
-        Ok(self
-            .parts
-            .records
-            .set(DELIVERY, &key(tenant, id), &dead)
-            .await?)
+        Ok(self.parts.records.set(&key(tenant, id), &dead).await?)
     }
 
     fn dead_of(&self, tenant: &str) -> Result<Vec<DeadLetter>, Refusal> {
-        let all = self.parts.records.all(DELIVERY, &format!("{tenant}/"))?;
+        let all = self.parts.records.all(&DEAD_LETTERS.below([&tenant]))?;
         let mut all: Vec<DeadLetter> = all.into_iter().map(|(_, one)| one).collect();
         all.sort_by_key(|one| one.id);
         Ok(all)

@@ -5,6 +5,7 @@
 use judging::ids::Timestamp;
 use judging::records::WEBHOOK;
 
+use super::records::WEBHOOK_DISABLED_AT;
 use super::{WebhookView, managed_tenant};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
@@ -20,7 +21,7 @@ impl Service {
     }
 
     pub(super) fn webhook_disabled_at(&self, id: &str) -> Result<Option<Timestamp>, Refusal> {
-        Ok(self.parts.records.get(WEBHOOK, &key(id))?)
+        Ok(self.parts.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
     }
 
     pub(super) async fn disable_webhook(&self, id: &str) -> Result<(), Refusal> {
@@ -30,7 +31,7 @@ impl Service {
         if self.webhook_disabled_at(id)?.is_none() {
             self.parts
                 .records
-                .set(WEBHOOK, &key(id), &times::now())
+                .set(&WEBHOOK_DISABLED_AT.key([&id]), &times::now())
                 .await?;
             metrics::counter!("gavel_webhooks_disabled_total").increment(1);
             tracing::warn!(webhook = id, "disabled a webhook after status 410");
@@ -40,13 +41,11 @@ impl Service {
 
     pub(super) async fn clear_disabled_webhook(&self, id: &str) -> Result<(), Refusal> {
         if self.webhook_disabled_at(id)?.is_some() {
-            self.parts.records.delete(WEBHOOK, &key(id)).await?;
+            self.parts
+                .records
+                .delete(&WEBHOOK_DISABLED_AT.key([&id]))
+                .await?;
         }
         Ok(())
     }
-}
-
-/// No tenant's name contains `~`.
-fn key(id: &str) -> String {
-    format!("~disabled/{id}")
 }

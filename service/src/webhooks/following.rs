@@ -3,6 +3,7 @@
 //! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter.
 
 use std::collections::{BTreeSet, HashMap};
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,13 +15,13 @@ use judging::ids::SubmissionId;
 use judging::records::{DELIVERY, WEBHOOK};
 use judging::submissions::Submission;
 use judging::webhooks::Stage;
-use std::convert::Infallible;
 use store::event_log::follow;
 use store::{StoreError, SubmissionView as Stored};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 
 use super::delivering::{Delivery, Sender};
+use super::records::{IN_USE_SINCE, WEBHOOK_CURSOR};
 use super::sending::Letter;
 use crate::{Refusal, Service};
 
@@ -50,18 +51,21 @@ impl Service {
         let records = &self.parts.records;
         let mut changes = records.watch();
         let since = loop {
-            match records.get::<u64>(WEBHOOK, "")? {
+            match records.get(&IN_USE_SINCE.key([]))? {
                 Some(since) => break since,
                 None => changes.changed().await.map_err(|_| Refusal::Failed)?,
             }
         };
         let failed = |error| Refusal::failed("deliver webhooks", &error);
-        let cursor = records.get(DELIVERY, "")?.unwrap_or(Cursor::at(since));
+        let cursor = records
+            .get(&WEBHOOK_CURSOR.key([]))?
+            .unwrap_or(Cursor::at(since));
         let mut following = Following {
             service: Arc::clone(self),
             receivers: HashMap::new(),
             senders: HashMap::new(),
-            consumer: Consumer::resume(records, "", cursor, BATCH).map_err(failed)?,
+            consumer: Consumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
+                .map_err(failed)?,
         };
         let waiting = metrics::gauge!("gavel_webhooks_waiting");
         loop {

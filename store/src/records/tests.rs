@@ -8,6 +8,12 @@ use super::*;
 use crate::StoreConfig;
 use crate::event_log::EventLog;
 
+const NUMBERS: RecordType<u8, 1> = RecordType::new(judging::records::WORKSPACE, "{id}");
+
+fn future<V>() -> RecordType<V, 1> {
+    RecordType::new("future", "{id}")
+}
+
 fn open(dir: &std::path::Path) -> Store {
     let tree = Supervision::new(Faults::off(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(9)));
@@ -30,15 +36,18 @@ async fn records_survive_a_restart_and_take_no_number() {
     let records = Records::new(&store, store.clone());
     let long = "x".repeat(MAX_BYTES - 100);
     for (key, value) in [("a", "2"), ("a", "1"), ("b", "3"), ("c", &long)] {
-        records.set("future", key, &value).await.unwrap();
+        records.set(&future().key([&key]), &value).await.unwrap();
     }
-    records.delete("future", "b").await.unwrap();
-    let refused = records.set("future", "d", &long.repeat(2)).await;
+    records
+        .delete(&future::<String>().key([&"b"]))
+        .await
+        .unwrap();
+    let refused = records.set(&future().key([&"d"]), &long.repeat(2)).await;
     assert!(matches!(refused, Err(RecordError::TooLarge)));
     store.close();
 
     let store = open(dir.path());
-    let all = Records::new(&store, store.clone()).all::<String>("future", "");
+    let all = Records::new(&store, store.clone()).all::<String>(&future().all());
     assert_eq!(all.unwrap(), [("a".into(), "1".into()), ("c".into(), long)]);
     assert_eq!(store.log().last_seq(), 0);
 }
@@ -87,8 +96,8 @@ async fn the_last_in_the_log_wins_whatever_the_clocks_say() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let records = Records::new(&store, Behind(store.clone()));
-    records.set("future", "a", &2).await.unwrap();
-    assert_eq!(records.get("future", "a").unwrap(), Some(2));
+    records.set(&future().key([&"a"]), &2).await.unwrap();
+    assert_eq!(records.get(&future().key([&"a"])).unwrap(), Some(2));
 }
 
 #[tokio::test]
@@ -97,13 +106,13 @@ async fn a_sweep_reads_only_the_workspaces_that_changed() {
     let store = open(dir.path());
     let (records, mut cursor) = (Records::new(&store, store.clone()), None);
     for number in 0..3_u8 {
-        records
-            .set(WORKSPACE, &number.to_string(), &number)
-            .await
-            .unwrap();
-        let (changed, next) = records.changed_workspaces::<u8>(cursor).unwrap();
+        records.set(&NUMBERS.key([&number]), &number).await.unwrap();
+        let (changed, next) = records.changed_workspaces(&NUMBERS, cursor).unwrap();
         assert_eq!(changed, [number]);
         cursor = Some(next);
     }
-    assert_eq!(records.changed_workspaces::<u8>(None).unwrap().0, [0, 1, 2]);
+    assert_eq!(
+        records.changed_workspaces(&NUMBERS, None).unwrap().0,
+        [0, 1, 2]
+    );
 }

@@ -9,7 +9,7 @@ use judging::records::WORKSPACE;
 use store::records::RecordError;
 use supervision::clock::wall_now;
 
-use super::Directory;
+use super::{Directory, WORKSPACES};
 use crate::link::HostOrder;
 use crate::state::Head;
 
@@ -38,7 +38,7 @@ impl Directory {
             tracing::warn!(workspace = %head.id, %error, "failed to erase a workspace; retrying");
             return Ok(());
         }
-        self.records.delete(WORKSPACE, &head.id.to_string()).await?;
+        self.records.delete(&WORKSPACES.key([&head.id])).await?;
         self.entries.lock().remove(&head.id);
         Ok(())
     }

@@ -9,7 +9,7 @@ use judging::records::WORKSPACE;
 use store::records::RecordError;
 use uuid::Uuid;
 
-use super::Directory;
+use super::{Directory, WORKSPACES};
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
@@ -81,14 +81,14 @@ impl Directory {
     /// Writes the record, unless the stored one is final or at least as recent.
     async fn write(&self, now: &Workspace) -> Result<(), RecordError> {
         let key = now.head.id.to_string();
-        let stored = self.records.get::<Workspace>(WORKSPACE, &key)?;
+        let stored = self.records.get(&WORKSPACES.key([&key]))?;
         let counts = match stored
             .filter(|it| it.status.has_ended() || it.status.revision >= now.status.revision)
         {
             Some(stored) => stored,
             None => self
                 .records
-                .set(WORKSPACE, &key, now)
+                .set(&WORKSPACES.key([&key]), now)
                 .await
                 .map(|()| now.clone())?,
         };
@@ -151,7 +151,7 @@ impl Directory {
     /// Applies the records that were written since the last call.
     pub(super) fn read_records(&self) -> Result<(), RecordError> {
         let mut cursor = self.cursor.lock();
-        let (changed, next) = self.records.changed_workspaces(*cursor)?;
+        let (changed, next) = self.records.changed_workspaces(&WORKSPACES, *cursor)?;
         changed.into_iter().for_each(|it| self.take_record(it));
         *cursor = Some(next);
         Ok(())
@@ -171,7 +171,7 @@ impl Directory {
                 .is_zero()
                 .then_some(it.head.id)
         }) {
-            self.records.delete(WORKSPACE, &id.to_string()).await?;
+            self.records.delete(&WORKSPACES.key([&id])).await?;
             self.entries.lock().remove(&id);
         }
         Ok(())

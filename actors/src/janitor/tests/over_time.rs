@@ -5,7 +5,7 @@ use judging::erasures::Erasure;
 use judging::ids::{ContentHash, TenantId};
 use judging::judgements::Attachment;
 use judging::outputs::Kept;
-use judging::records::{ERASURE, RETENTION};
+use judging::records::{ERASURE, RETENTION, RecordType};
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::records::Records;
@@ -54,9 +54,9 @@ impl Cleaner {
         pass(self.clone()).await.unwrap().submissions
     }
 
-    async fn set(&self, kind: &str, key: &str, value: impl Serialize) {
+    async fn set(&self, kind: &'static str, key: &str, value: impl Serialize) {
         Records::new(&self.store, self.store.clone())
-            .set(kind, key, &value)
+            .set(&RecordType::new(kind, "{key}").key([&key]), &value)
             .await
             .unwrap();
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use judging::erasures::Erasure;
+use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
 use judging::records::ERASURE;
 use serde::{Deserialize, Serialize};
@@ -98,7 +98,10 @@ impl Service {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
                 let erasure = Erasure::new(within, times::now(), self.parts.store.erasure(&key)?);
-                self.parts.records.set(ERASURE, &key, &erasure).await?;
+                self.parts
+                    .records
+                    .set(&ERASURES.stored_key(&key), &erasure)
+                    .await?;
                 keys.push(key);
             }
         }

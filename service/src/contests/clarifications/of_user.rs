@@ -5,6 +5,7 @@ use judging::records::CLARIFICATION;
 use serde_json::{Value, json};
 
 use super::{Clarification, Message};
+use crate::contests::records::MESSAGES;
 use crate::views::times::iso;
 use crate::{Refusal, Service};
 
@@ -40,8 +41,8 @@ impl Service {
                 category: None,
                 ..question.first.clone()
             };
-            let key = format!("{contest}/{}", question.id);
-            self.parts.records.set(CLARIFICATION, &key, &erased).await?;
+            let key = MESSAGES.key([contest, &question.id]);
+            self.parts.records.set(&key, &erased).await?;
         }
         Ok(all.len())
     }

@@ -15,6 +15,7 @@ use sandboxes::languages::Language;
 use serde_json::{Value, json};
 
 use super::objects::{Kind, Object};
+use crate::contests::records::LOGOS;
 use crate::problems::title;
 use crate::submissions::draft::source_bytes;
 use crate::{Caller, Refusal, Rights, Role, Service};
@@ -233,10 +234,7 @@ fn logo(
     for team in members.iter().filter(|it| it.status.is_public()) {
         let Some(hash) = &team.logo else { continue };
         if !logos.contains_key(hash) {
-            let logo = service
-                .parts
-                .records
-                .get(LOGO, &format!("{}/{hash}", contest.id))?;
+            let logo = service.parts.records.get(&LOGOS.key([&contest.id, hash]))?;
             logos.insert(hash.clone(), logo.and_then(file_reference));
         }
         if let Some(mut file) = logos[hash].clone() {

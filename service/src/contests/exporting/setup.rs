@@ -12,6 +12,7 @@ use judging::times::format_reltime;
 use serde_json::{Value, json};
 
 use super::archive::Archive;
+use crate::contests::records::LOGOS;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -32,8 +33,8 @@ impl Service {
         add_teams(zip, contest)?;
         for team in contest.teams.iter() {
             let Some(hash) = &team.logo else { continue };
-            let key = format!("{}/{hash}", contest.id);
-            if let Some(logo) = self.parts.records.get::<Logo>(LOGO, &key)? {
+            let key = LOGOS.key([&contest.id, hash]);
+            if let Some(logo) = self.parts.records.get(&key)? {
                 let extension = logo.media_type.trim_start_matches("image/");
                 zip.add(
                     &format!("teams/{}/logo.{extension}", team.id),

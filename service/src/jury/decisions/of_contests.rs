@@ -100,7 +100,7 @@ impl Service {
         self.audit(caller, id, &action, &format!("{token}.{id}: {detail}"))
             .await?;
         let key = decision.key(id, token);
-        self.parts.records.set(DECISION, &key, &decision).await?;
+        self.parts.records.set(&key, &decision).await?;
         Ok(view(contest, token, decision))
     }
 
@@ -110,10 +110,7 @@ impl Service {
     ) -> Result<Vec<(String, ContestDecision)>, Refusal> {
         let mut all = Vec::new();
         for which in [PENALTIES, PAUSES] {
-            all.extend(
-                self.records_below(DECISION, format!("{which}{id}/"))
-                    .await?,
-            );
+            all.extend(self.records_below(which.below([id])).await?);
         }
         Ok(all)
     }

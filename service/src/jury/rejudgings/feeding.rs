@@ -20,7 +20,7 @@ use judging::records::{DECISION, REJUDGING};
 use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::{Instant, sleep};
 
-use super::stored::{APPLIED, Head, OPEN, Reader};
+use super::stored::{APPLIED_MARKS, Head, OPEN_MARKS, Reader};
 use crate::jury::views::rejudgings::RejudgingStatus;
 use crate::views::times;
 use crate::{Refusal, Service};
@@ -117,15 +117,11 @@ impl Service {
 
     async fn close(&self, id: &str, head: Head, has_end: bool) -> Result<(), Refusal> {
         if has_end {
-            return Ok(self
-                .parts
-                .records
-                .delete(REJUDGING, &[OPEN, id].concat())
-                .await?);
+            return Ok(self.parts.records.delete(&OPEN_MARKS.key([&id])).await?);
         }
         let own = id.to_owned();
         let end = self.with_reader(move |reader| reader.end_of_applied(&own, &head));
-        self.end_rejudging(id, [APPLIED, id].concat(), &end.await?)
+        self.end_rejudging(id, APPLIED_MARKS.key([&id]), &end.await?)
             .await
     }
 
@@ -283,7 +279,7 @@ impl Service {
 }
 
 fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
-    let pauses = records.all::<ContestDecision>(DECISION, PAUSES)?;
+    let pauses = records.all(&PAUSES.all())?;
     let mut held = 0;
     if pauses.iter().any(|(_, pause)| pause.undone.is_none()) {
         for pending in store

@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
 use uuid::Uuid;
 
-use super::stored::{HEAD, Head, Members, OPEN, members_prefix};
+use super::stored::{Head, MEMBER_LISTS, Members, OPEN_MARKS, REJUDGINGS};
 use crate::contests::check_provisional;
 use crate::jury::amending::{checked_reason, parse_verdict};
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingView};
@@ -127,18 +127,18 @@ impl Service {
                     version,
                     submissions: part.iter().map(|(_, id)| *id).collect(),
                 };
-                let key = format!("{}{:05}", members_prefix(&id), values.len());
-                values.push((key, serde_json::json!(members).to_string()));
+                let key = MEMBER_LISTS.key([&id, &format!("{:05}", values.len())]);
+                values.push(key.write(&members));
             }
         }
-        values.push(([OPEN, &id].concat(), true.to_string()));
+        values.push(OPEN_MARKS.key([&id]).write(&true));
         let detail = serde_json::json!(head.selection);
         let detail = format!("{id}: {} submissions, selected by {detail}", head.total);
         self.audit_rejudging(caller, head, "create", &detail)
             .await?;
         let records = &self.parts.records;
-        records.write_all(REJUDGING, values).await?;
-        records.set(REJUDGING, &[HEAD, &id].concat(), head).await?;
+        records.write_all(values).await?;
+        records.set(&REJUDGINGS.key([&id]), head).await?;
         Ok(id)
     }
 

@@ -4,10 +4,12 @@ use std::collections::HashSet;
 
 use judging::amendments::discarded_key;
 use judging::ids::{ContentHash, ContestId};
-use judging::records::REJUDGING;
+use judging::records::{REJUDGING, TypedKey};
 
 use super::previewing::Fate;
-use super::stored::{APPLIED, End, HEAD, Head, OPEN, PAUSED, Reader, Rejudging};
+use super::stored::{
+    APPLIED_MARKS, DISCARD_MARKS, End, Head, OPEN_MARKS, PAUSE_MARKS, REJUDGINGS, Reader, Rejudging,
+};
 use crate::contests::check_provisional;
 use crate::jury::views::rejudgings::RejudgingStatus::{Applied, Discarded, Ready};
 use crate::jury::views::rejudgings::{RejudgingStatus, RejudgingView, Rejudgings};
@@ -40,9 +42,7 @@ impl Service {
         if let Some(id) = contest {
             self.staffed(caller, id, Scope::Read)?;
         }
-        let all = self
-            .records_below::<Head>(REJUDGING, HEAD.to_owned())
-            .await?;
+        let all = self.records_below(REJUDGINGS.all()).await?;
         let wanted = all.into_iter().rev().filter(|(_, head)| {
             contest.is_none_or(|id| head.contests.contains(id)) && self.sees_rejudging(caller, head)
         });
@@ -64,18 +64,18 @@ impl Service {
         is_paused: bool,
     ) -> Result<RejudgingView, Refusal> {
         let found = self.find_rejudging(caller, id, Scope::Judge).await?;
-        let (key, records) = ([PAUSED, id].concat(), &self.parts.records);
+        let (key, records) = (PAUSE_MARKS.key([&id]), &self.parts.records);
         match (found.status, is_paused) {
             (Applied | Discarded, _) => return Err(not_while(found.status, "paused or resumed")),
             (RejudgingStatus::Running, true) => {
                 self.audit_rejudging(caller, &found.head, "pause", id)
                     .await?;
-                records.set(REJUDGING, &key, &true).await?;
+                records.set(&key, &true).await?;
             }
             (RejudgingStatus::Paused, false) => {
                 self.audit_rejudging(caller, &found.head, "resume", id)
                     .await?;
-                records.delete(REJUDGING, &key).await?;
+                records.delete(&key).await?;
             }
             _ => {}
         }
@@ -120,7 +120,7 @@ impl Service {
                 _ => return Err(Refusal::Unconfirmed),
             }
         }
-        self.end_rejudging(id, [APPLIED, id].concat(), &ended(caller, &found))
+        self.end_rejudging(id, APPLIED_MARKS.key([&id]), &ended(caller, &found))
             .await?;
         Ok(self.reloaded(found).await?.into())
     }
@@ -137,7 +137,7 @@ impl Service {
         if found.status.is_open() {
             self.audit_rejudging(caller, &found.head, "discard", id)
                 .await?;
-            self.end_rejudging(id, discarded_key(id), &ended(caller, &found))
+            self.end_rejudging(id, DISCARD_MARKS.key([&id]), &ended(caller, &found))
                 .await?;
             // Another gateway's amendments may have come first in the log.
             found = self.reloaded(found).await?;
@@ -172,12 +172,12 @@ impl Service {
     pub(super) async fn end_rejudging(
         &self,
         id: &str,
-        key: String,
+        key: TypedKey<End>,
         end: &End,
     ) -> Result<(), Refusal> {
         let records = &self.parts.records;
-        records.set(REJUDGING, &key, end).await?;
-        Ok(records.delete(REJUDGING, &[OPEN, id].concat()).await?)
+        records.set(&key, end).await?;
+        Ok(records.delete(&OPEN_MARKS.key([&id])).await?)
     }
 
     /// Returns a rejudging if the caller is the staff of all its submissions and has `scope`.

@@ -1,12 +1,11 @@
 //! The records of a rejudging. Each is written once, except `open` and `paused`. The head is
 //! written last, so a rejudging exists completely or not at all.
 
-pub(super) use judging::amendments::{HEAD, OPEN, members_prefix};
 use judging::amendments::{copy_id, discarded_key};
 use judging::ids::{
     ContentHash, ContestId, JudgementId, ProblemId, SubmissionId, Timestamp, UserId,
 };
-use judging::records::REJUDGING;
+use judging::records::{REJUDGING, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
 use store::Store;
 use store::records::Records;
@@ -15,8 +14,19 @@ use crate::Refusal;
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingStatus, RejudgingView};
 use crate::views::times;
 
-pub(super) const PAUSED: &str = "paused/";
-pub(super) const APPLIED: &str = "applied/";
+/// What each rejudging is about.
+pub(super) const REJUDGINGS: RecordType<Head, 1> = RecordType::new(REJUDGING, "head/{id}");
+/// Its submissions, in parts.
+pub(super) const MEMBER_LISTS: RecordType<Members, 2> =
+    RecordType::new(REJUDGING, "members/{id}/{number}");
+/// Exists until it has ended.
+pub(super) const OPEN_MARKS: RecordType<bool, 1> = RecordType::new(REJUDGING, "open/{id}");
+/// Exists while it is paused.
+pub(super) const PAUSE_MARKS: RecordType<bool, 1> = RecordType::new(REJUDGING, "paused/{id}");
+/// Exists once it has been applied.
+pub(super) const APPLIED_MARKS: RecordType<End, 1> = RecordType::new(REJUDGING, "applied/{id}");
+/// Exists once it has been discarded.
+pub(super) const DISCARD_MARKS: RecordType<End, 1> = RecordType::new(REJUDGING, "discarded/{id}");
 
 /// The record `head/ID`.
 #[derive(Clone, Serialize, Deserialize)]
@@ -68,19 +78,19 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn head(&self, id: &str) -> Result<Option<Head>, Refusal> {
-        Ok(self.records.get(REJUDGING, &[HEAD, id].concat())?)
+        Ok(self.records.get(&REJUDGINGS.key([&id]))?)
     }
 
     pub(super) fn members(&self, id: &str) -> Result<Vec<Members>, Refusal> {
-        let all = self.records.all(REJUDGING, &members_prefix(id))?;
+        let all = self.records.all(&MEMBER_LISTS.below([&id]))?;
         Ok(all.into_iter().map(|(_, members)| members).collect())
     }
 
     /// Returns the rejudgings that are marked as open. One may have ended a moment ago.
     pub(super) fn marked_open(&self) -> Result<Vec<(String, Head)>, Refusal> {
         let mut open = Vec::new();
-        for (mut key, _) in self.records.all::<bool>(REJUDGING, OPEN)? {
-            let id = key.split_off(OPEN.len());
+        for (mut key, _) in self.records.all(&OPEN_MARKS.all())? {
+            let id = key.split_off(OPEN_MARKS.all().text.len());
             open.extend(self.head(&id)?.map(|head| (id, head)));
         }
         Ok(open)
@@ -99,19 +109,17 @@ impl Reader {
 
     /// Returns the status without counting the progress, so it is never `Ready`.
     pub(super) fn state(&self, id: &str) -> Result<(RejudgingStatus, Option<End>), Refusal> {
-        let end = |key: String| self.records.get::<End>(REJUDGING, &key);
+        let end = |key: TypedKey<End>| self.records.get(&key);
         // Read in this order, a discard that lost against the amendments is never reported.
-        let discarded = end(discarded_key(id))?;
-        let applied = end([APPLIED, id].concat())?;
+        let discarded = end(DISCARD_MARKS.key([&id]))?;
+        let applied = end(APPLIED_MARKS.key([&id]))?;
         if applied.is_some() || self.store.was_applied(id)? == Some(true) {
             return Ok((RejudgingStatus::Applied, applied));
         }
         if discarded.is_some() {
             return Ok((RejudgingStatus::Discarded, discarded));
         }
-        let paused = self
-            .records
-            .get::<bool>(REJUDGING, &[PAUSED, id].concat())?;
+        let paused = self.records.get(&PAUSE_MARKS.key([&id]))?;
         let status = paused.map_or(RejudgingStatus::Running, |_| RejudgingStatus::Paused);
         Ok((status, None))
     }
@@ -176,5 +184,27 @@ impl From<Rejudging> for RejudgingView {
             ended_at: end.as_ref().map(|it| times::iso(it.at)),
             ended_by: end.map(|it| it.by.0),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use judging::amendments;
+
+    use super::*;
+
+    /// The store looks these records up when it applies and purges amendments.
+    #[test]
+    fn the_store_uses_the_same_keys() {
+        assert_eq!(REJUDGINGS.all().text, amendments::HEAD);
+        assert_eq!(OPEN_MARKS.all().text, amendments::OPEN);
+        assert_eq!(
+            MEMBER_LISTS.below([&"a"]).text,
+            amendments::members_prefix("a")
+        );
+        assert_eq!(
+            DISCARD_MARKS.key([&"a"]).text,
+            amendments::discarded_key("a")
+        );
     }
 }

@@ -71,7 +71,7 @@ impl ImportRunner {
 
     async fn run_job(&self, job: Arc<ImportJob>) {
         let (service, first) = (Arc::clone(&self.service), &job.description.record);
-        let stored = service.parts.records.get::<JobRecord>(IMPORT, &first.key());
+        let stored = service.parts.records.get(&first.key());
         let mut record = stored.ok().flatten().unwrap_or_else(|| first.clone());
         // If the job ended just before a crash, nobody is waiting for it.
         let mut outcome = Err(Refusal::NoSuch("import"));

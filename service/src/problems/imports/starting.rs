@@ -72,9 +72,9 @@ impl Service {
         let ended = earlier.iter().filter(|it| !it.is_open());
         let oldest = ended
             .skip(HISTORY - 1)
-            .map(|it| (it.key(), String::new()))
+            .map(|it| it.key().deletion())
             .collect();
-        self.parts.records.write_all(IMPORT, oldest).await?;
+        self.parts.records.write_all(oldest).await?;
         self.write_job(&new.record).await?;
         for rival in rivals {
             self.record_cancellation(rival, "the problem was uploaded again")

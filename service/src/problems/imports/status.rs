@@ -5,13 +5,18 @@ use std::sync::Arc;
 
 use cluster::transfer::builds::Progress;
 use judging::ids::{ProblemId, Timestamp};
-use judging::records::IMPORT;
+use judging::records::{IMPORT, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::problems::{ProblemError, UploadedView, blocking};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
+
+/// The state of each job.
+const IMPORT_JOBS: RecordType<JobRecord, 2> = RecordType::new(IMPORT, "job/{tenant}/{id}");
+/// Why a job was cancelled.
+const CANCELLATIONS: RecordType<String, 1> = RecordType::new(IMPORT, "cancelled/{id}");
 
 /// A job that has not ended after this time has failed, even if its gateway never returns.
 const MAX_HOURS: i64 = 24;
@@ -97,8 +102,8 @@ pub struct ImportList {
 }
 
 impl JobRecord {
-    pub(super) fn key(&self) -> String {
-        format!("job/{}/{}", self.owner, self.id)
+    pub(super) fn key(&self) -> TypedKey<Self> {
+        IMPORT_JOBS.key([&self.owner, &self.id])
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -140,8 +145,8 @@ impl JobRecord {
         });
     }
 
-    fn cancellation_key(&self) -> String {
-        format!("cancelled/{}", self.id)
+    fn cancellation_key(&self) -> TypedKey<String> {
+        CANCELLATIONS.key([&self.id])
     }
 }
 
@@ -197,21 +202,17 @@ impl Service {
         Ok(self
             .parts
             .records
-            .set(IMPORT, &record.cancellation_key(), &reason)
+            .set(&record.cancellation_key(), &reason.to_owned())
             .await?)
     }
 
     pub(super) async fn write_job(&self, record: &JobRecord) -> Result<(), Refusal> {
-        Ok(self
-            .parts
-            .records
-            .set(IMPORT, &record.key(), record)
-            .await?)
+        Ok(self.parts.records.set(&record.key(), record).await?)
     }
 
     /// Returns why a job must stop, if it was cancelled or has expired.
     pub(super) fn stop_reason(&self, record: &JobRecord) -> Result<Option<ProblemError>, Refusal> {
-        let cancelled = self.parts.records.get(IMPORT, &record.cancellation_key())?;
+        let cancelled = self.parts.records.get(&record.cancellation_key())?;
         let has_expired = times::now().0 - record.created_at.0 > MAX_HOURS * 3_600_000;
         let expired =
             || ProblemError::ImportLost(format!("it did not end within {MAX_HOURS} hours"));
@@ -231,8 +232,8 @@ impl Service {
 
     /// Like [`Service::job_records`]. Blocks.
     pub(super) fn read_job_records(&self, owner: Option<&str>) -> Result<Vec<JobRecord>, Refusal> {
-        let prefix = owner.map_or_else(|| "job/".to_owned(), |it| format!("job/{it}/"));
-        let mut all = self.parts.records.all::<JobRecord>(IMPORT, &prefix)?;
+        let prefix = owner.map_or_else(|| IMPORT_JOBS.all(), |it| IMPORT_JOBS.below([&it]));
+        let mut all = self.parts.records.all(&prefix)?;
         all.sort_by_cached_key(|(_, record)| Reverse(record.id.clone()));
         all.into_iter()
             .map(|(_, record)| self.with_stop_reason(record))
@@ -241,8 +242,8 @@ impl Service {
 
     async fn job_record(self: &Arc<Self>, caller: &Caller, id: &str) -> Result<JobRecord, Refusal> {
         self.may_upload(caller)?;
-        let key = format!("job/{}/{id:.64}", caller.tenant.owner());
-        let found = match self.parts.records.get(IMPORT, &key)? {
+        let key = IMPORT_JOBS.key([&caller.tenant.owner(), &format!("{id:.64}")]);
+        let found = match self.parts.records.get(&key)? {
             Some(record) => Some(self.with_stop_reason(record)?),
             None if caller.is_operator() => self
                 .job_records(None)

@@ -1,0 +1,99 @@
+//! The kinds of records, with their stored names and their properties.
+
+/// How the store treats the records of a kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Property {
+    /// They change often, so a change notifies nobody.
+    Quiet,
+    /// The store remembers which of them changed last, so that readers need not load all.
+    Journaled,
+    /// They can become obsolete, and are then purged.
+    Expiring,
+    /// They grant access. A recovery that may have lost a revocation deletes them.
+    Credential,
+    /// The value, or its field `password`, is a password hash. Such a recovery invalidates it.
+    HasPassword,
+}
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $constant:ident = $name:literal [$($property:ident),*];)*) => {
+        $($(#[$doc])* pub const $constant: &str = $name;)*
+
+        /// The kinds that this version interprets. Records of other kinds are preserved.
+        pub const KINDS: &[&str] = &[$($constant),*];
+        const PROPERTIES: &[&[Property]] = &[$(&[$(Property::$property),*]),*];
+    };
+}
+
+kinds! {
+    /// The last action on a version of an uploaded package.
+    PACKAGE = "package" [Expiring];
+    /// Says that accounts are enabled, and since when.
+    SITE = "site" [];
+    /// A tenant.
+    TENANT = "tenant" [];
+    /// The tenant of a broker user.
+    PRODUCER = "producer" [];
+    /// An account.
+    ACCOUNT = "account" [HasPassword];
+    /// The permissions of an account, if they changed after its creation.
+    RIGHTS = "rights" [];
+    /// The password hash of an account, if it changed after its creation.
+    PASSWORD = "password" [HasPassword];
+    /// Marks an account as disabled.
+    DISABLED = "disabled" [];
+    /// When an account last signed in.
+    SIGN_IN = "sign-in" [Quiet];
+    /// A team's logo.
+    LOGO = "logo" [];
+    /// An API key.
+    KEY = "key" [Credential];
+    /// A browser session.
+    SESSION = "session" [Credential];
+    /// The webhooks of tenants, and their state.
+    WEBHOOK = "webhook" [];
+    /// The progress of webhooks, replies and feeds, and dead letters.
+    DELIVERY = "delivery" [Quiet, Expiring];
+    /// Marks a run as no longer visible.
+    WITHDRAWN = "withdrawn" [Expiring];
+    /// The files that were uploaded for runs.
+    RUN_FILE = "run-file" [Quiet, Expiring];
+    /// A workspace.
+    WORKSPACE = "workspace" [Quiet, Expiring, Journaled];
+    /// A tenant's verdict feed.
+    FEED = "feed" [];
+    /// The visibility of a problem.
+    PROBLEM = "problem" [];
+    /// A part of a contest; see `contests::records`.
+    CONTEST = "contest" [Journaled];
+    /// A question, an answer or an announcement.
+    CLARIFICATION = "clarification" [Journaled];
+    /// Marks a balloon as delivered.
+    BALLOON = "balloon" [Journaled];
+    /// An action of staff.
+    AUDIT = "audit" [Quiet];
+    /// A part of a rejudging.
+    REJUDGING = "rejudging" [Expiring];
+    /// A penalty or a pause of judging.
+    DECISION = "decision" [Journaled];
+    /// A retention period of a tenant.
+    RETENTION = "retention" [];
+    /// The erasure of a user's data.
+    ERASURE = "erasure" [];
+    /// An import job, or its cancellation.
+    IMPORT = "import" [Quiet, Expiring];
+}
+
+impl Property {
+    /// Returns the kinds that have this property.
+    pub fn kinds(self) -> impl Iterator<Item = &'static str> {
+        let all = KINDS.iter().zip(PROPERTIES);
+        all.filter_map(move |(kind, own)| own.contains(&self).then_some(*kind))
+    }
+
+    /// Whether a kind has this property.
+    #[must_use]
+    pub fn applies_to(self, kind: &str) -> bool {
+        self.kinds().any(|it| it == kind)
+    }
+}

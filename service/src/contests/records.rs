@@ -1,0 +1,23 @@
+//! The records that belong to a contest. `contests::records` has those of the contest itself.
+
+use contests::logos::Logo;
+use judging::ids::Timestamp;
+use judging::records::{BALLOON, CLARIFICATION, CONTEST, LOGO, RecordType};
+
+use super::balloons::Delivery;
+use super::clarifications::Message;
+
+/// The logos that teams refer to.
+pub(super) const LOGOS: RecordType<Logo, 2> = RecordType::new(LOGO, "{contest}/{hash}");
+/// Questions and announcements. A listing of them includes the answers.
+pub(super) const MESSAGES: RecordType<Message, 2> =
+    RecordType::new(CLARIFICATION, "{contest}/{id}");
+/// The answer to each question.
+pub(super) const ANSWERS: RecordType<Message, 2> =
+    RecordType::new(CLARIFICATION, "{contest}/{id}/answer");
+/// Exists once a balloon has been delivered.
+pub(super) const DELIVERED_BALLOONS: RecordType<Delivery, 3> =
+    RecordType::new(BALLOON, "{contest}/{team}/{problem}");
+/// Written to catch up with other gateways before a contest's file is stored.
+pub(super) const FILE_READ_AT: RecordType<Timestamp, 1> =
+    RecordType::new(CONTEST, "{contest}/read");

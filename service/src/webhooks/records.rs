@@ -1,0 +1,22 @@
+//! The records of webhooks and their deliveries.
+
+use cluster::cursor::Cursor;
+use judging::ids::Timestamp;
+use judging::records::{DELIVERY, RecordType, WEBHOOK};
+
+use super::TenantWebhook;
+use super::dead_letters::DeadLetter;
+
+/// The registered webhooks.
+pub(super) const TENANT_WEBHOOKS: RecordType<TenantWebhook, 2> =
+    RecordType::new(WEBHOOK, "{tenant}/{id}");
+/// The position in the log at which the first webhook was used.
+pub(super) const IN_USE_SINCE: RecordType<u64, 0> = RecordType::new(WEBHOOK, "");
+/// Exists while a webhook is disabled.
+pub(super) const WEBHOOK_DISABLED_AT: RecordType<Timestamp, 1> =
+    RecordType::new(WEBHOOK, "~disabled/{id}");
+/// The position of the deliveries in the log.
+pub(super) const WEBHOOK_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "");
+/// A tenant has a fixed number of places for its dead letters.
+pub(super) const DEAD_LETTERS: RecordType<DeadLetter, 2> =
+    RecordType::new(DELIVERY, "{tenant}/{place}");
