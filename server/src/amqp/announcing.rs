@@ -59,7 +59,7 @@ pub(crate) fn gateway_announcer(
     builds: Arc<BuildQueue>,
 ) -> Announcer {
     let (name, url) = (gateway.link.name.clone(), Arc::clone(&gateway.url));
-    let (leads, inventory) = (gateway.leads_now(), problems.inventory().ok());
+    let (leading, inventory) = (gateway.leading.clone(), problems.inventory().ok());
     Box::new(move |draining| Announcement {
         // A draining gateway withholds its URL so that it receives no more requests.
         url: url.lock().clone().filter(|_| !draining),
@@ -72,7 +72,7 @@ pub(crate) fn gateway_announcer(
             .collect(),
         records: store.records_digest().ok(),
         waiting_builds: builds.waiting(),
-        leads: leads(),
+        leads: leading.is_leader(store.clock().monotonic_ms()),
         draining,
         ..empty_announcement(Role::Gateway, &name)
     })

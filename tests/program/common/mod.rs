@@ -18,5 +18,6 @@ pub(crate) mod receiver;
 pub(crate) mod rejudging;
 pub(crate) mod seaweed;
 pub(crate) mod server;
+pub(crate) mod tasks;
 pub(crate) mod waiting;
 pub(crate) mod workspaces;

@@ -30,6 +30,7 @@ mod secrets;
 mod socket;
 mod statements;
 mod streams;
+mod tasks;
 mod unlike;
 mod uploads;
 mod watchers;

@@ -1,0 +1,38 @@
+//! The background tasks of a cluster: their leadership and their restarts.
+
+use serde_json::json;
+
+use super::runs::{stdout, submit_run};
+use crate::cluster::fixture::client::Program;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::http::{get, post};
+use crate::common::people::Caller;
+use crate::common::receiver::{OK, Receiver};
+use crate::common::tasks::panic_each;
+use crate::common::waiting::within;
+
+#[test]
+fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
+    let (fixture, receiver) = (Fixture::new(), Receiver::with(OK));
+    let _host = fixture.judgehost("j1");
+    // This client wins the election, and never reads the stream.
+    let client = fixture.wire();
+    let _leader = client.occupy(&fixture.topology.leader());
+    let gateway = fixture.start(
+        fixture
+            .member("gateway", "g1")
+            .set("webhooks.allow=127.0.0.1"),
+    );
+    gateway.ready();
+    let webhook = json!({"url": receiver.url()});
+    assert_eq!(
+        post(gateway.url(), "/api/v1/webhooks", &webhook, &[]).status,
+        201
+    );
+    assert_eq!(stdout(&gateway, &submit_run(&gateway, "a")), "a");
+    receiver.heard(OK, 1);
+    assert_eq!(
+        get(gateway.url(), "/api/v1/system").json()["cluster"]["leads"],
+        false
+    );
+}
