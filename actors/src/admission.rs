@@ -39,6 +39,6 @@ pub use limit_status::LimitStatus;
 pub use line::Place;
 pub use quota::{QuotaLimits, QuotaLog, QuotaWindow};
 pub use reception::{Receipt, Reception};
-pub use refusal::{Refusal, RefusalKind};
+pub use refusal::AdmissionError;
 pub use shedding::{Shedding, SheddingConfig, Waiting};
 pub use token_bucket::{BucketLimits, TokenBucket};

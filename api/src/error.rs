@@ -10,69 +10,23 @@ use actix_web::error::{JsonPayloadError, PayloadError};
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use actix_web::{HttpResponse, ResponseError};
-use actors::admission::RefusalKind;
+pub(crate) use judging::codes::Code;
+use judging::codes::INVALID_PACKAGE_STATUS;
 use judging::drafts;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use gavel_service::Refusal;
-use gavel_service::problems::ProblemError;
 
-/// The stable error codes of the HTTP layer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Code {
-    MalformedJson,
-    InvalidRequest,
-    Unauthorized,
-    ForbiddenOrigin,
-    NotFound,
-    PackageTooLarge,
-    MethodNotAllowed,
-    RequestTimeout,
-    BodyTooLarge,
-    UnsupportedMediaType,
-    TooManySessions,
-    TooManyMessages,
-    TooManyBodies,
-    Busy,
-    Draining,
-    Internal,
-}
-
-impl Code {
-    /// Returns the status and the code.
-    const fn row(self) -> (StatusCode, &'static str) {
-        use StatusCode as S;
-        match self {
-            Self::MalformedJson => (S::BAD_REQUEST, "malformed_json"),
-            Self::InvalidRequest => (S::BAD_REQUEST, "invalid_request"),
-            Self::Unauthorized => (S::UNAUTHORIZED, "unauthorized"),
-            Self::ForbiddenOrigin => (S::FORBIDDEN, "forbidden_origin"),
-            Self::NotFound => (S::NOT_FOUND, "not_found"),
-            Self::PackageTooLarge => (S::PAYLOAD_TOO_LARGE, "package_too_large"),
-            Self::MethodNotAllowed => (S::METHOD_NOT_ALLOWED, "method_not_allowed"),
-            Self::RequestTimeout => (S::REQUEST_TIMEOUT, "request_timeout"),
-            Self::BodyTooLarge => (S::PAYLOAD_TOO_LARGE, "body_too_large"),
-            Self::UnsupportedMediaType => (S::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
-            Self::TooManySessions => (S::SERVICE_UNAVAILABLE, "too_many_sessions"),
-            Self::TooManyMessages => (S::TOO_MANY_REQUESTS, "too_many_messages"),
-            Self::TooManyBodies => (S::SERVICE_UNAVAILABLE, "too_many_bodies"),
-            Self::Busy => (S::SERVICE_UNAVAILABLE, "busy"),
-            Self::Draining => (S::SERVICE_UNAVAILABLE, "draining"),
-            Self::Internal => (S::INTERNAL_SERVER_ERROR, "internal"),
-        }
-    }
-
-    /// Returns the code for an error that has only a status, such as one from actix.
-    pub(crate) fn of_status(status: StatusCode) -> Self {
-        match status {
-            StatusCode::NOT_FOUND => Self::NotFound,
-            StatusCode::METHOD_NOT_ALLOWED => Self::MethodNotAllowed,
-            StatusCode::PAYLOAD_TOO_LARGE => Self::BodyTooLarge,
-            StatusCode::UNSUPPORTED_MEDIA_TYPE => Self::UnsupportedMediaType,
-            status if status.is_client_error() => Self::InvalidRequest,
-            _ => Self::Internal,
-        }
+/// Returns the code for an error that has only a status, such as one from actix.
+pub(crate) fn code_of_status(status: StatusCode) -> Code {
+    match status {
+        StatusCode::NOT_FOUND => Code::NotFound,
+        StatusCode::METHOD_NOT_ALLOWED => Code::MethodNotAllowed,
+        StatusCode::PAYLOAD_TOO_LARGE => Code::BodyTooLarge,
+        StatusCode::UNSUPPORTED_MEDIA_TYPE => Code::UnsupportedMediaType,
+        status if status.is_client_error() => Code::InvalidRequest,
+        _ => Code::Internal,
     }
 }
 
@@ -90,10 +44,9 @@ impl ApiError {
     /// Creates an error with a message for the client.
     #[cold]
     pub fn new(code: Code, message: impl Into<String>) -> Self {
-        let (status, code) = code.row();
         Self {
-            status,
-            code,
+            status: http_status(code.status()),
+            code: code.name(),
             message: message.into(),
             retry_after: None,
             request_id: String::new(),
@@ -104,7 +57,7 @@ impl ApiError {
     /// codes.
     pub fn package(code: &'static str, message: String) -> Self {
         Self {
-            status: StatusCode::UNPROCESSABLE_ENTITY,
+            status: http_status(INVALID_PACKAGE_STATUS),
             code,
             message,
             retry_after: None,
@@ -213,13 +166,12 @@ impl From<&PayloadError> for ApiError {
     }
 }
 
-impl From<drafts::Refusal> for ApiError {
-    fn from(refusal: drafts::Refusal) -> Self {
+impl From<drafts::DraftError> for ApiError {
+    fn from(refusal: drafts::DraftError) -> Self {
         Refusal::from(refusal).into()
     }
 }
 
-/// The service layer has its own stable codes.
 impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
         Self::from(&refusal)
@@ -229,7 +181,7 @@ impl From<Refusal> for ApiError {
 impl From<&Refusal> for ApiError {
     fn from(refusal: &Refusal) -> Self {
         Self {
-            status: status_of(refusal),
+            status: http_status(refusal.status()),
             code: refusal.code(),
             message: refusal.to_string(),
             retry_after: refusal.retry_after(),
@@ -238,55 +190,8 @@ impl From<&Refusal> for ApiError {
     }
 }
 
-fn status_of(refusal: &Refusal) -> StatusCode {
-    use StatusCode as S;
-    match refusal {
-        Refusal::Never(refusal) => match refusal.code {
-            drafts::Code::InvalidRequest => S::BAD_REQUEST,
-            drafts::Code::SourceTooLarge => S::PAYLOAD_TOO_LARGE,
-            drafts::Code::ContestNotStarted
-            | drafts::Code::ContestPaused
-            | drafts::Code::ContestOver => S::FORBIDDEN,
-            _ => S::UNPROCESSABLE_ENTITY,
-        },
-        Refusal::NotNow(refusal) => match refusal.kind {
-            RefusalKind::TooManyRequests => S::TOO_MANY_REQUESTS,
-            RefusalKind::Unavailable => S::SERVICE_UNAVAILABLE,
-            RefusalKind::Conflict => S::CONFLICT,
-        },
-        Refusal::Problem(error) => match error {
-            ProblemError::InvalidId(_) | ProblemError::Package { .. } => S::UNPROCESSABLE_ENTITY,
-            ProblemError::NoVersion => S::NOT_FOUND,
-            ProblemError::NotUploaded
-            | ProblemError::InContest(_)
-            | ProblemError::Awaited(_)
-            | ProblemError::ImportCancelled(_) => S::CONFLICT,
-            ProblemError::OverQuota { .. } => S::PAYLOAD_TOO_LARGE,
-            ProblemError::Changed => S::PRECONDITION_FAILED,
-            ProblemError::Busy
-            | ProblemError::Exporting
-            | ProblemError::Arriving
-            | ProblemError::TooManyImports
-            | ProblemError::NoRoom
-            | ProblemError::ImportLost(_) => S::SERVICE_UNAVAILABLE,
-        },
-        Refusal::Changed => S::PRECONDITION_FAILED,
-        Refusal::InvalidId => S::BAD_REQUEST,
-        Refusal::Forbidden(_) => S::FORBIDDEN,
-        Refusal::Unauthorized(_) | Refusal::InvalidToken(_) => S::UNAUTHORIZED,
-        Refusal::NoSuch(_) | Refusal::NoSubmission | Refusal::NoContest | Refusal::NoProblem => {
-            S::NOT_FOUND
-        }
-        Refusal::AlreadyJudged | Refusal::Conflict(_) => S::CONFLICT,
-        Refusal::TooManyTopics | Refusal::TooManyLogins(_) => S::TOO_MANY_REQUESTS,
-        Refusal::Behind
-        | Refusal::IssuerUnavailable(_)
-        | Refusal::StoreAway
-        | Refusal::ObjectStoreUnavailable
-        | Refusal::Unconfirmed
-        | Refusal::UpgradeUnfinished(_) => S::SERVICE_UNAVAILABLE,
-        Refusal::Failed => S::INTERNAL_SERVER_ERROR,
-    }
+fn http_status(status: u16) -> StatusCode {
+    StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
 
 impl From<&JsonPayloadError> for ApiError {
@@ -348,7 +253,7 @@ mod tests {
 
     #[test]
     fn statuses_of_others_get_a_code_too() {
-        let code = |status| ApiError::new(Code::of_status(status), "").code();
+        let code = |status| ApiError::new(code_of_status(status), "").code();
         assert_eq!(code(StatusCode::NOT_FOUND), "not_found");
         assert_eq!(code(StatusCode::IM_A_TEAPOT), "invalid_request");
         assert_eq!(code(StatusCode::BAD_GATEWAY), "internal");

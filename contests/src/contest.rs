@@ -1,7 +1,7 @@
 //! A contest and its problems.
 
+use judging::codes::Code;
 use judging::drafts;
-use judging::drafts::Code;
 use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -64,7 +64,7 @@ impl ContestProblem {
 
 /// The reason why a contest rejects a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum EntryError {
     /// The submission arrived before the start.
     #[error("the contest has not begun")]
     NotStarted,
@@ -103,17 +103,22 @@ impl Contest {
     ///
     /// # Errors
     /// Returns the reason why it does not.
-    pub fn admits(&self, team: &TeamId, problem: &ProblemId, at: Timestamp) -> Result<(), Refusal> {
+    pub fn admits(
+        &self,
+        team: &TeamId,
+        problem: &ProblemId,
+        at: Timestamp,
+    ) -> Result<(), EntryError> {
         match self.teams.get(team).map(|team| team.status) {
-            Some(TeamStatus::Disqualified) => return Err(Refusal::Disqualified),
-            None if !self.would_register(team) => return Err(Refusal::UnknownTeam),
+            Some(TeamStatus::Disqualified) => return Err(EntryError::Disqualified),
+            None if !self.would_register(team) => return Err(EntryError::UnknownTeam),
             _ => {}
         }
         match self.phase(at) {
-            Phase::Before => Err(Refusal::NotStarted),
-            _ if !self.lists(problem) => Err(Refusal::UnknownProblem),
-            Phase::Over => Err(Refusal::Over),
-            _ if self.schedule.is_paused(at) => Err(Refusal::Paused),
+            Phase::Before => Err(EntryError::NotStarted),
+            _ if !self.lists(problem) => Err(EntryError::UnknownProblem),
+            Phase::Over => Err(EntryError::Over),
+            _ if self.schedule.is_paused(at) => Err(EntryError::Paused),
             Phase::Running | Phase::Frozen => Ok(()),
         }
     }
@@ -151,14 +156,14 @@ pub(crate) fn letters(index: usize) -> String {
     }
 }
 
-impl From<Refusal> for drafts::Refusal {
-    fn from(refusal: Refusal) -> Self {
+impl From<EntryError> for drafts::DraftError {
+    fn from(refusal: EntryError) -> Self {
         let code = match refusal {
-            Refusal::NotStarted => Code::ContestNotStarted,
-            Refusal::Over => Code::ContestOver,
-            Refusal::UnknownProblem => Code::ProblemNotInContest,
-            Refusal::Paused => Code::ContestPaused,
-            Refusal::UnknownTeam | Refusal::Disqualified => Code::UnknownTeam,
+            EntryError::NotStarted => Code::ContestNotStarted,
+            EntryError::Over => Code::ContestOver,
+            EntryError::UnknownProblem => Code::ProblemNotInContest,
+            EntryError::Paused => Code::ContestPaused,
+            EntryError::UnknownTeam | EntryError::Disqualified => Code::UnknownTeam,
         };
         Self::new(code, refusal.to_string())
     }

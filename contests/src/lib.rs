@@ -28,7 +28,7 @@ pub use self::body::{
     ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_text,
     parse_json,
 };
-pub use self::contest::{Contest, ContestProblem, Refusal};
+pub use self::contest::{Contest, ContestProblem, EntryError};
 pub use self::feedback::Feedback;
 pub use self::files::{ContestFile, FileState, Sighting, named_problems};
 pub use self::reading::ContestErrors;

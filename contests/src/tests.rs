@@ -72,7 +72,7 @@ fn all_errors_are_reported_at_once() {
 #[test]
 fn a_submission_belongs_from_the_start_to_before_the_end() {
     let contest = Contest::parse(&demo("now"), NOW).unwrap();
-    let check = |team: &str, problem: &str, after_ms: i64, expected: Result<(), Refusal>| {
+    let check = |team: &str, problem: &str, after_ms: i64, expected: Result<(), EntryError>| {
         let at = Timestamp(NOW.0 + after_ms);
         assert_eq!(
             contest.admits(&team.into(), &problem.into(), at),
@@ -83,11 +83,11 @@ fn a_submission_belongs_from_the_start_to_before_the_end() {
     let hour = 3_600_000;
     check("1", "hello", 0, Ok(()));
     check("1", "hello", 5 * hour - 1, Ok(()));
-    check("1", "hello", -1, Err(Refusal::NotStarted));
-    check("1", "hello", 5 * hour, Err(Refusal::Over));
-    check("1", "other", -1, Err(Refusal::NotStarted));
-    check("2", "hello", 0, Err(Refusal::UnknownTeam));
-    check("1", "other", 0, Err(Refusal::UnknownProblem));
+    check("1", "hello", -1, Err(EntryError::NotStarted));
+    check("1", "hello", 5 * hour, Err(EntryError::Over));
+    check("1", "other", -1, Err(EntryError::NotStarted));
+    check("2", "hello", 0, Err(EntryError::UnknownTeam));
+    check("1", "other", 0, Err(EntryError::UnknownProblem));
     for (after_ms, phase) in [
         (-1, Phase::Before),
         (0, Phase::Running),
@@ -146,7 +146,7 @@ fn a_stopped_clock_moves_everything_that_has_not_happened() {
     let elapsed = contest.schedule.elapsed(minute(590));
     assert_eq!(elapsed.as_secs() / 60, 590 - 26 - 300 - 10);
     let admitted = contest.admits(&"1".into(), &"hello".into(), minute(200));
-    assert_eq!(admitted, Err(Refusal::Paused));
+    assert_eq!(admitted, Err(EntryError::Paused));
 }
 
 #[test]

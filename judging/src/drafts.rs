@@ -1,7 +1,6 @@
 //! Validates drafts, which are submissions that have not been accepted yet.
 //!
-//! This module checks files and their names, sizes and encodings. It also defines the rejection
-//! codes that all interfaces share.
+//! This module checks files and their names, sizes and encodings.
 
 mod body;
 
@@ -10,65 +9,13 @@ use std::collections::HashSet;
 pub use self::body::{Body, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
+use crate::codes::Code;
 use crate::submissions::{SourceFile, is_file_name};
-
-/// The stable error code of a rejected draft.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Code {
-    /// The request is malformed.
-    InvalidRequest,
-    /// A source file is not text.
-    InvalidSource,
-    /// A file name is invalid, for example because it contains a directory.
-    InvalidFileName,
-    /// The source exceeds the size limit.
-    SourceTooLarge,
-    /// The language is unknown.
-    UnknownLanguage,
-    /// The language is known, but no judgehost supports it.
-    LanguageUnavailable,
-    /// There is no such problem.
-    UnknownProblem,
-    /// There is no such contest.
-    UnknownContest,
-    /// The contest has no such team.
-    UnknownTeam,
-    /// The contest has not begun.
-    ContestNotStarted,
-    /// The contest is paused.
-    ContestPaused,
-    /// The contest is over.
-    ContestOver,
-    /// The contest does not have the problem.
-    ProblemNotInContest,
-}
-
-impl Code {
-    /// Returns the code as clients see it.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::InvalidRequest => "invalid_request",
-            Self::InvalidSource => "invalid_source",
-            Self::InvalidFileName => "invalid_file_name",
-            Self::SourceTooLarge => "source_too_large",
-            Self::UnknownLanguage => "unknown_language",
-            Self::LanguageUnavailable => "language_unavailable",
-            Self::UnknownProblem => "unknown_problem",
-            Self::UnknownContest => "unknown_contest",
-            Self::UnknownTeam => "unknown_team",
-            Self::ContestNotStarted => "contest_not_started",
-            Self::ContestPaused => "contest_paused",
-            Self::ContestOver => "contest_over",
-            Self::ProblemNotInContest => "problem_not_in_contest",
-        }
-    }
-}
 
 /// The reason why a draft is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{sentence}")]
-pub struct Refusal {
+pub struct DraftError {
     /// The stable code for programs.
     pub code: Code,
     /// The human-readable message.
@@ -77,7 +24,7 @@ pub struct Refusal {
     pub at: Option<String>,
 }
 
-impl Refusal {
+impl DraftError {
     /// Creates a rejection with a human-readable message.
     #[must_use]
     pub fn new(code: Code, sentence: impl Into<String>) -> Self {
@@ -117,7 +64,7 @@ pub struct FileDraft {
 }
 
 impl FileDraft {
-    fn read(self, at: &str) -> Result<SourceFile, Refusal> {
+    fn read(self, at: &str) -> Result<SourceFile, DraftError> {
         check_name(&self.name).map_err(|refusal| refusal.at(format!("{at}/name")))?;
         let (content, field) = match (self.content, self.content_base64) {
             (Some(text), None) => (text.into_bytes(), "content"),
@@ -125,13 +72,14 @@ impl FileDraft {
                 let decoded = from_base64(&encoded).map_err(|error| {
                     let sentence =
                         format!("contentBase64 of {:?} is not base64: {error}", self.name);
-                    Refusal::new(Code::InvalidRequest, sentence).at(format!("{at}/contentBase64"))
+                    DraftError::new(Code::InvalidRequest, sentence)
+                        .at(format!("{at}/contentBase64"))
                 });
                 (decoded?, "contentBase64")
             }
             _ => {
                 let sentence = format!("{:?} needs content or contentBase64", self.name);
-                return Err(Refusal::new(Code::InvalidRequest, sentence).at(at));
+                return Err(DraftError::new(Code::InvalidRequest, sentence).at(at));
             }
         };
         let file = SourceFile {
@@ -160,14 +108,14 @@ impl Source {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::InvalidSource`].
-    pub fn read(source: Option<String>, files: Option<Vec<FileDraft>>) -> Result<Self, Refusal> {
-        let invalid = |sentence| Refusal::new(Code::InvalidRequest, sentence);
+    pub fn read(source: Option<String>, files: Option<Vec<FileDraft>>) -> Result<Self, DraftError> {
+        let invalid = |sentence| DraftError::new(Code::InvalidRequest, sentence);
         match (source, files) {
             (Some(source), None) => {
                 let content = source.into_bytes();
                 if content.contains(&0) && !is_packed(&content) {
                     let sentence = "the source is not text: it contains a NUL byte";
-                    return Err(Refusal::new(Code::InvalidSource, sentence).at("/source"));
+                    return Err(DraftError::new(Code::InvalidSource, sentence).at("/source"));
                 }
                 Ok(Self::Lone(content))
             }
@@ -197,7 +145,7 @@ impl Source {
     ///
     /// # Errors
     /// As [`check_files`].
-    pub fn check(&self, bounds: Bounds) -> Result<(), Refusal> {
+    pub fn check(&self, bounds: Bounds) -> Result<(), DraftError> {
         match self {
             Self::Lone(content) => check_size(content.len(), bounds),
             Self::Files(files) => check_files(files, bounds),
@@ -209,18 +157,18 @@ impl Source {
 ///
 /// # Errors
 /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::SourceTooLarge`].
-pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), Refusal> {
+pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), DraftError> {
     if files.is_empty() || files.len() > bounds.files {
         let sentence = format!("send 1 to {} files", bounds.files);
-        return Err(Refusal::new(Code::InvalidRequest, sentence).at("/files"));
+        return Err(DraftError::new(Code::InvalidRequest, sentence).at("/files"));
     }
     let mut names = HashSet::new();
     for (index, file) in files.iter().enumerate() {
-        let at = |refusal: Refusal| refusal.at(format!("/files/{index}/name"));
+        let at = |refusal: DraftError| refusal.at(format!("/files/{index}/name"));
         check_name(&file.name).map_err(at)?;
         if files.len() > 1 && !names.insert(file.name.as_str()) {
             let sentence = format!("two files are named {:?}", file.name);
-            return Err(at(Refusal::new(Code::InvalidFileName, sentence)));
+            return Err(at(DraftError::new(Code::InvalidFileName, sentence)));
         }
     }
     check_size(files.iter().map(|file| file.content.len()).sum(), bounds)
@@ -230,28 +178,28 @@ pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), Refusal> 
 ///
 /// # Errors
 /// [`Code::InvalidSource`].
-pub fn check_texts(files: &[SourceFile]) -> Result<(), Refusal> {
+pub fn check_texts(files: &[SourceFile]) -> Result<(), DraftError> {
     files.iter().try_for_each(check_text)
 }
 
-fn check_text(file: &SourceFile) -> Result<(), Refusal> {
+fn check_text(file: &SourceFile) -> Result<(), DraftError> {
     if file.content.contains(&0) {
         let sentence = format!("{:?} is not text: it contains a NUL byte", file.name);
-        return Err(Refusal::new(Code::InvalidSource, sentence));
+        return Err(DraftError::new(Code::InvalidSource, sentence));
     }
     Ok(())
 }
 
-fn check_size(bytes: usize, bounds: Bounds) -> Result<(), Refusal> {
+fn check_size(bytes: usize, bounds: Bounds) -> Result<(), DraftError> {
     let most = bounds.source_bytes;
     if bytes > most {
         let sentence = format!("the source has {bytes} bytes, more than the {most} allowed");
-        return Err(Refusal::new(Code::SourceTooLarge, sentence));
+        return Err(DraftError::new(Code::SourceTooLarge, sentence));
     }
     Ok(())
 }
 
-fn check_name(name: &str) -> Result<(), Refusal> {
+fn check_name(name: &str) -> Result<(), DraftError> {
     if is_file_name(name) {
         return Ok(());
     }
@@ -259,5 +207,5 @@ fn check_name(name: &str) -> Result<(), Refusal> {
     let sentence = format!(
         "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters or a leading '.'"
     );
-    Err(Refusal::new(Code::InvalidFileName, sentence))
+    Err(DraftError::new(Code::InvalidFileName, sentence))
 }

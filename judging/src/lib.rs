@@ -11,6 +11,7 @@ pub mod answers;
 pub mod audiences;
 pub mod bytes;
 pub mod checkers;
+pub mod codes;
 pub mod definitions;
 pub mod diffs;
 pub mod drafts;

@@ -176,7 +176,7 @@ impl Access {
                 SyncState::Yes => return Ok(()),
                 SyncState::No if only_reads => return Ok(()),
                 SyncState::No => {
-                    return Err(actors::admission::Refusal::without_broker(
+                    return Err(actors::admission::AdmissionError::without_broker(
                         "the broker is unreachable",
                     )
                     .into());

@@ -5,6 +5,7 @@ use std::time::Duration;
 use actors::sessions::MAX_TOPICS;
 use actors::{admission, in_full};
 use contests::EditError;
+use judging::codes::Code;
 use judging::drafts;
 use store::StoreError;
 use store::event_log::LogError;
@@ -17,10 +18,10 @@ use crate::problems::ProblemError;
 pub enum Refusal {
     /// The request is invalid, and retrying cannot help.
     #[error(transparent)]
-    Never(#[from] drafts::Refusal),
+    Never(#[from] drafts::DraftError),
     /// The caller must retry later, or the request conflicts with an earlier one.
     #[error(transparent)]
-    NotNow(#[from] admission::Refusal),
+    NotNow(#[from] admission::AdmissionError),
     /// A problem cannot be created, changed or deleted.
     #[error(transparent)]
     Problem(#[from] ProblemError),
@@ -71,30 +72,40 @@ pub enum Refusal {
 impl Refusal {
     /// Returns the stable, machine-readable error code.
     pub fn code(&self) -> &'static str {
-        match self {
-            Self::Never(refusal) => refusal.code.name(),
+        self.name_and_status().0
+    }
+
+    /// Returns the HTTP status.
+    pub fn status(&self) -> u16 {
+        self.name_and_status().1
+    }
+
+    fn name_and_status(&self) -> (&'static str, u16) {
+        let code = match self {
+            Self::Never(refusal) => refusal.code,
             Self::NotNow(refusal) => refusal.code,
-            Self::Problem(error) => error.code(),
-            Self::Forbidden(_) => "forbidden",
-            Self::Unauthorized(_) | Self::InvalidToken(_) => "unauthorized",
-            Self::IssuerUnavailable(_) => "issuer_unavailable",
-            Self::TooManyLogins(_) => "too_many_logins",
-            Self::NoSuch(_) => "not_found",
-            Self::Conflict(_) => "conflict",
-            Self::Changed => "contest_changed",
-            Self::InvalidId => "invalid_id",
-            Self::NoSubmission => "submission_not_found",
-            Self::NoProblem => "problem_not_found",
-            Self::NoContest => "contest_not_found",
-            Self::AlreadyJudged => "already_judged",
-            Self::TooManyTopics => "too_many_topics",
-            Self::Behind => "replica_behind",
-            Self::StoreAway => "store_unavailable",
-            Self::ObjectStoreUnavailable => "object_store_unavailable",
-            Self::Unconfirmed => "store_failed",
-            Self::UpgradeUnfinished(_) => "upgrade_unfinished",
-            Self::Failed => "internal",
-        }
+            Self::Problem(error) => return error.name_and_status(),
+            Self::Forbidden(_) => Code::Forbidden,
+            Self::Unauthorized(_) | Self::InvalidToken(_) => Code::Unauthorized,
+            Self::IssuerUnavailable(_) => Code::IssuerUnavailable,
+            Self::TooManyLogins(_) => Code::TooManyLogins,
+            Self::NoSuch(_) => Code::NotFound,
+            Self::Conflict(_) => Code::Conflict,
+            Self::Changed => Code::ContestChanged,
+            Self::InvalidId => Code::InvalidId,
+            Self::NoSubmission => Code::SubmissionNotFound,
+            Self::NoProblem => Code::ProblemNotFound,
+            Self::NoContest => Code::ContestNotFound,
+            Self::AlreadyJudged => Code::AlreadyJudged,
+            Self::TooManyTopics => Code::TooManyTopics,
+            Self::Behind => Code::ReplicaBehind,
+            Self::StoreAway => Code::StoreUnavailable,
+            Self::ObjectStoreUnavailable => Code::ObjectStoreUnavailable,
+            Self::Unconfirmed => Code::StoreFailed,
+            Self::UpgradeUnfinished(_) => Code::UpgradeUnfinished,
+            Self::Failed => Code::Internal,
+        };
+        (code.name(), code.status())
     }
 
     /// Returns the delay after which a retry may succeed.
@@ -117,7 +128,7 @@ impl Refusal {
     }
 
     pub fn invalid(sentence: impl Into<String>) -> Self {
-        drafts::Refusal::new(drafts::Code::InvalidRequest, sentence).into()
+        drafts::DraftError::new(Code::InvalidRequest, sentence).into()
     }
 
     pub(super) fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {

@@ -7,6 +7,7 @@ pub mod views;
 use std::time::Duration;
 
 use actors::admission::Receipt;
+use judging::codes::Code;
 use judging::drafts::SnippetBody;
 use judging::ids::SubmissionId;
 use judging::snippets::{File, MaxLimits};
@@ -51,10 +52,8 @@ impl SnippetDraft {
 }
 
 fn is_rate_limit(refusal: &Refusal) -> bool {
-    matches!(
-        refusal.code(),
-        "rate_limited" | "quota_minute" | "quota_day"
-    )
+    let limits = [Code::RateLimited, Code::QuotaMinute, Code::QuotaDay];
+    matches!(refusal, Refusal::NotNow(error) if limits.contains(&error.code))
 }
 
 impl Service {

@@ -83,7 +83,7 @@ pub struct WebhookRequest {
 
 impl WebhookRequest {
     /// Reads the field `webhook` of a submission or run.
-    pub fn read(fields: &mut Fields) -> Result<Option<Box<Self>>, drafts::Refusal> {
+    pub fn read(fields: &mut Fields) -> Result<Option<Box<Self>>, drafts::DraftError> {
         fields.value(
             &["webhook"],
             "an object with url, and optionally events (accepted, finished), fields and secret",

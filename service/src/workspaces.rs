@@ -9,8 +9,9 @@ pub mod views;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use actors::admission::{self, RefusalKind};
+use actors::admission;
 use futures_util::future::try_join_all;
+use judging::codes::Code;
 use uuid::Uuid;
 use workspaces::apps::Addresses;
 use workspaces::directory::{Directory, OrderError};
@@ -232,9 +233,8 @@ impl From<Refused> for Refusal {
     fn from(refused: Refused) -> Self {
         match refused {
             Refused::Never(why) => Self::invalid(why),
-            Refused::NotNow(message) => admission::Refusal {
-                code: "workspaces_unavailable",
-                kind: RefusalKind::Unavailable,
+            Refused::NotNow(message) => admission::AdmissionError {
+                code: Code::WorkspacesUnavailable,
                 message,
                 retry_after: Some(Duration::from_secs(5)),
             }

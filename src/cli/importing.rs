@@ -15,7 +15,7 @@ use formats::Converted;
 use indicatif::ProgressBar;
 use judging::packages::{self, ProblemPackage};
 
-use super::plain::{PlainArgs, Refusal, blocking};
+use super::plain::{OpenError, PlainArgs, blocking};
 use super::table::plain;
 
 /// The size to which the cache of built tests is reduced.
@@ -53,7 +53,7 @@ impl Importer {
         env: &Environment,
         root: &Path,
         converted: &Converted,
-    ) -> Result<(ProblemPackage, BuildReport), Refusal> {
+    ) -> Result<(ProblemPackage, BuildReport), OpenError> {
         let name = root.file_name().unwrap_or_default().to_string_lossy();
         let display = Display::new(self.is_quiet);
         let request = BuildRequest {
@@ -64,7 +64,7 @@ impl Importer {
             progress: &|progress| display.show(&name, &progress),
         };
         let built = build_tests_with_cache(env, request, &self.cache).await;
-        let mut report = built.map_err(|failure| Refusal {
+        let mut report = built.map_err(|failure| OpenError {
             code: match failure {
                 BuildFailure::Problem(_) => "package_build",
                 BuildFailure::Unavailable(_) => "package_unsupported",

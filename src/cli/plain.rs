@@ -83,12 +83,12 @@ pub(super) enum Validating {
 
 /// The reason why a problem cannot be opened.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct OpenError {
     pub(super) code: &'static str,
     pub(super) message: String,
 }
 
-impl From<PackageError> for Refusal {
+impl From<PackageError> for OpenError {
     fn from(error: PackageError) -> Self {
         refusal(error.code(), in_full(&error))
     }
@@ -105,7 +105,7 @@ pub(super) struct Located {
 
 impl Opening {
     /// Returns the package for `problem`, which is written below `scratch` if necessary. Blocks.
-    pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, Refusal> {
+    pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, OpenError> {
         refuse_fps(problem)?;
         let is_packed = problem.is_file() && archives::is_archive(problem);
         let (dir, linked) = if is_packed {
@@ -144,7 +144,7 @@ impl Opening {
         })
     }
 
-    fn import(&self, dir: &Path, linked: &[PathBuf], scratch: &Path) -> Result<Located, Refusal> {
+    fn import(&self, dir: &Path, linked: &[PathBuf], scratch: &Path) -> Result<Located, OpenError> {
         let name = name_of(dir);
         if self.args.sets_rules() {
             let message =
@@ -177,7 +177,12 @@ impl Opening {
         })
     }
 
-    fn convert(&self, dir: &Path, linked: &[PathBuf], scratch: &Path) -> Result<PathBuf, Refusal> {
+    fn convert(
+        &self,
+        dir: &Path,
+        linked: &[PathBuf],
+        scratch: &Path,
+    ) -> Result<PathBuf, OpenError> {
         let root = scratch.join("plain").join(name_of(dir));
         let options = Options {
             memory_bytes: self.args.memory_limit,
@@ -191,7 +196,7 @@ impl Opening {
         Ok(root)
     }
 
-    fn add_solutions(&self, root: &Path) -> Result<(), Refusal> {
+    fn add_solutions(&self, root: &Path) -> Result<(), OpenError> {
         for solution in &self.solutions {
             add_solution(root, solution).map_err(|error| {
                 let message = format!("failed to add {}: {error}", solution.display());
@@ -229,7 +234,7 @@ impl PlainArgs {
 }
 
 /// Refuses options for a package that has its own settings.
-pub(super) fn only_for_plain_folders(problem: &Path) -> Refusal {
+pub(super) fn only_for_plain_folders(problem: &Path) -> OpenError {
     let message = format!(
         "{} is a package with its own settings: omit the options for plain folders",
         problem.display()
@@ -239,14 +244,14 @@ pub(super) fn only_for_plain_folders(problem: &Path) -> Refusal {
 
 /// Runs `work` on a blocking thread. A panic in it refuses only this problem.
 pub(super) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
-) -> Result<T, Refusal> {
+    work: impl FnOnce() -> Result<T, OpenError> + Send + 'static,
+) -> Result<T, OpenError> {
     let joined = tokio::task::spawn_blocking(work).await;
     joined.map_err(|panic| refusal("package_unreadable", panic.to_string()))?
 }
 
 /// Refuses an FPS export, which is a single XML file.
-pub(super) fn refuse_fps(problem: &Path) -> Result<(), Refusal> {
+pub(super) fn refuse_fps(problem: &Path) -> Result<(), OpenError> {
     let mut start = Vec::new();
     if problem.is_file() {
         // A file that cannot be read is reported when it is opened as a problem.
@@ -277,8 +282,8 @@ fn add_solution(root: &Path, solution: &Path) -> std::io::Result<()> {
     std::io::copy(&mut source, &mut fs::File::create_new(accepted.join(name))?).map(drop)
 }
 
-fn refusal(code: &'static str, message: String) -> Refusal {
-    Refusal { code, message }
+fn refusal(code: &'static str, message: String) -> OpenError {
+    OpenError { code, message }
 }
 
 fn build_time_limit(text: &str) -> Result<Duration, String> {

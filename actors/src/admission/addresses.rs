@@ -7,11 +7,12 @@ use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::Instant;
 
+use judging::codes::Code;
 use parking_lot::Mutex;
 
 use super::limit_status::LimitStatus;
 use super::marks::Mark;
-use super::refusal::Refusal;
+use super::refusal::AdmissionError;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// The token buckets of all IP addresses.
@@ -33,7 +34,7 @@ impl AddressLimiter {
     }
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
-    pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<Refusal>) {
+    pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<AdmissionError>) {
         let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
         let mut buckets = self.buckets.lock();
         let bucket = buckets.entry(place).or_default();
@@ -44,7 +45,8 @@ impl AddressLimiter {
         let limit_status = bucket.limit_status("address", &self.limits, now);
         drop(buckets);
         let sentence = "Too many requests come from your address; sign in, or wait.";
-        let refusal = wait.map(|wait| Refusal::too_many("rate_limited_address", sentence, wait));
+        let refusal =
+            wait.map(|wait| AdmissionError::temporary(Code::RateLimitedAddress, sentence, wait));
         (
             limit_status,
             refusal.inspect(|refusal| refusal.count("none")),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use judging::codes::Code;
 use judging::submissions::{Priority, Submission};
 
 use super::client::{Client, Rule};
@@ -11,7 +12,7 @@ use super::config::AdmissionConfig;
 use super::fairness::{goes_direct, user_goes_direct};
 use super::load::{Load, Whose};
 use super::marks::Mark;
-use super::refusal::Refusal;
+use super::refusal::AdmissionError;
 use super::shedding::{Shedding, Waiting};
 use crate::breaker::Breaker;
 
@@ -58,7 +59,7 @@ impl Checks {
         &mut self,
         config: &AdmissionConfig,
         asking: &AdmissionRequest<'_>,
-    ) -> Result<Admitted, Refusal> {
+    ) -> Result<Admitted, AdmissionError> {
         let AdmissionRequest {
             submission,
             client,
@@ -67,8 +68,8 @@ impl Checks {
             at,
         } = asking;
         let waiting = self.load.waiting(limits.tenant);
-        let mut first: Option<Refusal> = None;
-        let mut note = |refusal: Option<Refusal>| {
+        let mut first: Option<AdmissionError> = None;
+        let mut note = |refusal: Option<AdmissionError>| {
             if let Some(refusal) = refusal {
                 let wait = refusal.retry_after;
                 let first = first.get_or_insert(refusal);
@@ -148,16 +149,16 @@ impl Checks {
         if self.has_broker { "broker" } else { "store" }
     }
 
-    pub(super) fn check_log(&self, now: Duration) -> Option<Refusal> {
+    pub(super) fn check_log(&self, now: Duration) -> Option<AdmissionError> {
         let wait = self.breaker.as_ref().and_then(|breaker| breaker.wait(now));
         let mut refusal = match (&self.held, wait) {
             (None, None) => return None,
-            (Some(reason), _) => Refusal::without_broker(reason),
-            (None, Some(_)) if self.has_broker => Refusal::without_broker(
+            (Some(reason), _) => AdmissionError::without_broker(reason),
+            (None, Some(_)) if self.has_broker => AdmissionError::without_broker(
                 "recent submissions could not be stored in RabbitMQ; retry later",
             ),
-            (None, Some(wait)) => Refusal::unavailable(
-                "store_unavailable",
+            (None, Some(wait)) => AdmissionError::temporary(
+                Code::StoreUnavailable,
                 "Submissions cannot be accepted because the store is failing; retry later.",
                 wait,
             ),
@@ -171,7 +172,7 @@ impl Checks {
         config: &AdmissionConfig,
         priority: Priority,
         waiting: Waiting,
-    ) -> Option<Refusal> {
+    ) -> Option<AdmissionError> {
         let marks = &config.shedding;
         self.shedding.follow(marks, waiting.total);
         self.shedding.refuses(marks, priority, waiting).then(|| {
@@ -186,15 +187,15 @@ impl Checks {
                     .time_for(waiting.total - marks.high_water * 2 + 1),
             };
             let wait = wait.unwrap_or(UNMEASURED).max(Duration::from_secs(1));
-            Refusal::unavailable(
-                "overloaded",
+            AdmissionError::temporary(
+                Code::Overloaded,
                 "Too many submissions are queued; retry later.",
                 wait,
             )
         })
     }
 
-    fn check_wait(&self, config: &AdmissionConfig, tenant: Mark) -> Option<Refusal> {
+    fn check_wait(&self, config: &AdmissionConfig, tenant: Mark) -> Option<AdmissionError> {
         let bound = Duration::from_secs_f64(config.run_wait_seconds.clamp(0.0, 86_400.0));
         let expected = self.load.drain().time_for(self.load.ahead_of_run(tenant))?;
         let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
@@ -202,11 +203,15 @@ impl Checks {
         let message = format!(
             "The expected wait is {seconds} s, which exceeds the limit for runs; retry later."
         );
-        Some(Refusal::unavailable("wait_too_long", message, excess))
+        Some(AdmissionError::temporary(
+            Code::WaitTooLong,
+            message,
+            excess,
+        ))
     }
 }
 
-fn without_pools(wait: Duration) -> Refusal {
+fn without_pools(wait: Duration) -> AdmissionError {
     let sentence = "The sandboxes for this submission are failing; retry later.";
-    Refusal::unavailable("wall_unavailable", sentence, wait)
+    AdmissionError::temporary(Code::WallUnavailable, sentence, wait)
 }

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use judging::codes::Code;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 
 use super::client::Client;
@@ -14,7 +15,7 @@ use super::config::AdmissionConfig;
 use super::limit_status::LimitStatus;
 use super::marks::{ByMark, Mark};
 use super::quota::{QuotaLimits, QuotaLog, QuotaWindow};
-use super::refusal::Refusal;
+use super::refusal::AdmissionError;
 use super::token_bucket::{BucketLimits, TokenBucket};
 
 /// How long an idle client stays in the table.
@@ -87,14 +88,14 @@ pub(super) fn beyond(
     limits: &QuotaLimits,
     wall: Timestamp,
     what: &str,
-) -> Option<Refusal> {
+) -> Option<AdmissionError> {
     let (wait, window) = log.wait(limits, wall)?;
     let (code, many, time) = match window {
-        QuotaWindow::Minute => ("quota_minute", limits.per_minute, "minute"),
-        QuotaWindow::Day => ("quota_day", limits.per_day, "day"),
+        QuotaWindow::Minute => (Code::QuotaMinute, limits.per_minute, "minute"),
+        QuotaWindow::Day => (Code::QuotaDay, limits.per_day, "day"),
     };
     let message = format!("Your quota is {many} {what} per {time}.");
-    Some(Refusal::too_many(code, message, wait))
+    Some(AdmissionError::temporary(code, message, wait))
 }
 
 impl Clients {
@@ -147,31 +148,33 @@ impl Clients {
     }
 
     /// Refuses the request if the client's bucket is empty.
-    pub(super) fn check_bucket(&self, limits: &Limits, now: Duration) -> Option<Refusal> {
+    pub(super) fn check_bucket(&self, limits: &Limits, now: Duration) -> Option<AdmissionError> {
         let (holder, limits) = limits.bucket?;
         let wait = self.known.get(&holder)?.bucket.wait(&limits, now)?;
-        Some(Refusal::too_many(
-            "rate_limited",
+        Some(AdmissionError::temporary(
+            Code::RateLimited,
             "You are submitting too fast.",
             wait,
         ))
     }
 
     /// Refuses the request if the user's quota is used up.
-    pub(super) fn check_quota(&self, limits: &Limits, wall: Timestamp) -> Option<Refusal> {
+    pub(super) fn check_quota(&self, limits: &Limits, wall: Timestamp) -> Option<AdmissionError> {
         let (user, limits) = limits.quota?;
         beyond(self.log(user)?, &limits, wall, "submissions")
     }
 
     /// Refuses a new client that needs an entry while the table is full.
-    pub(super) fn check_room(&self, limits: &Limits, most: usize) -> Option<Refusal> {
+    pub(super) fn check_room(&self, limits: &Limits, most: usize) -> Option<AdmissionError> {
         let is_stranger = |(holder, _)| !self.known.contains_key(&holder);
         let lacks = self.len() >= most && limits.bucket.is_some_and(is_stranger)
             || limits
                 .quota
                 .is_some_and(|(user, _)| self.log(user).is_none());
         let sentence = "Too many clients are active; retry later.";
-        lacks.then(|| Refusal::unavailable("too_many_clients", sentence, Duration::from_secs(5)))
+        lacks.then(|| {
+            AdmissionError::temporary(Code::TooManyClients, sentence, Duration::from_secs(5))
+        })
     }
 
     /// Takes a token and one unit of the quota. The checks must have passed.

@@ -25,7 +25,7 @@ use super::line::{self, Place};
 use super::load::Whose;
 use super::marks::Mark;
 use super::quota::DAY_MS;
-use super::refusal::Refusal;
+use super::refusal::AdmissionError;
 use crate::breaker::{Breaker, BreakerState};
 
 /// How long queue positions are cached, per waiting submission. This is a few hundred times the
@@ -118,8 +118,12 @@ impl AdmissionGate {
     /// that definitely failed.
     ///
     /// # Errors
-    /// The [`Refusal`] for the client.
-    pub fn check(&self, submission: &Submission, client: &Client) -> Result<Admitted, Refusal> {
+    /// The [`AdmissionError`] for the client.
+    pub fn check(
+        &self,
+        submission: &Submission,
+        client: &Client,
+    ) -> Result<Admitted, AdmissionError> {
         let limits = Limits::of(&self.config, &submission.tenant, &submission.user, client);
         let at = self.moment(&limits);
         if let Some((user, quota)) = limits.quota {
@@ -150,7 +154,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         user: &UserId,
         client: &Client,
         earlier: &[Timestamp],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), AdmissionError> {
         let mut limits = Limits::of(&self.config, tenant, user, client);
         let (at, quota) = (self.moment(&limits), limits.quota.take());
         let id = |number: usize| SubmissionId(uuid::Uuid::from_u128(number as u128));

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use judging::codes::Code;
 use judging::events::Event;
 use judging::ids::{SubmissionId, TenantId};
 use judging::submissions::Submission;
@@ -13,7 +14,7 @@ use store::{Known, Store, StoreError, content_of};
 use super::checks::Admitted;
 use super::client::Client;
 use super::gate::{AdmissionGate, Outcome, Ticket};
-use super::refusal::{Refusal, RefusalKind};
+use super::refusal::AdmissionError;
 
 /// Confirms that a submission is durable and will get exactly one verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,20 +54,20 @@ impl Reception {
     /// Accepts a validated submission. Resolves when it is durable.
     ///
     /// # Errors
-    /// The [`Refusal`] for the client. After `store_timeout` and `store_failed` the submission may
+    /// The reason for the client. After `store_timeout` and `store_failed` the submission may
     /// have been stored, so the client should retry with the same idempotency key.
     pub async fn accept(
         &self,
         submission: Box<Submission>,
         client: &Client,
-    ) -> Result<Receipt, Refusal> {
+    ) -> Result<Receipt, AdmissionError> {
         if let Some(earlier) = self.earlier(&submission)? {
             return Ok(earlier);
         }
         if !self.store.has_room() {
             let message = "The disk of this server is almost full; submissions are refused until space is freed.";
             let again = Duration::from_secs(30);
-            return Err(Refusal::unavailable("store_full", message, again));
+            return Err(AdmissionError::temporary(Code::StoreFull, message, again));
         }
         let once = submission
             .idempotency_key
@@ -95,9 +96,9 @@ impl Reception {
     /// Returns the receipt of the earlier submission that this one repeats, or `None` if it is new.
     ///
     /// # Errors
-    /// The [`Refusal`] if the idempotency key was used for different content, or the store cannot
+    /// Fails if the idempotency key was used for different content, or the store cannot
     /// be read.
-    pub fn earlier(&self, submission: &Submission) -> Result<Option<Receipt>, Refusal> {
+    pub fn earlier(&self, submission: &Submission) -> Result<Option<Receipt>, AdmissionError> {
         let Some(key) = &submission.idempotency_key else {
             return Ok(None);
         };
@@ -112,7 +113,7 @@ impl Reception {
         admitted: Admitted,
         ticket: &Ticket,
         client: &Client,
-    ) -> Result<u64, Refusal> {
+    ) -> Result<u64, AdmissionError> {
         let max_wait = Duration::from_secs(self.gate.config().store_timeout_seconds);
         let appended = if admitted.deferred {
             self.log.append_deferred(submission)
@@ -127,8 +128,8 @@ impl Reception {
             Ok(Err(LogError::Busy)) => {
                 self.gate.cancel(ticket, client);
                 let message = "The store is busy; try again in a moment.";
-                Err(Refusal::unavailable(
-                    "store_busy",
+                Err(AdmissionError::temporary(
+                    Code::StoreBusy,
                     message,
                     Duration::from_secs(1),
                 ))
@@ -137,8 +138,8 @@ impl Reception {
                 tracing::error!(submission = %ticket.submission, reason, "failed to store a submission");
                 self.gate.report(Outcome::Failed);
                 let message = "The store failed; the submission may or may not have been stored.";
-                Err(Refusal::unavailable(
-                    "store_failed",
+                Err(AdmissionError::temporary(
+                    Code::StoreFailed,
                     message,
                     Duration::from_secs(1),
                 ))
@@ -148,8 +149,8 @@ impl Reception {
                 self.gate.report(Outcome::Failed);
                 let message =
                     "The store timed out; the submission may or may not have been stored.";
-                Err(Refusal::unavailable(
-                    "store_timeout",
+                Err(AdmissionError::temporary(
+                    Code::StoreTimeout,
                     message,
                     Duration::from_secs(5),
                 ))
@@ -157,11 +158,11 @@ impl Reception {
         }
     }
 
-    fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, Refusal> {
+    fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, AdmissionError> {
         self.store.known(tenant, key).map_err(|error: StoreError| {
             tracing::error!(%error, "failed to read an idempotency key");
             let message = "The store cannot be read; retry later.";
-            Refusal::unavailable("store_unavailable", message, Duration::from_secs(1))
+            AdmissionError::temporary(Code::StoreUnavailable, message, Duration::from_secs(1))
         })
     }
 }
@@ -170,7 +171,7 @@ fn repeated(
     known: Known,
     content: judging::ids::ContentHash,
     own: SubmissionId,
-) -> Result<Receipt, Refusal> {
+) -> Result<Receipt, AdmissionError> {
     if known.content == content {
         let repeated = known.submission != own;
         return Ok(Receipt {
@@ -180,10 +181,9 @@ fn repeated(
         });
     }
     let message = "This idempotency key was used for another submission.";
-    Err(Refusal::new(
-        "idempotency_conflict",
-        RefusalKind::Conflict,
-        message,
-        None,
-    ))
+    Err(AdmissionError {
+        code: Code::IdempotencyConflict,
+        message: message.to_owned(),
+        retry_after: None,
+    })
 }

@@ -64,7 +64,7 @@ impl House {
         }
     }
 
-    async fn accept(&self, n: u64, user: &str, client: &Client) -> Result<Receipt, Refusal> {
+    async fn accept(&self, n: u64, user: &str, client: &Client) -> Result<Receipt, AdmissionError> {
         self.reception.accept(self.by(n, user).into(), client).await
     }
 }
@@ -83,8 +83,8 @@ async fn a_flood_is_limited_honestly_and_others_pass() {
         .await
         .expect_err("it is refused");
     assert_eq!(
-        (refusal.code, refusal.kind),
-        ("rate_limited", RefusalKind::TooManyRequests)
+        (refusal.code.name(), refusal.code.status()),
+        ("rate_limited", 429)
     );
     assert_eq!(refusal.retry_after, Some(Duration::from_millis(500)));
     house
@@ -112,7 +112,7 @@ async fn known_clients_go_on_when_the_table_is_full() {
             .reception
             .gate()
             .check(&house.by(numbers.next().unwrap(), user), client);
-        asked.map_or_else(|refusal| refusal.code, |_| "")
+        asked.map_or_else(|refusal| refusal.code.name(), |_| "")
     };
     let usual = Client::default();
     assert_eq!(
@@ -136,7 +136,7 @@ async fn a_broker_that_loses_submissions_is_left_alone_until_a_probe_comes_back(
     (0..5).for_each(|_| gate.report(Outcome::Failed));
     let ask = |n| gate.check(&house.by(n, "user"), &free());
     let refusal = ask(0).unwrap_err();
-    assert_eq!(refusal.code, "broker_unavailable");
+    assert_eq!(refusal.code.name(), "broker_unavailable");
     house.clock.advance(refusal.retry_after.unwrap());
     assert!(ask(1).is_ok() && ask(2).is_err());
     gate.report(Outcome::Succeeded);
@@ -162,7 +162,7 @@ async fn the_quota_is_counted_from_the_store_after_a_restart() {
         .await
         .expect_err("it is refused");
     assert_eq!(
-        (refusal.code, refusal.retry_after),
+        (refusal.code.name(), refusal.retry_after),
         ("quota_minute", Some(Duration::from_secs(55)))
     );
     let clock: Arc<dyn Clock> = Arc::clone(&house.clock) as _;
@@ -171,7 +171,7 @@ async fn the_quota_is_counted_from_the_store_after_a_restart() {
         .check(&house.by(6, "eager"), &client)
         .expect_err("a fresh gate knows it too");
     assert_eq!(
-        (refusal.code, refusal.retry_after),
+        (refusal.code.name(), refusal.retry_after),
         ("quota_minute", Some(Duration::from_secs(55)))
     );
     assert!(
@@ -235,8 +235,8 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
         .await
         .expect_err("it is refused");
     assert_eq!(
-        (conflict.code, conflict.kind),
-        ("idempotency_conflict", RefusalKind::Conflict)
+        (conflict.code.name(), conflict.code.status()),
+        ("idempotency_conflict", 409)
     );
     assert_eq!(house.store.log().last_seq(), 1);
 }
@@ -293,8 +293,8 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
         .await
         .expect_err("it is shed");
     assert_eq!(
-        (refusal.code, refusal.kind),
-        ("overloaded", RefusalKind::Unavailable)
+        (refusal.code.name(), refusal.code.status()),
+        ("overloaded", 503)
     );
     assert!(refusal.retry_after.is_some());
     of(22, "victim", Priority::Normal)
@@ -351,7 +351,7 @@ async fn a_run_is_refused_when_its_wait_is_longer_than_it_is_worth() {
         .accept(21, "user", &run)
         .await
         .expect_err("16 wait, one per second");
-    assert_eq!(refusal.code, "wait_too_long");
+    assert_eq!(refusal.code.name(), "wait_too_long");
     let seconds = refusal.retry_after.expect("it is known").as_secs_f64();
     assert!((10.0..13.0).contains(&seconds), "{seconds}");
     house
@@ -370,7 +370,7 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
             .accept(n, "user", &free())
             .await
             .expect_err("the store fails");
-        assert_eq!(refusal.code, "store_failed");
+        assert_eq!(refusal.code.name(), "store_failed");
         if n == 2 {
             // The store thread gives up after more than three panics in five seconds, so the other
             // failures are reported directly.
@@ -388,7 +388,7 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
         .await
         .expect_err("the breaker is open");
     assert_eq!(
-        (refusal.code, refusal.retry_after),
+        (refusal.code.name(), refusal.retry_after),
         ("store_unavailable", Some(Duration::from_secs(30)))
     );
     house.clock.advance(Duration::from_secs(30));

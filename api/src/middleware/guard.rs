@@ -16,7 +16,7 @@ use actix_web::middleware::Next;
 use futures_util::FutureExt;
 
 use super::connections::{InFlight, ResponseBody};
-use crate::error::{ApiError, Code};
+use crate::error::{ApiError, Code, code_of_status};
 
 /// The header with the request id, in requests and responses.
 pub(crate) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -146,10 +146,10 @@ fn normalise_error<B: MessageBody + 'static>(
     let error = match response.response().error() {
         Some(error) => match error.as_error::<ApiError>() {
             Some(error) => error.clone(),
-            None => ApiError::new(Code::of_status(status), error.to_string()),
+            None => ApiError::new(code_of_status(status), error.to_string()),
         },
         None => ApiError::new(
-            Code::of_status(status),
+            code_of_status(status),
             status
                 .canonical_reason()
                 .unwrap_or("refused")

@@ -28,7 +28,8 @@ mod settling;
 mod waiting;
 
 pub use incoming::{HeaderValue, Incoming, IntakeBounds, Producer};
-pub use problem::{Code, Problem};
+pub use judging::codes::Code;
+pub use problem::Problem;
 pub use reply::{Outcome, Reply, accepted, rejected};
 pub use request::{SubmissionRequest, Work, address, read};
 

@@ -2,7 +2,7 @@
 //! later whether the problem and the language exist.
 
 use judging::drafts::{
-    Body, Bounds, Fields, Names, Refusal, SnippetBody, prefers_strict, unknown_field_warnings,
+    Body, Bounds, DraftError, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings,
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Priority, USER_NAME_RULE, is_user_name};
@@ -32,7 +32,7 @@ pub enum Work {
 }
 
 impl Work {
-    fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, Refusal> {
+    fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, DraftError> {
         if is_run {
             return Ok(Self::Run(Box::new(fields.snippet(bounds.run_limits)?)));
         }

@@ -51,11 +51,11 @@ impl Shared {
                         Code::Overloaded,
                         "the queue is full; send the message again later",
                     );
-                    Settled::Refuse(Refusal::of(request, problem))
+                    Settled::Refuse(Rejection::of(request, problem))
                 }
                 settled => settled,
             },
-            Err(problem) => Settled::Refuse(Refusal {
+            Err(problem) => Settled::Refuse(Rejection {
                 problem,
                 to: super::address(&incoming, &self.bounds),
                 message_id: incoming.message_id.clone(),
@@ -93,7 +93,7 @@ impl Shared {
             if is_late && !self.acceptor.knows(request) {
                 let problem =
                     Problem::new(Code::Expired, "the message expired before it was accepted");
-                return Settled::Refuse(Refusal::of(request.clone(), problem));
+                return Settled::Refuse(Rejection::of(request.clone(), problem));
             }
             match self.acceptor.accept(request.clone()).await {
                 Ok(accepted) => {
@@ -102,7 +102,7 @@ impl Shared {
                     return Settled::Done(if repeated { "repeated" } else { "accepted" });
                 }
                 Err(Refused::Never(problem)) => {
-                    return Settled::Refuse(Refusal::of(request.clone(), problem));
+                    return Settled::Refuse(Rejection::of(request.clone(), problem));
                 }
                 Err(Refused::Later { retry_after }) => {
                     let again = Instant::now()
@@ -146,7 +146,7 @@ impl Shared {
         &self,
         delivery: &Delivery,
         incoming: &Incoming,
-        refusal: Refusal,
+        refusal: Rejection,
         until: Instant,
     ) -> Settled {
         let code = refusal.problem.code;
@@ -197,19 +197,19 @@ enum Settled {
     /// Acknowledge it.
     Done(&'static str),
     /// Park it, then acknowledge it.
-    Refuse(Refusal),
+    Refuse(Rejection),
     /// Requeue it.
     Requeue,
 }
 
 /// The reason for a rejection, and the reply address.
-struct Refusal {
+struct Rejection {
     problem: Problem,
     to: Option<ReplyTo>,
     message_id: Option<String>,
 }
 
-impl Refusal {
+impl Rejection {
     fn of(request: SubmissionRequest, problem: Problem) -> Self {
         Self {
             problem,

@@ -45,7 +45,7 @@ pub(super) struct Fetch {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Refusal {
+struct ErrorBody {
     code: String,
     message: String,
 }
@@ -131,7 +131,7 @@ fn refused(status: u16, mut response: Response<Body>) -> Failure {
     let reader = response.body_mut().as_reader();
     let read = reader.take(REFUSAL).read_to_end(&mut text);
     let refusal = read.map(|_| serde_json::from_slice(&text).unwrap_or_default());
-    let Refusal { code, message } = refusal.unwrap_or_default();
+    let ErrorBody { code, message } = refusal.unwrap_or_default();
     match status {
         404 if code == "not_found" => Failure::NotThere,
         401 => Failure::Gateway("refused the secret of the cluster".to_owned()),

@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 
-use judging::drafts::{Code, Refusal};
+use judging::codes::Code;
+use judging::drafts::DraftError;
 use judging::submissions::SourceFile;
 use judging::zips::{self, Entry, ReadError};
 
@@ -13,7 +14,7 @@ const MAX_ENTRIES: usize = 1000;
 ///
 /// # Errors
 /// Fails if the archive is damaged, or unpacks to more than `max_bytes`.
-pub fn unpack_sources(content: &[u8], max_bytes: usize) -> Result<Vec<SourceFile>, Refusal> {
+pub fn unpack_sources(content: &[u8], max_bytes: usize) -> Result<Vec<SourceFile>, DraftError> {
     let files = zips::read_files(
         content,
         MAX_ENTRIES,
@@ -24,7 +25,7 @@ pub fn unpack_sources(content: &[u8], max_bytes: usize) -> Result<Vec<SourceFile
         ReadError::TooManyEntries => unreadable(format!("it has more than {MAX_ENTRIES} entries")),
         ReadError::TooLarge => {
             let message = format!("the sources have more than {max_bytes} bytes");
-            Refusal::new(Code::SourceTooLarge, message)
+            DraftError::new(Code::SourceTooLarge, message)
         }
         ReadError::Invalid(reason) => unreadable(reason),
     })?;
@@ -35,8 +36,8 @@ pub fn unpack_sources(content: &[u8], max_bytes: usize) -> Result<Vec<SourceFile
     Ok(sources.collect())
 }
 
-fn unreadable(reason: impl Display) -> Refusal {
-    Refusal::new(
+fn unreadable(reason: impl Display) -> DraftError {
+    DraftError::new(
         Code::InvalidSource,
         format!("the zip archive cannot be read: {reason}"),
     )

@@ -8,7 +8,8 @@ mod snippet;
 pub use self::snippet::SnippetBody;
 use serde_json::Value;
 
-use super::{Code, FileDraft, Refusal, Source};
+use super::{DraftError, FileDraft, Source};
+use crate::codes::Code;
 use crate::ids::{ContestId, ProblemId, TeamId};
 use crate::submissions::Priority;
 
@@ -81,11 +82,11 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`] if the body is not an object.
-    pub fn of(body: Value, names: Names) -> Result<Self, Refusal> {
+    pub fn of(body: Value, names: Names) -> Result<Self, DraftError> {
         Self::within(body, String::new(), names)
     }
 
-    fn within(value: Value, at: String, names: Names) -> Result<Self, Refusal> {
+    fn within(value: Value, at: String, names: Names) -> Result<Self, DraftError> {
         match value {
             Value::Object(map) => Ok(Self {
                 unread: map.into_iter().collect(),
@@ -93,7 +94,7 @@ impl Fields {
                 names,
                 unread_below: Vec::new(),
             }),
-            _ => Err(Refusal::new(Code::InvalidRequest, "this should be an object").at(at)),
+            _ => Err(DraftError::new(Code::InvalidRequest, "this should be an object").at(at)),
         }
     }
 
@@ -101,7 +102,7 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
-    pub fn body(&mut self) -> Result<Body, Refusal> {
+    pub fn body(&mut self) -> Result<Body, DraftError> {
         let entry = self.entry()?;
         let samples_only = self.value(&["samplesOnly", "samples_only"], "true or false")?;
         let samples_only = samples_only.unwrap_or(false);
@@ -142,7 +143,7 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`] if the field has another type.
-    pub fn text(&mut self, field: &str) -> Result<Option<String>, Refusal> {
+    pub fn text(&mut self, field: &str) -> Result<Option<String>, DraftError> {
         match self.take(field) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text)),
@@ -158,7 +159,7 @@ impl Fields {
         &mut self,
         spellings: &[&str],
         should: &str,
-    ) -> Result<Option<T>, Refusal> {
+    ) -> Result<Option<T>, DraftError> {
         let found = spellings
             .iter()
             .find_map(|field| Some((field, self.take(field).filter(|it| !it.is_null())?)));
@@ -174,12 +175,12 @@ impl Fields {
         Some(self.unread.remove(at).1)
     }
 
-    fn invalid(&self, field: &str, sentence: impl Into<String>) -> Refusal {
-        Refusal::new(Code::InvalidRequest, sentence).at(format!("{}/{field}", self.at))
+    fn invalid(&self, field: &str, sentence: impl Into<String>) -> DraftError {
+        DraftError::new(Code::InvalidRequest, sentence).at(format!("{}/{field}", self.at))
     }
 
     /// Reads a name, using the first of `spellings` that is present.
-    fn name(&mut self, spellings: &[&str]) -> Result<Option<String>, Refusal> {
+    fn name(&mut self, spellings: &[&str]) -> Result<Option<String>, DraftError> {
         for field in spellings {
             let Some(name) = self.text(field)? else {
                 continue;
@@ -195,12 +196,12 @@ impl Fields {
         Ok(None)
     }
 
-    fn needed(&mut self, spellings: &[&str]) -> Result<String, Refusal> {
+    fn needed(&mut self, spellings: &[&str]) -> Result<String, DraftError> {
         let (name, field) = (self.name(spellings)?, spellings[0]);
         name.ok_or_else(|| self.invalid(field, format!("{field} is missing")))
     }
 
-    fn entry(&mut self) -> Result<Option<(ContestId, TeamId)>, Refusal> {
+    fn entry(&mut self) -> Result<Option<(ContestId, TeamId)>, DraftError> {
         let contest = self.name(&["contest", "contestId", "contest_id"])?;
         match (contest, self.name(&["team", "teamId", "team_id"])?) {
             (None, None) => Ok(None),
@@ -212,7 +213,7 @@ impl Fields {
         }
     }
 
-    fn priority(&mut self) -> Result<Option<Priority>, Refusal> {
+    fn priority(&mut self) -> Result<Option<Priority>, DraftError> {
         match self.text("priority")?.as_deref() {
             None => Ok(None),
             Some("high") => Ok(Some(Priority::High)),
@@ -222,7 +223,7 @@ impl Fields {
         }
     }
 
-    fn source(&mut self) -> Result<Source, Refusal> {
+    fn source(&mut self) -> Result<Source, DraftError> {
         let source = self.text("source")?;
         let files = match self.take("files") {
             None | Some(Value::Null) => None,
@@ -241,7 +242,7 @@ impl Fields {
         Source::read(source, files)
     }
 
-    fn file(&mut self) -> Result<FileDraft, Refusal> {
+    fn file(&mut self) -> Result<FileDraft, DraftError> {
         Ok(FileDraft {
             name: self.needed(&["name"])?,
             content: self.text("content")?,

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::files::check_path;
 use super::{MOST_OUTPUT_BYTES, Snippet};
-use crate::drafts::{Code, Refusal};
+use crate::codes::Code;
+use crate::drafts::DraftError;
 
 /// The maximum wall-clock time of all runs of one snippet. The broker requeues a job that is held
 /// for half an hour.
@@ -25,10 +26,10 @@ pub struct MaxLimits {
     pub memory_bytes: u64,
 }
 
-fn must(holds: bool, sentence: std::fmt::Arguments<'_>) -> Result<(), Refusal> {
+fn must(holds: bool, sentence: std::fmt::Arguments<'_>) -> Result<(), DraftError> {
     holds
         .then_some(())
-        .ok_or_else(|| Refusal::new(Code::InvalidRequest, sentence.to_string()))
+        .ok_or_else(|| DraftError::new(Code::InvalidRequest, sentence.to_string()))
 }
 
 impl Snippet {
@@ -55,7 +56,7 @@ impl Snippet {
     ///
     /// # Errors
     /// Returns the first violation.
-    pub fn check(&self, most: MaxLimits) -> Result<(), Refusal> {
+    pub fn check(&self, most: MaxLimits) -> Result<(), DraftError> {
         let limits = &self.limits;
         let is_sound = |time: Duration| !time.is_zero() && time <= most.time;
         must(

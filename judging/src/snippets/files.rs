@@ -7,7 +7,8 @@ use std::io::{Cursor, Read};
 use serde::{Deserialize, Serialize};
 
 use super::Snippet;
-use crate::drafts::{Code, Refusal};
+use crate::codes::Code;
+use crate::drafts::DraftError;
 use crate::zips::{self, OpenError};
 
 /// The maximum total size of the unpacked files.
@@ -61,7 +62,7 @@ pub fn plain_path(path: &str) -> String {
 }
 
 /// Rejects a path that could escape the working directory.
-pub fn check_path(path: &str) -> Result<(), Refusal> {
+pub fn check_path(path: &str) -> Result<(), DraftError> {
     let is_odd = |part| ["", ".", ".."].contains(&part);
     if path.len() > 255
         || path.contains(char::is_control)
@@ -76,22 +77,22 @@ pub fn check_path(path: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn bad_name(path: &str, why: &str) -> Refusal {
-    Refusal::new(
+fn bad_name(path: &str, why: &str) -> DraftError {
+    DraftError::new(
         Code::InvalidFileName,
         format!("{:?} {why}", format!("{path:.64}")),
     )
 }
 
-fn too_large() -> Refusal {
-    Refusal::new(
+fn too_large() -> DraftError {
+    DraftError::new(
         Code::SourceTooLarge,
         format!("a run can have at most {MOST_FILES} files and {MOST_FILE_BYTES} bytes in total"),
     )
 }
 
-fn broken(error: impl std::fmt::Display) -> Refusal {
-    Refusal::new(
+fn broken(error: impl std::fmt::Display) -> DraftError {
+    DraftError::new(
         Code::InvalidSource,
         format!("the zip archive cannot be read: {error}"),
     )
@@ -102,7 +103,7 @@ impl Snippet {
     ///
     /// # Errors
     /// Fails if the archive is damaged.
-    pub fn extract(&mut self) -> Result<(), Refusal> {
+    pub fn extract(&mut self) -> Result<(), DraftError> {
         let (is_source, mut files) = (!self.files.iter().any(|file| file.is_source), Vec::new());
         self.each_entry(|path, bytes, entry| {
             let mut content = Vec::new();
@@ -125,14 +126,14 @@ impl Snippet {
         Ok(())
     }
 
-    pub(super) fn check_files(&self) -> Result<(), Refusal> {
+    pub(super) fn check_files(&self) -> Result<(), DraftError> {
         let mut paths: Vec<_> = self.files.iter().map(|file| file.path.clone()).collect();
         self.each_entry(|path, _, _| {
             paths.push(path);
             Ok(())
         })?;
         if paths.is_empty() {
-            return Err(Refusal::new(
+            return Err(DraftError::new(
                 Code::InvalidRequest,
                 "source is missing: send source or files",
             ));
@@ -156,8 +157,8 @@ impl Snippet {
     /// total size exceeds the limit.
     fn each_entry(
         &self,
-        mut visit: impl FnMut(String, u64, &mut dyn Read) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
+        mut visit: impl FnMut(String, u64, &mut dyn Read) -> Result<(), DraftError>,
+    ) -> Result<(), DraftError> {
         let own = self
             .files
             .iter()

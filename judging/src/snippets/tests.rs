@@ -5,7 +5,7 @@ use std::io::{Cursor, Write};
 use proptest::prelude::*;
 
 use super::*;
-use crate::drafts::Code;
+use crate::codes::Code;
 
 fn zipped(files: &[(&str, usize)]) -> Snippet {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));

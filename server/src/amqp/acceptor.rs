@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::admission::{Receipt, RefusalKind};
+use actors::admission::Receipt;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
 use cluster::intake::{Code, Problem, SubmissionRequest, Work};
 use cluster::messages::ReplyTo;
@@ -13,7 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
-use judging::drafts::{self, Body, Fields, Names, SnippetBody};
+use judging::drafts::{Body, Fields, Names, SnippetBody};
 use judging::ids::{SubmissionId, Timestamp};
 use serde_json::{Value, json};
 use supervision::clock::wall_now;
@@ -155,10 +155,12 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
     let age = u128::try_from(wall_now().0 - arrived_at.0);
     let is_news = age.is_ok_and(|age| age < UNKNOWN_PROBLEM_GRACE.as_millis());
     match refusal {
-        Refusal::Never(refusal) if !is_news || refusal.code != drafts::Code::UnknownProblem => {
+        Refusal::Never(refusal) if !is_news || refusal.code != Code::UnknownProblem => {
             Refused::Never(Problem::of(refusal, at))
         }
-        Refusal::NotNow(refusal) if refusal.kind == RefusalKind::Conflict => {
+        Refusal::NotNow(refusal)
+            if matches!(refusal.code, Code::IdConflict | Code::IdempotencyConflict) =>
+        {
             Refused::Never(Problem::new(Code::IdConflict, refusal.message))
         }
         Refusal::Forbidden(sentence) => {

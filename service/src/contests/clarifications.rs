@@ -378,20 +378,20 @@ fn problem(
     contest: &Contest,
     named: Option<String>,
 ) -> Result<Option<String>, Refusal> {
-    use contests::Refusal::{NotStarted, UnknownProblem};
+    use contests::EntryError::{NotStarted, UnknownProblem};
     let Some(named) = named.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
     if contest.phase(times::now()) == Phase::Before && !caller.is_staff_of(contest) {
-        return Err(drafts::Refusal::from(NotStarted).into());
+        return Err(drafts::DraftError::from(NotStarted).into());
     }
     let by_label = || contest.problems.iter().find(|it| it.label == named);
     let found = contest.listing(&named.as_str().into()).or_else(by_label);
-    let found = found.ok_or_else(|| drafts::Refusal::from(UnknownProblem))?;
+    let found = found.ok_or_else(|| drafts::DraftError::from(UnknownProblem))?;
     Ok(Some(found.id.to_string()))
 }
 
 fn known_team(contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
-    let unknown = || drafts::Refusal::from(contests::Refusal::UnknownTeam).into();
+    let unknown = || drafts::DraftError::from(contests::EntryError::UnknownTeam).into();
     contest.teams.get(team).map(drop).ok_or_else(unknown)
 }

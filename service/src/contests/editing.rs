@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use contests::records::{Write, writes};
 use contests::{Contest, ContestBody, Phase, TeamBody};
-use judging::drafts::{self, Code};
+use judging::codes::Code;
+use judging::drafts;
 use judging::ids::{ContestId, TeamId};
 use judging::records::CONTEST;
 use judging::tenants::OPERATOR;
@@ -206,7 +207,7 @@ impl Service {
             let exists = self.parts.problems.get(&id).is_some() || self.parts.problems.expects(&id);
             if !exists || !self.shows(caller, &id) {
                 let sentence = format!("problems[{index}].id: there is no problem {}", listed.id);
-                return Err(drafts::Refusal::new(Code::UnknownProblem, sentence).into());
+                return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
             }
             if listed
                 .id
@@ -240,7 +241,7 @@ impl Service {
                 None if old.is_some_and(|old| old.settings.languages.contains(name)) => {}
                 None => {
                     let sentence = format!("languages: there is no language {name:?}");
-                    return Err(drafts::Refusal::new(Code::UnknownLanguage, sentence).into());
+                    return Err(drafts::DraftError::new(Code::UnknownLanguage, sentence).into());
                 }
             }
         }

@@ -2,7 +2,8 @@
 
 use contests::records::team_write;
 use contests::{Contest, JURY_TEAM, Phase, Team};
-use judging::drafts::{self, Code};
+use judging::codes::Code;
+use judging::drafts;
 use judging::ids::ProblemId;
 use judging::records::CONTEST;
 use judging::submissions::Submission;
@@ -24,15 +25,15 @@ impl Service {
         let (Some(contest), Some(team)) = (&submission.contest, &submission.team) else {
             return self.may_practise(caller, submission);
         };
-        let contest = self
-            .visible_contest(caller, contest)
-            .map_err(|refusal| drafts::Refusal::new(Code::UnknownContest, refusal.to_string()))?;
+        let contest = self.visible_contest(caller, contest).map_err(|refusal| {
+            drafts::DraftError::new(Code::UnknownContest, refusal.to_string())
+        })?;
         let problem = &submission.problem;
         let is_jury = team.as_str() == JURY_TEAM;
         if !is_jury {
             caller.may_enter(&contest, team)?;
             let admitted = contest.admits(team, problem, submission.received_at);
-            admitted.map_err(drafts::Refusal::from)?;
+            admitted.map_err(drafts::DraftError::from)?;
             self.check_language(&contest, submission)?;
         } else if !caller.is_staff_of(&contest) {
             return Err(caller.may_not("submit as the jury"));
@@ -41,7 +42,7 @@ impl Service {
         let listed = contest.listing(problem);
         match listed.is_some_and(|it| self.resolve_for(&contest.tenant, &it.id) == *problem) {
             true => Ok(()),
-            false => Err(drafts::Refusal::from(contests::Refusal::UnknownProblem).into()),
+            false => Err(drafts::DraftError::from(contests::EntryError::UnknownProblem).into()),
         }
     }
 
@@ -184,7 +185,7 @@ impl Service {
             "this contest allows only these languages: {}",
             allowed.join(", ")
         );
-        Err(drafts::Refusal::new(Code::LanguageUnavailable, sentence)
+        Err(drafts::DraftError::new(Code::LanguageUnavailable, sentence)
             .at("/language")
             .into())
     }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use actors::problems::UploadError;
+use judging::codes::{Code, INVALID_PACKAGE_STATUS};
 use judging::definitions::DefinitionError;
 use judging::packages::archives::ArchiveError;
 
@@ -52,19 +53,21 @@ pub enum ProblemError {
 }
 
 impl ProblemError {
-    pub(crate) fn code(&self) -> &'static str {
-        match self {
-            Self::InvalidId(_) => "invalid_problem_id",
-            Self::Package { code, .. } => code,
-            Self::NoVersion => "version_not_found",
-            Self::NotUploaded => "problem_not_uploaded",
-            Self::InContest(_) | Self::Awaited(_) => "problem_in_use",
-            Self::OverQuota { .. } => "quota_disk",
-            Self::Changed => "problem_changed",
-            Self::Busy | Self::Exporting | Self::Arriving | Self::TooManyImports => "busy",
-            Self::ImportCancelled(_) => "import_cancelled",
-            Self::NoRoom | Self::ImportLost(_) => "import_failed",
-        }
+    /// Returns the error code's name and its HTTP status.
+    pub(crate) fn name_and_status(&self) -> (&'static str, u16) {
+        let code = match self {
+            Self::InvalidId(_) => Code::InvalidProblemId,
+            Self::Package { code, .. } => return (*code, INVALID_PACKAGE_STATUS),
+            Self::NoVersion => Code::VersionNotFound,
+            Self::NotUploaded => Code::ProblemNotUploaded,
+            Self::InContest(_) | Self::Awaited(_) => Code::ProblemInUse,
+            Self::OverQuota { .. } => Code::QuotaDisk,
+            Self::Changed => Code::ProblemChanged,
+            Self::Busy | Self::Exporting | Self::Arriving | Self::TooManyImports => Code::Busy,
+            Self::ImportCancelled(_) => Code::ImportCancelled,
+            Self::NoRoom | Self::ImportLost(_) => Code::ImportFailed,
+        };
+        (code.name(), code.status())
     }
 
     pub(crate) fn retry_after(&self) -> Option<Duration> {

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use actors::judge::{lacks_templates, starter_code};
-use judging::drafts::{Code, Refusal};
+use judging::codes::Code;
+use judging::drafts::DraftError;
 use judging::ids::LanguageId;
 use judging::packages::ProblemPackage;
 
@@ -27,11 +28,11 @@ impl Service {
         &self,
         package: Option<&ProblemPackage>,
         language: &LanguageId,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), DraftError> {
         let catalogue = &self.parts.catalogue;
         let both = package.zip(catalogue.get(language.as_str()));
         match both.and_then(|(package, language)| lacks_templates(catalogue, package, language)) {
-            Some(why) => Err(Refusal::new(Code::LanguageUnavailable, why).at("/language")),
+            Some(why) => Err(DraftError::new(Code::LanguageUnavailable, why).at("/language")),
             None => Ok(()),
         }
     }

@@ -6,17 +6,18 @@
 //! **Invariants**: a file is returned completely or not at all. A tenant's services and admins
 //! share their files, and no user can read or replace those.
 
-use std::time::Duration;
+use std::time::{Duration};
 
-use actors::admission::{self, RefusalKind};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use judging::records::{RUN_FILE, RecordType, TypedKey};
-use judging::snippets::MOST_FILE_BYTES;
+use actors::{admission};
+use base64::{Engine};
+use base64::engine::general_purpose::{STANDARD};
+use judging::records::{RecordType, TypedKey, RUN_FILE};
+use judging::codes::{Code};
+use judging::snippets::{MOST_FILE_BYTES};
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
+use tokio::time::{Instant};
 
-use crate::views::times;
+use crate::views::{times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The uploaded files.
@@ -121,9 +122,8 @@ impl Service {
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
             let until_midnight = (DAY_MS - times::now().0 % DAY_MS).unsigned_abs();
-            return Err(Refusal::NotNow(admission::Refusal {
-                code: "quota_day",
-                kind: RefusalKind::TooManyRequests,
+            return Err(Refusal::NotNow(admission::AdmissionError {
+                code: Code::QuotaDay,
                 message: format!("at most {most} bytes of files can be uploaded in a day"),
                 retry_after: Some(Duration::from_millis(until_midnight)),
             }));

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use judging::answers;
-use judging::drafts::{self, Body, Bounds, Code, check_files, check_texts};
+use judging::codes::Code;
+use judging::drafts::{self, Body, Bounds, check_files, check_texts};
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::submissions::{Extras, SourceFile, Submission};
@@ -162,7 +163,7 @@ fn validate_files(
     files: Vec<SourceFile>,
     package: Option<&ProblemPackage>,
     usual: Bounds,
-) -> Result<Vec<SourceFile>, drafts::Refusal> {
+) -> Result<Vec<SourceFile>, drafts::DraftError> {
     let bounds = Bounds {
         source_bytes: source_bytes(package, usual),
         ..usual
@@ -173,7 +174,7 @@ fn validate_files(
     {
         let unpacked = answers::unpack(package, &file.content, bounds.source_bytes as u64);
         let unpacked =
-            unpacked.map_err(|sentence| drafts::Refusal::new(Code::InvalidSource, sentence))?;
+            unpacked.map_err(|sentence| drafts::DraftError::new(Code::InvalidSource, sentence))?;
         if unpacked.len() > bounds.files {
             return Ok(files);
         }

@@ -7,7 +7,8 @@ use actors::judge::ANSWERS;
 use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
 use cluster::gateway::Members;
-use judging::drafts::{Code, Refusal};
+use judging::codes::Code;
+use judging::drafts::DraftError;
 use judging::ids::LanguageId;
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
@@ -81,7 +82,7 @@ impl Service {
         &self,
         draft: &Draft,
         package: Option<&ProblemPackage>,
-    ) -> Result<ResolvedLanguage, Refusal> {
+    ) -> Result<ResolvedLanguage, DraftError> {
         let named = draft.body.language.as_deref();
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),
@@ -99,7 +100,7 @@ impl Service {
         }
         let Some(name) = named else {
             let sentence = "language is missing; see /api/v1/languages";
-            return Err(Refusal::new(Code::InvalidRequest, sentence).at("/language"));
+            return Err(DraftError::new(Code::InvalidRequest, sentence).at("/language"));
         };
         self.named(name, false)
     }
@@ -164,7 +165,7 @@ impl Service {
     }
 
     /// Fails if a language is known to work nowhere.
-    pub fn check_available(&self, language: &LanguageId) -> Result<(), Refusal> {
+    pub fn check_available(&self, language: &LanguageId) -> Result<(), DraftError> {
         let LanguageAvailability { pools, members, .. } = &self.parts.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self
@@ -191,20 +192,20 @@ impl Service {
         &self,
         name: &str,
         also_internal: bool,
-    ) -> Result<ResolvedLanguage, Refusal> {
+    ) -> Result<ResolvedLanguage, DraftError> {
         let language = self.parts.catalogue.get(name);
         let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();
             let sentence = format!("unknown language {shown:?}");
-            Refusal::new(Code::UnknownLanguage, sentence).at("/language")
+            DraftError::new(Code::UnknownLanguage, sentence).at("/language")
         })?;
         if language.runs_tests() && !also_internal {
             let sentence = format!(
                 "{} is a test framework, which only runs can use",
                 language.id
             );
-            return Err(Refusal::new(Code::UnknownLanguage, sentence).at("/language"));
+            return Err(DraftError::new(Code::UnknownLanguage, sentence).at("/language"));
         }
         Ok(ResolvedLanguage {
             id: LanguageId(language.id.clone()),
@@ -231,7 +232,7 @@ impl LanguageAvailability {
     ///
     /// # Errors
     /// [`Code::LanguageUnavailable`], with the reason if it is known.
-    pub fn check(&self, language: &LanguageId) -> Result<(), Refusal> {
+    pub fn check(&self, language: &LanguageId) -> Result<(), DraftError> {
         let here = match &self.pools {
             None => None,
             Some(pools) => match pools.unavailable(language.as_str()) {
@@ -258,7 +259,7 @@ pub fn off_here(pools: &Pools, language: &str) -> Option<crate::Refusal> {
     Some(unavailable(language, &reason).into())
 }
 
-fn unavailable(language: &str, reason: &str) -> Refusal {
+fn unavailable(language: &str, reason: &str) -> DraftError {
     let sentence = format!("{language} cannot be judged here: {reason}");
-    Refusal::new(Code::LanguageUnavailable, sentence)
+    DraftError::new(Code::LanguageUnavailable, sentence)
 }

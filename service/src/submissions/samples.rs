@@ -1,7 +1,8 @@
 //! Checks submissions that select their testcases: the samples only, or all for the jury.
 
 use cluster::gateway::TESTCASE_SELECTION;
-use judging::drafts::{self, Code};
+use judging::codes::Code;
+use judging::drafts;
 use judging::packages::ProblemPackage;
 
 use crate::{Refusal, Service};
@@ -11,7 +12,7 @@ pub(crate) fn check_samples(package: &ProblemPackage) -> Result<(), Refusal> {
     if package.samples().next().is_some() {
         return Ok(());
     }
-    let refusal = drafts::Refusal::new(Code::InvalidRequest, "this problem has no samples");
+    let refusal = drafts::DraftError::new(Code::InvalidRequest, "this problem has no samples");
     Err(refusal.at("/samplesOnly").into())
 }
 

@@ -1,9 +1,10 @@
 //! Accepts drafts as submissions.
 
-use actors::admission::{self, Client, LimitStatus, Receipt, RefusalKind};
+use actors::admission::{self, Client, LimitStatus, Receipt};
 use actors::judge::ANSWERS;
 use cluster::messages::Envelope;
-use judging::drafts::{self, Code};
+use judging::codes::Code;
+use judging::drafts;
 use judging::ids::{LanguageId, ProblemId, SubmissionId};
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
@@ -134,9 +135,8 @@ impl Service {
         };
         let repeated = known.head().received_at != own.head().received_at;
         if !known.repeats(own) {
-            return Err(Refusal::NotNow(admission::Refusal {
-                code: "id_conflict",
-                kind: RefusalKind::Conflict,
+            return Err(Refusal::NotNow(admission::AdmissionError {
+                code: Code::IdConflict,
                 message: format!("submission {id} already exists with different content"),
                 retry_after: None,
             }));
@@ -220,6 +220,6 @@ impl Service {
             return ProblemError::Arriving.into();
         }
         let sentence = "there is no problem with this id; see /api/v1/problems";
-        drafts::Refusal::new(Code::UnknownProblem, sentence).into()
+        drafts::DraftError::new(Code::UnknownProblem, sentence).into()
     }
 }

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use actors::admission::{self, RefusalKind};
+use actors::admission;
+use judging::codes::Code;
 use judging::ids::ContentHash;
 use judging::snippets::{MOST_FILE_BYTES, check_path};
 use uuid::Uuid;
@@ -146,9 +147,8 @@ impl Service {
                 .map(|it| (old.id, it.1 == *hash))
         };
         match self.directory().select(|it| same(&it.head)).pop() {
-            Some((_, false)) => Err(admission::Refusal {
-                code: "idempotency_conflict",
-                kind: RefusalKind::Conflict,
+            Some((_, false)) => Err(admission::AdmissionError {
+                code: Code::IdempotencyConflict,
                 message: "This key was used for another request.".to_owned(),
                 retry_after: None,
             }
@@ -181,9 +181,8 @@ impl Service {
                     .map_or(0, |it| it.0.abs_diff(times::now().0));
                 let message =
                     format!("A {who} can have at most {most} active workspaces; end one first.");
-                return Err(admission::Refusal {
-                    code: "too_many_workspaces",
-                    kind: RefusalKind::TooManyRequests,
+                return Err(admission::AdmissionError {
+                    code: Code::TooManyWorkspaces,
                     message,
                     retry_after: Some(Duration::from_millis(wait)),
                 }

@@ -12,7 +12,7 @@ use judging::packages::{self, Leniency, ProblemPackage};
 use tokio::sync::Notify;
 
 use crate::cli::importing::Importer;
-use crate::cli::plain::{Located, Opening, Refusal, blocking, only_for_plain_folders};
+use crate::cli::plain::{Located, OpenError, Opening, blocking, only_for_plain_folders};
 use gavel_server::verify::outcome::Broken;
 
 /// A package ready to be verified.
@@ -58,7 +58,7 @@ impl Opener {
         let into = self.scratch.join(number.to_string());
         let (mut package, built) = match self.read(env, path, &into).await {
             Ok(read) => read,
-            Err(Refusal { code, message }) => {
+            Err(OpenError { code, message }) => {
                 // Any leftovers are removed with the scratch directory.
                 let _ = tokio::task::spawn_blocking(move || std::fs::remove_dir_all(into)).await;
                 return Err(broken(path, code, message));
@@ -84,7 +84,7 @@ impl Opener {
         env: &Environment,
         path: &Path,
         into: &Path,
-    ) -> Result<(ProblemPackage, BuildReport), Refusal> {
+    ) -> Result<(ProblemPackage, BuildReport), OpenError> {
         let (given, into, opening) = (path.to_owned(), into.to_owned(), self.opening.clone());
         let located = blocking(move || opening.locate(&given, &into)).await?;
         let is_converted = located.was_plain || located.converted.is_some();
@@ -102,7 +102,7 @@ impl Opener {
         };
         if is_converted && package.submissions.is_empty() {
             let shown = path.display();
-            return Err(Refusal {
+            return Err(OpenError {
                 code: "package_rule",
                 message: format!("{shown} has no solution to verify: pass --solution FILE"),
             });
@@ -123,7 +123,7 @@ impl Opener {
     }
 }
 
-fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPackage, Refusal> {
+fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPackage, OpenError> {
     if !located.was_plain && opening.time_limit.is_some() {
         return Err(only_for_plain_folders(path));
     }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::Fields;
 use crate::bytes::from_base64;
-use crate::drafts::Refusal;
+use crate::drafts::DraftError;
 use crate::snippets::{File, Input, Limits, MOST_ITEMS, MaxLimits, Snippet, plain_path};
 use crate::submissions::Priority;
 
@@ -31,7 +31,7 @@ impl Fields {
     ///
     /// # Errors
     /// Fails if a field is missing or malformed.
-    pub fn snippet(&mut self, most: MaxLimits) -> Result<SnippetBody, Refusal> {
+    pub fn snippet(&mut self, most: MaxLimits) -> Result<SnippetBody, DraftError> {
         const TEXTS: &str = "a list of strings";
         let source = self.bytes("source")?;
         let (input, listed) = (self.input()?, self.inputs()?);
@@ -61,14 +61,14 @@ impl Fields {
         })
     }
 
-    fn input(&mut self) -> Result<Input, Refusal> {
+    fn input(&mut self) -> Result<Input, DraftError> {
         Ok(Input {
             stdin: self.bytes("stdin")?.unwrap_or_default(),
             expected: self.bytes("expectedOutput")?,
         })
     }
 
-    fn inputs(&mut self) -> Result<Option<Vec<Input>>, Refusal> {
+    fn inputs(&mut self) -> Result<Option<Vec<Input>>, DraftError> {
         let listed = match self.take("inputs") {
             None | Some(Value::Null) => return Ok(None),
             Some(Value::Array(inputs)) if inputs.len() <= MOST_ITEMS => inputs,
@@ -86,7 +86,7 @@ impl Fields {
         Ok(Some(inputs))
     }
 
-    fn return_files(&mut self) -> Result<Vec<String>, Refusal> {
+    fn return_files(&mut self) -> Result<Vec<String>, DraftError> {
         let paths = self.value::<Vec<String>>(&["returnFiles"], "a list of strings")?;
         let mut paths = paths.unwrap_or_default();
         for path in &mut paths {
@@ -103,7 +103,7 @@ impl Fields {
         Ok(paths)
     }
 
-    fn limits(&mut self, most: MaxLimits) -> Result<Limits, Refusal> {
+    fn limits(&mut self, most: MaxLimits) -> Result<Limits, DraftError> {
         let usual = Limits::default();
         let mut number = |field| self.value::<u64>(&[field], "a non-negative integer");
         let cpu = number("timeLimitMs")?.map_or(usual.cpu.min(most.time), Duration::from_millis);
@@ -117,7 +117,7 @@ impl Fields {
         })
     }
 
-    fn any_files(&mut self, is_source: bool) -> Result<Vec<File>, Refusal> {
+    fn any_files(&mut self, is_source: bool) -> Result<Vec<File>, DraftError> {
         let listed = match self.take("files") {
             None | Some(Value::Null) => Vec::new(),
             Some(Value::Array(files)) => files,
@@ -139,7 +139,7 @@ impl Fields {
     }
 
     /// Reads text from `field`, or arbitrary bytes from `fieldBase64`.
-    fn bytes(&mut self, field: &str) -> Result<Option<Vec<u8>>, Refusal> {
+    fn bytes(&mut self, field: &str) -> Result<Option<Vec<u8>>, DraftError> {
         match (self.text(field)?, self.base64(&format!("{field}Base64"))?) {
             (Some(_), Some(_)) => {
                 Err(self.invalid(field, format!("send {field} or {field}Base64, not both")))
@@ -148,7 +148,7 @@ impl Fields {
         }
     }
 
-    fn base64(&mut self, field: &str) -> Result<Option<Vec<u8>>, Refusal> {
+    fn base64(&mut self, field: &str) -> Result<Option<Vec<u8>>, DraftError> {
         let decoded = self.text(field)?.as_deref().map(from_base64).transpose();
         decoded.map_err(|error| self.invalid(field, format!("{field} is not base64: {error}")))
     }

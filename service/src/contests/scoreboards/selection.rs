@@ -7,6 +7,7 @@
 use actors::scoreboard::{Table, View};
 use contests::scoreboards::Row;
 use contests::{Contest, Phase};
+use judging::codes::Code;
 use judging::drafts;
 use judging::ids::TeamId;
 
@@ -56,7 +57,7 @@ impl Selection {
         let named = range.team.as_deref().map(TeamId::from);
         if named.as_ref().is_some_and(|id| !has_row(contest, view, id)) {
             let sentence = "the contest has no such team";
-            return Err(drafts::Refusal::new(drafts::Code::UnknownTeam, sentence).into());
+            return Err(drafts::DraftError::new(Code::UnknownTeam, sentence).into());
         }
         let is_part = range.from.or(range.to).is_some() || range.group.is_some();
         Ok(Self {

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use judging::amendments::MAX_GENERATIONS;
 use judging::audiences::Audience;
-use judging::drafts::{self, Code};
+use judging::codes::Code;
+use judging::drafts;
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, TeamId, Timestamp};
 use judging::records::REJUDGING;
 use judging::times::parse_time;
@@ -206,14 +207,14 @@ impl Service {
             if self.package(caller, &id).is_none() || contest.is_some_and(|it| !it.lists(&id)) {
                 let place = filter.contest.map_or("", |_| " in this contest");
                 let sentence = format!("problem: there is no problem {name:?}{place}");
-                return Err(drafts::Refusal::new(Code::UnknownProblem, sentence).into());
+                return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
             }
             filter.problem = Some(id);
         }
         if let Some(name) = asked.language.as_deref() {
             let Some(language) = self.parts.catalogue.get(name) else {
                 let sentence = format!("language: there is no language {name:?}");
-                return Err(drafts::Refusal::new(Code::UnknownLanguage, sentence).into());
+                return Err(drafts::DraftError::new(Code::UnknownLanguage, sentence).into());
             };
             filter.language = Some(language.id.as_str().into());
         }

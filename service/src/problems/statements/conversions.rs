@@ -11,7 +11,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use actors::admission::{self, RefusalKind};
+use actors::admission;
+use judging::codes::Code;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
@@ -74,9 +75,8 @@ struct Task {
 
 /// Returns the refusal for a request that cannot be answered before a conversion ends.
 pub(super) fn busy() -> Refusal {
-    Refusal::NotNow(admission::Refusal {
-        code: "busy",
-        kind: RefusalKind::Unavailable,
+    Refusal::NotNow(admission::AdmissionError {
+        code: Code::Busy,
         message: "this problem's statement is still being converted".to_owned(),
         retry_after: Some(RETRY_INTERVAL),
     })
