@@ -19,6 +19,7 @@ use sandboxes::languages::{
 };
 use sandboxes::sandbox::BackendError;
 use store::room;
+use tokio::task::JoinError;
 
 use self::disk::DiskCache;
 use crate::pool::SlotLease;
@@ -45,6 +46,12 @@ pub enum BuildError {
     /// The thread that accesses the cache died.
     #[error("the compile cache stopped working")]
     Thread,
+}
+
+impl From<JoinError> for BuildError {
+    fn from(_: JoinError) -> Self {
+        Self::Thread
+    }
 }
 
 /// The retry interval while the disk is full.
@@ -124,7 +131,7 @@ impl CompileCache {
             return Ok(Build::Failed(report.clone()));
         }
         let (disk, on_disk) = (Arc::clone(&self.disk), key.clone());
-        if let Some(artifact) = blocking(move || disk.get(&on_disk)).await? {
+        if let Some(artifact) = supervision::blocking(move || disk.get(&on_disk)).await? {
             return Ok(found(artifact));
         }
         let finished = match &self.warm {
@@ -201,7 +208,7 @@ impl CompileCache {
         let (key, compiled) = (Arc::new(key), Arc::new(compiled));
         loop {
             let (disk, key, compiled) = (Arc::clone(&self.disk), key.clone(), compiled.clone());
-            match blocking(move || disk.insert(&key, &compiled)).await? {
+            match supervision::blocking(move || disk.insert(&key, &compiled)).await? {
                 Err(ArtifactError::Io { source, .. }) if room::is_lacking(&source) => {
                     tracing::warn!(
                         "the disk is full; waiting for space to store a compiled program"
@@ -210,7 +217,7 @@ impl CompileCache {
                         warm.clear_preambles();
                     }
                     let disk = Arc::clone(&self.disk);
-                    blocking(move || disk.clear()).await?;
+                    supervision::blocking(move || disk.clear()).await?;
                     tokio::time::sleep(ROOM_AGAIN).await;
                 }
                 kept => return kept.map_err(BuildError::Keep),
@@ -242,14 +249,6 @@ fn key(plan: &CompilePlan, origin: &str, scope: &str) -> String {
         hasher.update(b"\0").update(scope.as_bytes());
     }
     hasher.finalize().to_hex().to_string()
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, BuildError> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|_| BuildError::Thread)
 }
 
 fn found(artifact: Artifact) -> Build {

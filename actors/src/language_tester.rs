@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::future::BoxFuture;
 use sandboxes::languages::{Language, LanguageState, Toolchain, self_test};
 use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
@@ -24,9 +25,11 @@ use crate::toolchains::{NoToolchain, Tested, ToolchainState, Toolchains};
 const MAILBOX: usize = 16;
 /// How many times in a row a self-test is attempted when sandboxes fail.
 const TRIES: u32 = 3;
-/// The initial and the maximum delay before an incomplete self-test is retried in the background.
-/// The delay doubles each time.
-const PAUSE: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
+/// The delays before an incomplete self-test is retried in the background.
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(5))
+    .with_max_delay(Duration::from_secs(600))
+    .without_max_times();
 
 /// How often the files of all toolchains are checked for changes. A judgement also checks its own
 /// toolchain.
@@ -171,19 +174,15 @@ impl LanguageTester {
 /// Self-tests that hit a sandbox failure and interrupted preparations are retried. A pool with an
 /// open circuit breaker leases no slots, so its languages wait until it recovers.
 async fn sweep(pools: Vec<PoolHandle>) {
-    let mut pause = PAUSE.0;
     loop {
-        match test_and_prepare(&pools).await {
-            Err(PoolClosed) => return,
-            Ok(true) => {
-                pause = PAUSE.0;
-                wait_for_work(&pools).await;
-            }
-            Ok(false) => {
-                tokio::time::sleep(pause).await;
-                pause = PAUSE.1.min(pause * 2);
+        for pause in BACKOFF.build() {
+            match test_and_prepare(&pools).await {
+                Err(PoolClosed) => return,
+                Ok(true) => break,
+                Ok(false) => tokio::time::sleep(pause).await,
             }
         }
+        wait_for_work(&pools).await;
     }
 }
 
@@ -198,7 +197,7 @@ async fn wait_for_work(pools: &[PoolHandle]) {
     loop {
         tokio::time::sleep(WATCH_INTERVAL).await;
         let all: Vec<Toolchains> = pools.iter().map(|it| it.toolchains().clone()).collect();
-        let look = tokio::task::spawn_blocking(move || {
+        let look = supervision::blocking(move || {
             let changed = all.iter().filter(|it| it.look_for_changes()).count();
             let has_work = |one: &Toolchains| one.all().any(|it| it.is_open() || one.lacks(it));
             changed == 0 && all.iter().any(has_work)

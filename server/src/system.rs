@@ -347,7 +347,7 @@ impl System {
             link.close();
         }
         let store = self.replica().cloned();
-        let closed = tokio::task::spawn_blocking(move || store.iter().for_each(Store::close));
+        let closed = supervision::blocking(move || store.iter().for_each(Store::close));
         if closed.await.is_err() {
             tracing::error!("closing the store panicked");
         }

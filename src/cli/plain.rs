@@ -246,7 +246,7 @@ pub(super) fn only_for_plain_folders(problem: &Path) -> OpenError {
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, OpenError> + Send + 'static,
 ) -> Result<T, OpenError> {
-    let joined = tokio::task::spawn_blocking(work).await;
+    let joined = supervision::blocking(work).await;
     joined.map_err(|panic| refusal("package_unreadable", panic.to_string()))?
 }
 

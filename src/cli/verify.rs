@@ -300,7 +300,7 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
     if let Some(dir) = unpacked {
         // The scratch directory is removed at the end anyway, but this frees the space of large
         // packages early.
-        let _ = tokio::task::spawn_blocking(move || std::fs::remove_dir_all(dir)).await;
+        let _ = supervision::blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     let mut done = done?;
     done.warnings.splice(..0, built.warnings);

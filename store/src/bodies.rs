@@ -224,7 +224,7 @@ impl Store {
             return read(self);
         }
         let store = self.clone();
-        let result = tokio::task::spawn_blocking(move || read(&store)).await;
+        let result = supervision::blocking(move || read(&store)).await;
         result.unwrap_or(Err(StoreError::NotOpen))
     }
 }

@@ -225,7 +225,7 @@ impl Cleaner {
         read: impl FnOnce(&Self) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, LogError> {
         let this = self.clone();
-        let done = tokio::task::spawn_blocking(move || read(&this)).await;
+        let done = supervision::blocking(move || read(&this)).await;
         done.map_err(|error| LogError::Failed(error.to_string()))?
             .map_err(|error| LogError::Failed(in_full(&error)))
     }

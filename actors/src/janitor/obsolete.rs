@@ -62,7 +62,7 @@ impl RecordScan {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub async fn advance(mut self) -> Result<Option<(RecordChunk, Self)>, StoreError> {
-        let read = tokio::task::spawn_blocking(move || {
+        let read = supervision::blocking(move || {
             let sets = self
                 .store
                 .records_after(self.kind, self.last.as_ref(), CHUNK)?;

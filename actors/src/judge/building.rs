@@ -257,7 +257,7 @@ fn batches(plan: &BuildPlan, tests: &[usize]) -> Vec<Vec<usize>> {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, BuildFailure> + Send + 'static,
 ) -> Result<T, BuildFailure> {
-    let joined = tokio::task::spawn_blocking(work).await;
+    let joined = supervision::blocking(work).await;
     joined.map_err(|error| BuildFailure::Internal(error.to_string()))?
 }
 

@@ -101,7 +101,7 @@ async fn package_of(env: &Environment, job: &Job) -> Result<Arc<ProblemPackage>,
         return Ok(current);
     }
     let (library, id) = (env.library.clone(), problem.clone());
-    let why = match tokio::task::spawn_blocking(move || library.version(&id, hash)).await {
+    let why = match supervision::blocking(move || library.version(&id, hash)).await {
         Ok(Ok(Some(package))) => return Ok(package),
         Ok(Ok(None)) => "no longer exists".to_owned(),
         Ok(Err(error)) => format!("cannot be loaded: {error}"),

@@ -284,6 +284,6 @@ pub(super) async fn sized<T: Send + 'static>(
     if bytes <= INLINE_BYTES {
         return Ok(work());
     }
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = supervision::blocking(work).await;
     done.map_err(io::Error::other)
 }

@@ -30,7 +30,7 @@ pub(super) async fn compare_output(
         return Ok(compare(&output.bytes()?, answer, flags));
     }
     let (output, testcase, flags) = (output.clone(), Arc::clone(testcase), flags.clone());
-    let compared = tokio::task::spawn_blocking(move || compare_large(&output, &testcase, &flags));
+    let compared = supervision::blocking(move || compare_large(&output, &testcase, &flags));
     compared.await.map_err(io::Error::other)?
 }
 
@@ -44,7 +44,7 @@ pub(super) async fn judge_with(
         return Ok(preset.judge(&output.bytes()?, answer));
     }
     let (output, testcase, preset) = (output.clone(), Arc::clone(testcase), preset.clone());
-    let judged = tokio::task::spawn_blocking(move || {
+    let judged = supervision::blocking(move || {
         Ok(match &testcase.answer {
             Answer::Bytes(answer) => preset.judge(&output.bytes()?, answer),
             Answer::File(file, len) => preset.judge(&output.bytes()?, &read_all(file, *len)?),

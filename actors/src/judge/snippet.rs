@@ -118,7 +118,7 @@ async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, JudgingFail
     if snippet.archive.is_empty() {
         return Ok(Ok(snippet));
     }
-    let extracted = tokio::task::spawn_blocking(move || snippet.extract().map(|()| snippet)).await;
+    let extracted = supervision::blocking(move || snippet.extract().map(|()| snippet)).await;
     Ok(extracted
         .map_err(|_| unreadable())?
         .map_err(|refusal| refused_sources(&refusal.sentence)))

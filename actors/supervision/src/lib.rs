@@ -22,6 +22,7 @@
 #[cfg(panic = "abort")]
 compile_error!("supervision needs panic = \"unwind\": with abort one bug ends every judgement");
 
+mod blocking_pool;
 pub mod clock;
 mod faults;
 mod intensity;
@@ -37,6 +38,7 @@ mod threads;
 mod tree;
 
 pub use self::tree::{Escalation, Ping, Supervision};
+pub use blocking_pool::blocking;
 pub use faults::{Faults, InjectPanic, KillSwitch, PanicPlace};
 pub use intensity::{Intensity, RestartWindow, Verdict as RestartVerdict};
 pub use linked::{ChildDown, ExitReason};

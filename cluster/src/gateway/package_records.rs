@@ -12,7 +12,7 @@ use judging::records::{PACKAGE, RecordType};
 use store::records::{RecordError, Records};
 use tokio::sync::{Notify, watch};
 
-use super::sharing::{ShareError, Sharing, blocking};
+use super::sharing::{ShareError, Sharing};
 
 /// The last action on each version.
 const PACKAGE_VERSIONS: RecordType<Entry, 2> = RecordType::new(PACKAGE, "{problem}/{hash}");
@@ -61,7 +61,8 @@ impl Sharing {
         let all = recorded(records)?;
         let news = Inventory::from(Vec::from_iter(all.beyond(heard)));
         let library = self.library.clone();
-        if blocking(move || Ok(library.hear(&news)?)).await? {
+        let changed = supervision::blocking(move || Ok(library.hear(&news)?)).await;
+        if changed.unwrap_or(Err(ShareError::Ended))? {
             (self.changed)();
         }
         *heard = all;

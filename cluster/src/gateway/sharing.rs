@@ -144,7 +144,9 @@ impl Sharing {
     async fn hear(self, peer: Peer, failures: u32) -> Done {
         let library = self.library;
         let heard = match self.transfer.inventory(&peer.url).await {
-            Ok(theirs) => blocking(move || Ok(library.hear(&theirs)?)).await,
+            Ok(theirs) => supervision::blocking(move || Ok(library.hear(&theirs)?))
+                .await
+                .unwrap_or(Err(ShareError::Ended)),
             Err(error) => Err(error.into()),
         };
         if let Err(error) = &heard {
@@ -175,7 +177,9 @@ impl Sharing {
         let package = self.transfer.package(&entry.problem, entry.hash).await;
         let (library, wanted) = (self.library, entry.clone());
         let taken = match package {
-            Ok(package) => blocking(move || place(&library, &package, &wanted)).await,
+            Ok(package) => supervision::blocking(move || place(&library, &package, &wanted))
+                .await
+                .unwrap_or(Err(ShareError::Ended)),
             Err(error) => Err(error.into()),
         };
         Done::Fetched(entry, taken)
@@ -243,11 +247,4 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-pub(super) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, ShareError> + Send + 'static,
-) -> Result<T, ShareError> {
-    let task = tokio::task::spawn_blocking(work);
-    task.await.unwrap_or(Err(ShareError::Ended))
 }

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder, ExponentialBuilder};
 use judging::ids::JudgementId;
 use judging::packages::ProblemPackage;
 use lapin::Acker;
@@ -20,8 +21,11 @@ use crate::topology;
 
 /// Timeout for one publish.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
-/// Initial and maximum delay after a failed publish. The delay doubles after each failure.
-const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// The delays between attempts to publish a job.
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(Duration::from_secs(60))
+    .without_max_times();
 /// Maximum time to hold a job while publishing fails. The broker requeues a delivery after half an
 /// hour.
 const HELD_AT_MOST: Duration = Duration::from_secs(1200);
@@ -91,20 +95,17 @@ impl Shared {
         self.settle_later(async move {
             let shared = &guard.shared;
             let began = tokio::time::Instant::now();
-            let mut pause = AGAIN.0;
-            while let Err(error) = shared
-                .publisher
-                .publish(message.clone(), PUBLISH_TIMEOUT)
-                .await
-            {
+            for pause in BACKOFF.build() {
+                let published = shared.publisher.publish(message.clone(), PUBLISH_TIMEOUT);
+                let Err(error) = published.await else {
+                    return shared.acknowledge(acker);
+                };
                 tracing::warn!(%judgement, %error, "failed to pass a job on; retrying");
                 if began.elapsed() > HELD_AT_MOST {
                     return shared.requeue(acker);
                 }
                 tokio::time::sleep(pause).await;
-                pause = AGAIN.1.min(pause * 2);
             }
-            shared.acknowledge(acker);
         });
     }
 

@@ -269,8 +269,8 @@ async fn package(
         return shelf.package(problem, wanted).map_err(broken);
     }
     let (own, id) = (Arc::clone(shelf), problem.clone());
-    let found = blocking(move || own.package(&id, wanted)).await;
-    if let Some(package) = found.map_err(broken)? {
+    let found = supervision::blocking(move || own.package(&id, wanted)).await;
+    if let Some(package) = found.map_err(aborted)?.map_err(broken)? {
         return Ok(Some(package));
     }
     let nowhere = || {
@@ -281,13 +281,13 @@ async fn package(
     let package = transfer.package(problem, hash).await;
     let package = package.map_err(|error| lacking(&error))?;
     let (own, id) = (Arc::clone(shelf), problem.clone());
-    let installed = blocking(move || {
+    let installed = supervision::blocking(move || {
         own.install(&id, package)?;
         let installed = own.package(&id, wanted)?;
         let gone = || "the package was evicted immediately after it was installed".to_owned();
         installed.map(Some).ok_or_else(gone)
     });
-    installed.await.map_err(broken)
+    installed.await.map_err(aborted)?.map_err(broken)
 }
 
 /// Returns the submission with all its files.
@@ -323,13 +323,7 @@ fn lacking(error: &TransferError) -> Lacking {
     (lack, error.to_string())
 }
 
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, String> + Send + 'static,
-) -> Result<T, String> {
-    let task = tokio::task::spawn_blocking(work);
-    task.await.unwrap_or_else(|error| {
-        Err(format!(
-            "the task that reads the package was aborted: {error}"
-        ))
-    })
+fn aborted(error: tokio::task::JoinError) -> Lacking {
+    let why = format!("the task that reads the package was aborted: {error}");
+    (Lack::Content, why)
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::in_full;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
@@ -135,8 +136,11 @@ enum FeedError {
 
 impl FeedTask {
     async fn run(self) {
-        let mut delay = RETRY_DELAY;
-        loop {
+        let backoff = ExponentialBuilder::new()
+            .with_min_delay(RETRY_DELAY)
+            .with_max_delay(BACKOFF.1)
+            .without_max_times();
+        for delay in backoff.build() {
             let ended = match self.feed.is_removed {
                 true => self.remove().await,
                 false => self.fill().await.map(|never| match never {}),
@@ -148,7 +152,6 @@ impl FeedTask {
                 "a feed failed; retrying"
             );
             tokio::time::sleep(delay).await;
-            delay = (delay * 2).min(BACKOFF.1);
         }
     }
 

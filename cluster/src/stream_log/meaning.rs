@@ -158,7 +158,7 @@ impl Contents {
             Some(StreamMessage::Amended(message)) => meaning.restored = message.restored,
             Some(StreamMessage::Artifact(content)) => {
                 let (store, content) = (shared.store.clone(), content.clone());
-                let kept = tokio::task::spawn_blocking(move || store.keep_artifact(content)).await;
+                let kept = supervision::blocking(move || store.keep_artifact(content)).await;
                 match kept {
                     Ok(Ok(_)) => {}
                     Ok(Err(error)) => return Err(Detached::Store(error.to_string())),

@@ -99,11 +99,12 @@ impl Transfer {
     pub async fn artifact(&self, hash: ContentHash) -> Result<Vec<u8>, TransferError> {
         let shared = Arc::clone(&self.shared);
         shared.gateways.first().await;
-        blocking(move || {
+        supervision::blocking(move || {
             let wanted = Wanted::Artifact(hash);
             shared.ask(wanted, |gateway| shared.artifact(gateway, hash))
         })
         .await
+        .unwrap_or(Err(TransferError::Ended))
     }
 
     /// Whether the package is in the cache.
@@ -118,8 +119,11 @@ impl Transfer {
     /// [`TransferError`].
     pub async fn snapshot(&self, to: &Path) -> Result<(), TransferError> {
         let (shared, to) = (Arc::clone(&self.shared), to.to_owned());
-        blocking(move || shared.ask(Wanted::Snapshot, |gateway| shared.snapshot(gateway, &to)))
-            .await
+        supervision::blocking(move || {
+            shared.ask(Wanted::Snapshot, |gateway| shared.snapshot(gateway, &to))
+        })
+        .await
+        .unwrap_or(Err(TransferError::Ended))
     }
 
     /// Fetches one gateway's list of uploaded and deleted packages.
@@ -128,7 +132,7 @@ impl Transfer {
     /// [`TransferError`].
     pub async fn inventory(&self, gateway: &str) -> Result<Inventory, TransferError> {
         let (shared, gateway) = (Arc::clone(&self.shared), gateway.to_owned());
-        blocking(move || match shared.inventory(&gateway) {
+        supervision::blocking(move || match shared.inventory(&gateway) {
             Ok(inventory) => Ok(inventory),
             Err(Failure::Own(error)) => Err(error),
             Err(Failure::NotThere) => Err(TransferError::NotFound(Wanted::Inventory)),
@@ -138,6 +142,7 @@ impl Transfer {
             }),
         })
         .await
+        .unwrap_or(Err(TransferError::Ended))
     }
 
     /// Returns the running download of a package, or starts one.
@@ -149,7 +154,9 @@ impl Transfer {
             let task = tokio::spawn(async move {
                 let permit = shared.downloads.acquire().await;
                 let own = Arc::clone(&shared);
-                let fetched = blocking(move || own.package(hash)).await;
+                let fetched = supervision::blocking(move || own.package(hash))
+                    .await
+                    .unwrap_or(Err(TransferError::Ended));
                 drop(permit);
                 shared.flights.lock().remove(&hash);
                 fetched
@@ -159,13 +166,6 @@ impl Transfer {
         });
         flight.clone()
     }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, TransferError> + Send + 'static,
-) -> Result<T, TransferError> {
-    let task = tokio::task::spawn_blocking(work);
-    task.await.unwrap_or(Err(TransferError::Ended))
 }
 
 impl Shared {

@@ -59,7 +59,7 @@ pub(super) fn open(
 pub(super) async fn follow(follower: Arc<Mutex<Follower>>) {
     loop {
         let follower = Arc::clone(&follower);
-        let polled = tokio::task::spawn_blocking(move || follower.lock().poll()).await;
+        let polled = supervision::blocking(move || follower.lock().poll()).await;
         if let Err(Ok(panic)) = polled.map_err(|error| error.try_into_panic()) {
             std::panic::resume_unwind(panic);
         }

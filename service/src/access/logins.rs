@@ -207,7 +207,7 @@ async fn in_turn<T: Send + 'static>(
     turn: OwnedSemaphorePermit,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Refusal> {
-    let done = tokio::task::spawn_blocking(move || {
+    let done = supervision::blocking(move || {
         let _turn = turn;
         work()
     });

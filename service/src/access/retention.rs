@@ -232,7 +232,7 @@ impl Access {
                 None => policy.defaults[index] = period.unwrap_or(policy.defaults[index]),
             }
         }
-        let found = tokio::task::spawn_blocking(move || janitor::dry_run(&store, &policy)).await;
+        let found = supervision::blocking(move || janitor::dry_run(&store, &policy)).await;
         let mut found = found.map_err(|error| Refusal::failed("count expired data", &error))??;
         found
             .tenants
@@ -257,7 +257,7 @@ impl Access {
             self.note(caller, OPERATOR, "retention.confirm", &reason)
                 .await;
         }
-        let confirmed = tokio::task::spawn_blocking(move || guard.confirm()).await;
+        let confirmed = supervision::blocking(move || guard.confirm()).await;
         confirmed.map_err(|error| Refusal::failed("confirm retention", &error))?;
         self.retention(caller)
     }

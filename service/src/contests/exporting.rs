@@ -155,7 +155,7 @@ impl Service {
             self.exported_results(id, query.frozen).await?,
             caller.clone(),
         );
-        let written = tokio::task::spawn_blocking(move || {
+        let written = supervision::blocking(move || {
             let dir = self.parts.problems.incoming()?;
             let mut content = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
             self.write_export(&caller, file, (&results, &feed), &content)?;

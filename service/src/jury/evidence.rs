@@ -85,7 +85,7 @@ impl Service {
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
         let (library, problem) = (self.parts.problems.clone(), of.submission.problem.clone());
         let hash = of.version()?;
-        let found = tokio::task::spawn_blocking(move || library.version(&problem, hash)).await;
+        let found = supervision::blocking(move || library.version(&problem, hash)).await;
         let step = "load a version of a problem";
         let found = found.map_err(|error| Refusal::failed(step, &error))?;
         found.map_err(|error| Refusal::failed(step, &error))

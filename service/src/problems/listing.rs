@@ -280,7 +280,7 @@ pub(super) async fn read_package<T: Send + 'static>(
     package: Arc<ProblemPackage>,
     read: impl FnOnce(&ProblemPackage) -> T + Send + 'static,
 ) -> Result<T, Refusal> {
-    let read = tokio::task::spawn_blocking(move || read(&package)).await;
+    let read = supervision::blocking(move || read(&package)).await;
     read.map_err(|error| Refusal::failed("read a package", &error))
 }
 

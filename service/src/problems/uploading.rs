@@ -265,6 +265,6 @@ fn replacement_warning(
 pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = supervision::blocking(work).await;
     done.map_err(|error| Refusal::failed("work on a package", &error))?
 }

@@ -276,7 +276,7 @@ impl Service {
         read: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, Refusal> {
         let store = self.parts.store.clone();
-        let read = tokio::task::spawn_blocking(move || read(&store)).await;
+        let read = supervision::blocking(move || read(&store)).await;
         Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
     }
 }

@@ -93,7 +93,7 @@ impl Service {
         let body = self.body(found, &webhook).await?.to_string();
         let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
         let agent = self.parts.webhooks.agent().clone();
-        let sent = tokio::task::spawn_blocking(move || outcome(agent.run(request)?)).await;
+        let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
         let sent = sent.map_err(|error| Refusal::failed("send a webhook", &error))?;
         if let (Err(SendError::Disabled), Some(id)) = (&sent, &letter.webhook) {
             self.disable_webhook(id).await?;

@@ -60,7 +60,7 @@ impl Opener {
             Ok(read) => read,
             Err(OpenError { code, message }) => {
                 // Any leftovers are removed with the scratch directory.
-                let _ = tokio::task::spawn_blocking(move || std::fs::remove_dir_all(into)).await;
+                let _ = supervision::blocking(move || std::fs::remove_dir_all(into)).await;
                 return Err(broken(path, code, message));
             }
         };

@@ -56,7 +56,7 @@ impl Store {
             is_failing: None,
         };
         loop {
-            let round = tokio::task::spawn_blocking(move || (tiering.round(), tiering));
+            let round = supervision::blocking(move || (tiering.round(), tiering));
             let result;
             (result, tiering) = match round.await {
                 Ok(finished) => finished,

@@ -159,7 +159,7 @@ impl Directory {
 
     async fn sweep(self: &Arc<Self>, keep: Duration) -> Result<(), RecordError> {
         let this = Arc::clone(self);
-        tokio::task::spawn_blocking(move || this.read_records())
+        supervision::blocking(move || this.read_records())
             .await
             .unwrap_or(Ok(()))?;
         self.forget_erased().await?;

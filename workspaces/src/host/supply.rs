@@ -124,7 +124,7 @@ impl Supply {
             return Ok(Arc::clone(site));
         }
         let (config, catalogue) = (Arc::clone(&self.config), self.catalogue.clone());
-        let opened = tokio::task::spawn_blocking(move || {
+        let opened = supervision::blocking(move || {
             let mut root = RootPlan::for_development(&root::Host::this(), &catalogue);
             root.files.push(environment::node_watcher());
             Site::open(SiteConfig {

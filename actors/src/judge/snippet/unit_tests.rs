@@ -32,7 +32,7 @@ pub(super) async fn apply(
         }
     };
     let format = rule.format;
-    let report = tokio::task::spawn_blocking(move || parse(format, &texts?)).await;
+    let report = supervision::blocking(move || parse(format, &texts?)).await;
     let report = report.map_err(|error| AttemptError::Output(error.into()))?;
     let Some(report) = report else {
         if run.verdict == Verdict::Ac {

@@ -254,7 +254,7 @@ pub(crate) async fn save(
 ) -> Result<(), ApiError> {
     let (sender, mut pieces) = mpsc::channel::<web::Bytes>(PIECES);
     let path: PathBuf = archive.to_owned();
-    let writer = tokio::task::spawn_blocking(move || {
+    let writer = supervision::blocking(move || {
         let mut file = File::create(path)?;
         while let Some(piece) = pieces.blocking_recv() {
             file.write_all(&piece)?;

@@ -167,7 +167,7 @@ impl BuildWorker {
         work: impl FnOnce(&Fetch, &str) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let (fetch, gateway) = (Arc::clone(&self.fetch), gateway.to_owned());
-        tokio::task::spawn_blocking(move || work(&fetch, &gateway)).await?
+        supervision::blocking(move || work(&fetch, &gateway)).await?
     }
 
     async fn clean(&self) {

@@ -98,8 +98,7 @@ impl RemoteKeys {
         let (issuer, interval, mut last) = (&self.fetcher.issuer, self.fetcher.interval, None);
         loop {
             let fetcher = Arc::clone(&self.fetcher);
-            let fetched =
-                tokio::task::spawn_blocking(move || fetcher.fetch(&fetcher.agent())).await;
+            let fetched = supervision::blocking(move || fetcher.fetch(&fetcher.agent())).await;
             let fetched = fetched.unwrap_or_else(|error| Err(error.to_string()));
             let outcome = fetched.as_ref().map(Vec::len).map_err(String::clone);
             match &outcome {

@@ -84,7 +84,7 @@ impl Service {
             view.notes.push(gone(version));
             return Ok(view);
         };
-        let completed = tokio::task::spawn_blocking(move || {
+        let completed = supervision::blocking(move || {
             add_files(&mut view, &package, run.as_ref()).map(|()| view)
         });
         completed

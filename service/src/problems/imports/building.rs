@@ -82,7 +82,7 @@ impl Service {
             .queue
             .offer(spec, &package, unable, progress)
             .await;
-        let moved = tokio::task::spawn_blocking(move || {
+        let moved = supervision::blocking(move || {
             let (tests, plan) = (tests?, &job.description.spec.plan);
             let moved = builds::move_tests(plan, &tests.path().join(PACKAGE), &package);
             moved.map_err(|error| Failure::Internal(error.to_string()))

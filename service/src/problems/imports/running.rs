@@ -95,7 +95,7 @@ impl ImportRunner {
             tracing::info!(job = job.id(), problem = %record.problem, status = ?record.status, "an import ended");
         }
         let close = move || service.parts.imports.close(&job, outcome.map_err(Arc::new));
-        if let Err(error) = tokio::task::spawn_blocking(close).await {
+        if let Err(error) = supervision::blocking(close).await {
             tracing::error!(%error, "failed to close an import job");
         }
     }

@@ -206,7 +206,7 @@ impl Permits {
     ) -> Result<T, Refusal> {
         let permit = Arc::clone(&self.rendering).acquire_owned().await;
         // The thread holds the permit, because it continues if this future is dropped.
-        let done = tokio::task::spawn_blocking(move || {
+        let done = supervision::blocking(move || {
             let _held = (self, permit);
             work()
         });
