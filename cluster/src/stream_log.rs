@@ -266,7 +266,7 @@ impl Shared {
     }
 
     async fn accept(&self, submission: Submission, deferred: bool) -> Result<u64, LogError> {
-        let deferred = deferred || self.store.is_paused(&submission);
+        let deferred = deferred || self.store.must_wait(&submission);
         let note = self.notes.lock().remove(&submission.id);
         let note = note.unwrap_or_default();
         let destination = (self.route)(&submission);
@@ -438,6 +438,7 @@ impl Shared {
         let head = envelope.head();
         self.store
             .is_erased(&head.tenant, &head.user, head.received_at)
+            .unwrap_or(false)
             && matches!(self.store.has_submission(head.id), Ok(false))
     }
 

@@ -43,6 +43,14 @@ pub enum CodecError {
     /// An amendment is invalid.
     #[error("failed to decode an amendment: {0}")]
     Amendment(serde_json::Error),
+    /// The JSON value of a record does not match its kind.
+    #[error("failed to decode the value of {key}: {cause}")]
+    Value {
+        /// The record's key.
+        key: String,
+        /// The cause.
+        cause: serde_json::Error,
+    },
     /// A field holds a value that this program does not know.
     #[error("unknown {field} {value}")]
     Field {

@@ -5,39 +5,67 @@ use judging::ids::{ContestId, ProblemId};
 use judging::records::DECISION;
 use judging::submissions::Submission;
 
-use super::{Store, StoreError};
+use super::error::in_full;
+use super::{CodecError, Store, StoreError};
 
 impl Store {
     /// Returns the penalties or the pauses of a contest, including those that were undone. `which`
     /// is the beginning of their keys.
     ///
     /// # Errors
-    /// [`StoreError`] when the store cannot be read.
+    /// [`StoreError`] when the store or one of these decisions cannot be read.
     pub fn decisions(
         &self,
         which: &str,
         contest: &ContestId,
     ) -> Result<Vec<ContestDecision>, StoreError> {
-        let records = self.records(Some((DECISION, &format!("{which}{contest}/"))))?;
-        let records = records.iter();
-        Ok(records
-            .filter_map(|it| serde_json::from_str(&it.value).ok())
-            .collect())
+        let mut decisions = Vec::new();
+        for (key, value) in self.record_values(DECISION, &format!("{which}{contest}/"))? {
+            let decision = serde_json::from_str(&value?);
+            decisions.push(decision.map_err(|cause| CodecError::Value { key, cause })?);
+        }
+        Ok(decisions)
     }
 
-    /// Whether the judging of a contest's problem is paused. It is `None` if that never happened,
-    /// or if the store cannot be read.
-    #[must_use]
-    pub fn pause_of(&self, contest: &ContestId, problem: &ProblemId) -> Option<bool> {
-        let all = self.decisions(PAUSES, contest).ok()?.into_iter();
+    /// Whether the judging of a contest's problem is paused. It is `None` if that never happened.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store or one of the contest's pauses cannot be read.
+    pub fn pause_of(
+        &self,
+        contest: &ContestId,
+        problem: &ProblemId,
+    ) -> Result<Option<bool>, StoreError> {
+        let all = self.decisions(PAUSES, contest)?.into_iter();
         let own = all.filter(|it| it.is_pause_of(problem));
-        own.map(|it| it.undone.is_none()).max()
+        Ok(own.map(|it| it.undone.is_none()).max())
     }
 
-    /// Whether a submission must wait because the judging of its problem is paused.
+    /// Whether the judging of a submission's problem is paused.
+    ///
+    /// # Errors
+    /// As [`Store::pause_of`].
+    pub fn is_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let Some(contest) = &submission.contest else {
+            return Ok(false);
+        };
+        Ok(self.pause_of(contest, &submission.problem)? == Some(true))
+    }
+
+    /// Whether a submission must wait: its problem is paused, or the pauses cannot be read.
     #[must_use]
-    pub fn is_paused(&self, submission: &Submission) -> bool {
-        let contest = submission.contest.as_ref();
-        contest.and_then(|contest| self.pause_of(contest, &submission.problem)) == Some(true)
+    pub fn must_wait(&self, submission: &Submission) -> bool {
+        self.is_paused(submission).unwrap_or_else(|error| {
+            let error = in_full(&error);
+            tracing::error!(submission = %submission.id, error, "failed to read pauses; waiting");
+            true
+        })
+    }
+
+    /// Whether the waiting submissions to a problem may be judged. It is false while the pauses
+    /// cannot be read, which [`Store::must_wait`] logs.
+    #[must_use]
+    pub fn may_resume(&self, contest: &ContestId, problem: &ProblemId) -> bool {
+        matches!(self.pause_of(contest, problem), Ok(None | Some(false)))
     }
 }

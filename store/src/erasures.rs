@@ -98,10 +98,18 @@ impl Store {
         Ok(record.and_then(|it| serde_json::from_str(&it.value).ok()))
     }
 
-    /// Whether what a user created at this time is erased. False if the store cannot be read.
-    #[must_use]
-    pub fn is_erased(&self, tenant: &TenantId, user: &UserId, at: Timestamp) -> bool {
-        matches!(self.erasure(&Erasure::key(tenant, user)), Ok(Some(it)) if it.covers(tenant, at))
+    /// Whether what a user created at this time is erased.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn is_erased(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        at: Timestamp,
+    ) -> Result<bool, StoreError> {
+        let erasure = self.erasure(&Erasure::key(tenant, user))?;
+        Ok(erasure.is_some_and(|it| it.covers(tenant, at)))
     }
 
     /// Returns the record keys of the erasures that this store has not finished.

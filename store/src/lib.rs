@@ -62,6 +62,8 @@ mod pages;
 mod progress;
 mod purging;
 mod queries;
+#[cfg(test)]
+mod read_error_tests;
 mod reads;
 mod recent;
 mod record_sets;

@@ -13,7 +13,7 @@ use judging::records::{
 };
 use tokio::sync::watch;
 
-use super::codec::decode_among;
+use super::codec::{CodecError, decode, decode_among};
 use super::fold::Batch;
 use super::reads::read;
 use super::requests::Replication;
@@ -21,6 +21,9 @@ use super::tables::Table;
 use super::{Store, StoreError, journal, keys};
 use crate::event_log::LogError;
 use crate::layouts::{RecordRow, add_to_digest};
+
+/// A record's key, and its value unless the row is damaged.
+pub(crate) type KeyedValue = (String, Result<String, CodecError>);
 
 /// Applies one write. Returns whether it wins over the stored one.
 pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
@@ -118,6 +121,30 @@ impl Store {
             let rows = db.prefix(Table::Records, &prefix);
             rows.filter_map(|row| row.map(|(_, value)| among(&value)).transpose())
                 .collect()
+        })
+    }
+
+    /// Returns the undeleted records of a kind whose keys start with `prefix`. Unlike
+    /// [`Store::records`], it does not skip damaged rows.
+    pub(crate) fn record_values(
+        &self,
+        kind: &str,
+        prefix: &str,
+    ) -> Result<Vec<KeyedValue>, StoreError> {
+        let kind_bytes = keys::record(kind, "").len();
+        self.shared.with(|db| {
+            let mut values = Vec::new();
+            for row in db.prefix(Table::Records, &keys::record(kind, prefix)) {
+                let (key, row) = row?;
+                let value = decode::<RecordRow>(&row).map(|it| it.value);
+                if !value.as_ref().is_ok_and(String::is_empty) {
+                    values.push((
+                        String::from_utf8_lossy(&key[kind_bytes..]).into_owned(),
+                        value,
+                    ));
+                }
+            }
+            Ok(values)
         })
     }
 

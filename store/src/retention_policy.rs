@@ -152,18 +152,18 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// Reads the periods of the tenants. One that cannot be parsed counts as forever.
+    /// Reads the periods of the tenants. One that is damaged or invalid counts as forever.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn read(store: &Store, defaults: Periods) -> Result<Self, StoreError> {
         let mut tenants = BTreeMap::<_, Periods<_>>::new();
-        for record in store.records(Some((RETENTION, "")))? {
-            if let Some((tenant, name)) = record.key.split_once('/')
+        for (key, value) in store.record_values(RETENTION, "")? {
+            if let Some((tenant, name)) = key.split_once('/')
                 && let Some(index) = PERIOD_NAMES.iter().position(|it| *it == name)
-                && !record.value.is_empty()
             {
-                let period = serde_json::from_str(&record.value).unwrap_or(Period::Forever);
+                let period = value.ok().and_then(|it| serde_json::from_str(&it).ok());
+                let period = period.unwrap_or(Period::Forever);
                 tenants.entry(tenant.to_owned()).or_default()[index] = Some(period);
             }
         }

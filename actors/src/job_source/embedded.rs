@@ -172,7 +172,7 @@ impl JobSource for EmbeddedJobSource {
                 queue.pop(pools)?
             };
             match self.store.submission(judgement.submission) {
-                Ok(Some(submission)) if self.store.is_paused(&submission) => {
+                Ok(Some(submission)) if self.store.must_wait(&submission) => {
                     self.paused.lock().hold(&submission, judgement, attempt);
                 }
                 Ok(Some(submission)) => {

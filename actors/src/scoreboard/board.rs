@@ -28,6 +28,8 @@ pub(super) struct Board {
     pub(super) scoreboard: Scoreboard,
     /// The problems whose scores were read without their package.
     pub(super) missing: BTreeSet<ProblemId>,
+    /// Whether it lacks a change that could not be read, and has to be built again.
+    pub(super) is_stale: bool,
     /// When it was last read.
     pub(super) read_at: Timestamp,
     /// The sequence number of the last event that changed the public board.
@@ -73,6 +75,7 @@ impl Board {
             jury: side(View::Jury),
             public: side(View::Public),
             missing: BTreeSet::new(),
+            is_stale: false,
             read_at: at.now,
             public_seq: at.seq,
             phase,

@@ -90,13 +90,16 @@ impl Boards {
         })
     }
 
-    /// Reads the scoreboard of a contest. All boards are locked meanwhile.
+    /// Reads the scoreboard of a contest. All boards are locked meanwhile. Returns `None` if there
+    /// is no such contest, or if a failed read has left its board incomplete.
     pub fn inspect<T>(
         &self,
         contest: &ContestId,
         read: impl FnOnce(&Scoreboard) -> T,
     ) -> Option<T> {
-        self.with(contest, |board, _| read(&board.scoreboard))
+        self.with(contest, |board, _| {
+            (!board.is_stale).then(|| read(&board.scoreboard))
+        })?
     }
 
     /// Builds a board from the store again, and sends its subscribers a snapshot.
@@ -211,6 +214,10 @@ impl Boards {
         let found = amending::changes(&self.store, outcomes, submission, None).inspect_err(
             |error| tracing::error!(%submission, %error, "failed to amend a scoreboard"),
         );
+        if found.as_ref().is_err_and(|error| !error.is_of_a_record()) {
+            // The submission's contest is unknown.
+            state.boards.values_mut().for_each(|it| it.is_stale = true);
+        }
         let (contest, changes) = found.ok()??;
         let at = Instant {
             now: self.clock.now(),
@@ -244,12 +251,18 @@ impl Boards {
                 // A snapshot or a repair may have brought results that have no events.
                 match self.store.kept_results(id) {
                     Ok(changes) => changes.iter().for_each(|it| board.apply_silently(it, at)),
-                    Err(error) => tracing::error!(contest = %id, %error, "failed to read results"),
+                    Err(error) => {
+                        tracing::error!(contest = %id, %error, "failed to read results");
+                        board.is_stale = true;
+                    }
                 }
             }
             match amending::penalties(&self.store, id) {
                 Ok(changes) => changes.iter().for_each(|it| board.apply_silently(it, at)),
-                Err(error) => tracing::error!(contest = %id, %error, "failed to read penalties"),
+                Err(error) => {
+                    tracing::error!(contest = %id, %error, "failed to read penalties");
+                    board.is_stale = true;
+                }
             }
             board.send_changes_if_due(at);
         }
@@ -261,6 +274,9 @@ impl Boards {
         let (at, contests) = (self.instant(&state), Arc::clone(&state.contests));
         state.evict(at.now);
         for (id, contest) in &contests.by_id {
+            if state.boards.get(id).is_some_and(|it| it.is_stale) {
+                self.load(&mut state, contest);
+            }
             let has_arrived = |problem| self.problems.get(problem).is_some();
             match state.boards.get_mut(id) {
                 Some(board) if !board.missing.iter().any(has_arrived) => {
@@ -351,6 +367,9 @@ impl Boards {
             scoreboard.apply(&Change::Thawed);
         }
         if let Err(error) = self.read_entries(state, &mut scoreboard, &mut outcomes) {
+            if let Some(board) = state.boards.get_mut(&contest.id) {
+                board.is_stale = true;
+            }
             return tracing::error!(contest = %contest.id, %error, "failed to build a scoreboard");
         }
         let board = match state.boards.remove(&contest.id) {
@@ -362,6 +381,7 @@ impl Boards {
         };
         let board = state.boards.entry(contest.id.clone()).or_insert(board);
         board.missing = outcomes.missing.into_iter().collect();
+        board.is_stale = false;
     }
 
     fn read_entries(

@@ -98,7 +98,7 @@ impl Releasing<'_> {
         // Thousands of submissions may wait for one paused problem.
         let pauses = Mutex::new(HashMap::new());
         let is_paused = |of: &(ContestId, ProblemId)| {
-            let look_up = || self.shared.store.pause_of(&of.0, &of.1) == Some(true);
+            let look_up = || !self.shared.store.may_resume(&of.0, &of.1);
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
         let may = |note: &JobNote| {
@@ -126,7 +126,11 @@ impl Releasing<'_> {
             shared.turns.put_back(id);
             return None;
         };
-        let pause = (note.of.as_ref()).and_then(|(it, problem)| shared.store.pause_of(it, problem));
+        let pause = (note.of.as_ref()).map(|(it, problem)| shared.store.pause_of(it, problem));
+        let Ok(pause) = pause.unwrap_or(Ok(None)) else {
+            shared.turns.put_back(id);
+            return None;
+        };
         envelope.take_note(note);
         if pause.is_some() {
             // The jury may have corrected the problem since the submission arrived.

@@ -17,6 +17,7 @@ use judging::submissions::Submission;
 use lapin::types::AMQPValue;
 use lapin::{Channel, Connection};
 use store::event_log::EventLog;
+use store::{Store, StoreError};
 
 use super::gauges::Gauges;
 use super::{Leading, Members};
@@ -46,6 +47,8 @@ struct Sweeping<'a> {
     gauges: Gauges,
     /// The number of stream regressions handled so far.
     regressed: u64,
+    /// Whether the jobs from before the start have been read from the store.
+    is_recovered: bool,
 }
 
 pub(super) async fn run(
@@ -74,17 +77,29 @@ impl<'a> Sweeping<'a> {
             useless,
             gauges: Gauges::new(shared.now()),
             regressed: shared.regressed.load(Ordering::Relaxed),
+            is_recovered: false,
         };
-        for one in shared.store.pending().unwrap_or_default() {
-            if let Ok(Some(submission)) = shared.store.submission(one.judgement.submission) {
-                let JobQueue { pool, priority, .. } = sweeping.place(one.judgement, &submission);
-                let now = shared.now();
-                sweeping
-                    .sweeper
-                    .recovered(one.judgement, priority, pool, now);
-            }
-        }
+        sweeping.recover();
         sweeping
+    }
+
+    /// Tracks the jobs that are pending in the store, unless that has succeeded before.
+    fn recover(&mut self) {
+        if self.is_recovered {
+            return;
+        }
+        let shared = self.shared;
+        let recovered = for_each_pending(&shared.store, |judgement, submission| {
+            if !self.due.contains_key(&judgement) {
+                let JobQueue { pool, priority, .. } = self.place(judgement, submission);
+                self.sweeper
+                    .recovered(judgement, priority, pool, shared.now());
+            }
+        });
+        match recovered {
+            Ok(()) => self.is_recovered = true,
+            Err(error) => tracing::warn!(%error, "failed to read the pending jobs; will retry"),
+        }
     }
 
     /// Determines and records the queue of a job.
@@ -121,6 +136,7 @@ impl<'a> Sweeping<'a> {
         loop {
             let _ = tokio::time::timeout(EVERY, grown.changed()).await;
             self.follow();
+            self.recover();
             let regressed = self.shared.regressed.load(Ordering::Relaxed);
             if regressed != self.regressed {
                 self.regressed = regressed;
@@ -237,6 +253,24 @@ impl<'a> Sweeping<'a> {
     }
 }
 
+/// Visits the judgements that have no verdict. A damaged submission is logged and skipped.
+fn for_each_pending(
+    store: &Store,
+    mut visit: impl FnMut(JudgementId, &Submission),
+) -> Result<(), StoreError> {
+    for judgement in store.pending()?.into_iter().map(|it| it.judgement) {
+        match store.submission(judgement.submission) {
+            Ok(Some(submission)) => visit(judgement, &submission),
+            Ok(None) => {}
+            Err(error) if error.is_of_a_record() => {
+                tracing::error!(%judgement, %error, "a pending submission is damaged");
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
 fn first(submission: SubmissionId) -> JudgementId {
     JudgementId {
         submission,
@@ -314,4 +348,33 @@ pub(super) async fn publish_end(
         properties: message.properties(now),
     };
     shared.publisher.publish(message, PUBLISH_TIMEOUT).await
+}
+
+#[cfg(test)]
+mod tests {
+    use store::{StoreConfig, samples};
+    use supervision::clock::SystemClock;
+    use supervision::{Faults, Supervision};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn read_error_is_not_taken_for_nothing_pending() {
+        let dir = tempfile::tempdir().unwrap();
+        let supervision = Supervision::new(Faults::off(), |_| {});
+        let config = StoreConfig::new(dir.path());
+        let store = Store::open(config, &supervision, SystemClock::shared()).unwrap();
+        store
+            .log()
+            .append(vec![samples::accepted(1)])
+            .await
+            .unwrap();
+        let mut pending = Vec::new();
+        for_each_pending(&store, |judgement, _| pending.push(judgement)).unwrap();
+        assert_eq!(pending, [samples::first(1)]);
+
+        store.close();
+        let failed = for_each_pending(&store, |_, _| {});
+        assert!(matches!(failed, Err(StoreError::NotOpen)));
+    }
 }

@@ -72,17 +72,15 @@ impl Person {
     fn submissions(&self, store: &Store) -> Result<Vec<SubmissionId>, StoreError> {
         let mut ids = Vec::new();
         for tenant in self.tenants(store)? {
-            let is_own =
-                |at| self.owner.owns(&tenant, at) && !store.is_erased(&tenant, &self.user, at);
             let mut next = Some(0);
             while let Some(after) = next {
                 let chunk = store.submissions_of(&tenant, &self.user, after)?;
-                ids.extend(
-                    chunk
-                        .iter()
-                        .filter(|it| is_own(it.received_at))
-                        .map(|it| it.id),
-                );
+                for listed in &chunk {
+                    let at = listed.received_at;
+                    if self.owner.owns(&tenant, at) && !store.is_erased(&tenant, &self.user, at)? {
+                        ids.push(listed.id);
+                    }
+                }
                 next = chunk.last().map(|it| it.seq);
             }
         }

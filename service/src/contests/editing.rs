@@ -71,7 +71,7 @@ impl Service {
         body.apply(&mut edit.new, now)?;
         if edit.new.schedule.start != old.schedule.start
             && old.phase(now) != Phase::Before
-            && self.parts.boards.inspect(id, |it| it.has_submissions()) == Some(true)
+            && self.parts.boards.inspect(id, |it| it.has_submissions()) != Some(false)
         {
             let sentence = "the start cannot be moved, because teams have submitted";
             return Err(Refusal::Conflict(sentence.to_owned()));

@@ -60,7 +60,7 @@ impl Service {
         let mut running = all
             .naming(&shared)
             .filter(|it| it.tenant == owner && it.is_open(now) && it.lists(&shared));
-        let is_used = |id| self.parts.boards.inspect(id, |it| it.has_submissions()) == Some(true);
+        let is_used = |id| self.parts.boards.inspect(id, |it| it.has_submissions()) != Some(false);
         match running.find(|it| is_used(&it.id)) {
             None => Ok(()),
             Some(contest) => Err(Refusal::Conflict(format!(

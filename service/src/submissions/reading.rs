@@ -252,11 +252,13 @@ impl Service {
             return None;
         }
         let (tenant, user) = (&submission.tenant, &submission.user);
-        if self
+        let is_erased = self
             .parts
             .store
-            .is_erased(tenant, user, submission.received_at)
-        {
+            .is_erased(tenant, user, submission.received_at);
+        // An erasure that cannot be read may cover the submission. While the store restarts, only
+        // subscriptions that were authorised before get here, and they must not lose a verdict.
+        if is_erased.unwrap_or_else(|error| !matches!(error, StoreError::NotOpen)) {
             return None;
         }
         let contest = submission

@@ -19,12 +19,15 @@ impl Directory {
     /// Ends and deletes the workspaces of erased users. One whose host does not respond stays until
     /// the next call.
     pub async fn forget_erased(&self) -> Result<(), RecordError> {
-        let mut heads = self.select(|it| Some(it.head.clone()));
-        heads.retain(|it| {
-            self.records
-                .store()
-                .is_erased(&it.tenant, &it.user, it.created_at)
-        });
+        let (store, mut heads) = (self.records.store(), Vec::new());
+        for head in self.select(|it| Some(it.head.clone())) {
+            match store.is_erased(&head.tenant, &head.user, head.created_at) {
+                Ok(true) => heads.push(head),
+                Err(error) if !error.is_of_a_record() => return Err(RecordError::Read(error)),
+                // A damaged erasure deletes nothing, and does not stop those of other users.
+                Ok(false) | Err(_) => {}
+            }
+        }
         try_join_all(heads.into_iter().map(|it| self.forget(it)))
             .await
             .map(drop)

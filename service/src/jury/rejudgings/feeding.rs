@@ -229,10 +229,15 @@ impl Service {
         };
         // The time is read first, so that a later erasure covers the copy.
         let received_at = times::now();
-        let Some(found) = found.filter(|it| !store.is_erased(&it.tenant, &it.user, it.received_at))
-        else {
+        let Some(found) = found else {
             return Ok(None);
         };
+        match store.is_erased(&found.tenant, &found.user, found.received_at) {
+            Ok(false) => {}
+            Err(error) if !error.is_of_a_record() => return Err(error.into()),
+            // A damaged erasure may cover the submission.
+            Ok(true) | Err(_) => return Ok(None),
+        }
         let original = Original {
             submission,
             version,
@@ -279,16 +284,19 @@ impl Service {
 }
 
 fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
-    let pauses = records.all(&PAUSES.all())?;
+let pauses = records.all(&PAUSES.all());
     let mut held = 0;
-    if pauses.iter().any(|(_, pause)| pause.undone.is_none()) {
+    // An unreadable pause holds the submissions of its contest, and must not stop all rejudgings.
+    if !pauses.is_ok_and(|all| all.iter().all(|(_, pause)| pause.undone.is_some())) {
         for pending in store
             .pending()?
             .iter()
             .filter(|it| it.priority != Priority::Low)
         {
             let found = store.view(pending.judgement.submission)?;
-            held += usize::from(found.is_some_and(|it| store.is_paused(&it.submission)));
+            held += usize::from(
+                found.is_some_and(|it| store.is_paused(&it.submission).unwrap_or(true)),
+            );
         }
     }
     Ok(held)

@@ -287,7 +287,7 @@ impl Service {
         let is_due = match &found.state {
             State::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
             // Its job may have the old version already, unless the job is held.
-            State::Queued | State::Judging { .. } => !self.parts.store.is_paused(head),
+            State::Queued | State::Judging { .. } => !self.parts.store.is_paused(head)?,
         };
         if version.is_none()
             || !is_due

@@ -71,8 +71,7 @@ impl ImportRunner {
 
     async fn run_job(&self, job: Arc<ImportJob>) {
         let (service, first) = (Arc::clone(&self.service), &job.description.record);
-        let stored = service.parts.records.get(&first.key());
-        let mut record = stored.ok().flatten().unwrap_or_else(|| first.clone());
+        let mut record = self.latest_record(first).await;
         // If the job ended just before a crash, nobody is waiting for it.
         let mut outcome = Err(Refusal::NoSuch("import"));
         if record.is_open() {
@@ -97,6 +96,23 @@ impl ImportRunner {
         let close = move || service.parts.imports.close(&job, outcome.map_err(Arc::new));
         if let Err(error) = supervision::blocking(close).await {
             tracing::error!(%error, "failed to close an import job");
+        }
+    }
+
+    /// Reads the record of a job. Waits while the store restarts, so that a job that has ended does
+    /// not run again.
+    async fn latest_record(&self, first: &JobRecord) -> JobRecord {
+        let records = &self.service.parts.records;
+        loop {
+            let delay = match records.get(&first.key()) {
+                Ok(Some(stored)) => return stored,
+                Ok(None) => None,
+                Err(error) => Refusal::from(error).retry_after(),
+            };
+            let Some(delay) = delay else {
+                return first.clone();
+            };
+            tokio::time::sleep(delay).await;
         }
     }
 
