@@ -5,39 +5,21 @@
 //! generation refers to one of those. The amendments of one append or stream message are written in
 //! one transaction.
 
-use bincode::{Decode, Encode};
 use judging::amendments::{Amendment, Current, discarded_key};
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::records::REJUDGING;
 use judging::verdicts::Verdict;
 
-use super::codec::{CodecError, Record};
-use super::database::Database;
-use super::fold::{Batch, Ignored};
-use super::reads::{read, summary};
-use super::tables::Table;
-use super::views::{State, SubmissionView, VerdictSummary};
-use super::{Fetch, Store, StoreError, keys};
-use crate::layouts::{EventBody, JudgementRecord};
-
-/// `amendments/<id><generation>`: the amendment that begins a generation.
-#[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct AmendmentRecord {
-    pub(crate) seq: u64,
-    /// An [`Amendment`] as JSON.
-    pub(crate) json: Vec<u8>,
-}
-
-impl Record for AmendmentRecord {
-    const VERSION: u8 = 1;
-}
-
-impl AmendmentRecord {
-    pub(crate) fn amendment(&self) -> Result<Amendment, CodecError> {
-        serde_json::from_slice(&self.json).map_err(CodecError::Amendment)
-    }
-}
+use crate::codec::CodecError;
+use crate::database::read;
+use crate::fold::{Batch, Ignored};
+use crate::generations::{durable_rows, generation, parse, rows};
+use crate::layouts::{AmendmentRecord, EventBody, JudgementRecord};
+use crate::reads::summary;
+use crate::tables::Table;
+use crate::views::{State, SubmissionView, VerdictSummary};
+use crate::{Fetch, Store, StoreError, keys};
 
 /// What an amendment did to its submission.
 #[derive(Clone, Debug, PartialEq)]
@@ -54,74 +36,6 @@ const APPLIED: u8 = 1;
 
 pub(crate) fn marker(id: &str) -> Vec<u8> {
     [b"amended/", id.as_bytes()].concat()
-}
-
-/// Reads the rows of a submission with `get`, which may see a batch's writes.
-fn rows(
-    submission: SubmissionId,
-    get: impl Fn(&[u8]) -> Result<Option<AmendmentRecord>, StoreError>,
-) -> Result<Vec<AmendmentRecord>, StoreError> {
-    let row = |generation| {
-        let judgement = JudgementId {
-            submission,
-            generation,
-        };
-        get(&keys::judgement(judgement)).transpose()
-    };
-    (2..).map_while(row).collect()
-}
-
-/// Returns the rows of a submission up to the sequence number `newest`.
-pub(crate) fn durable_rows(
-    database: &Database,
-    id: SubmissionId,
-    newest: u64,
-) -> Result<Vec<AmendmentRecord>, StoreError> {
-    let mut rows = rows(id, |key| read(database, Table::Amendments, key))?;
-    rows.retain(|row| row.seq <= newest);
-    Ok(rows)
-}
-
-fn parse(rows: &[AmendmentRecord]) -> Result<Vec<Amendment>, StoreError> {
-    rows.iter().map(|row| Ok(row.amendment()?)).collect()
-}
-
-/// Returns the current judgement of a submission that has a verdict.
-pub(crate) fn current(
-    database: &Database,
-    id: SubmissionId,
-    newest: u64,
-) -> Result<Current, StoreError> {
-    let amendments = parse(&durable_rows(database, id, newest)?)?;
-    readable(database, Current::of(id, &amendments))
-}
-
-/// Returns one generation of a submission, or `None` if there are fewer.
-pub(crate) fn generation(
-    database: &Database,
-    id: JudgementId,
-    newest: u64,
-) -> Result<Option<Current>, StoreError> {
-    let rows = match id.generation {
-        0 => return Ok(None),
-        1 => Vec::new(),
-        _ => durable_rows(database, id.submission, newest)?,
-    };
-    let Some(earlier) = rows.get(..id.generation as usize - 1) else {
-        return Ok(None);
-    };
-    readable(database, Current::of(id.submission, &parse(earlier)?)).map(Some)
-}
-
-/// Falls back to the first judgement if the copy is gone. An older version's retention does not
-/// know that a copy is still needed.
-fn readable(database: &Database, mut current: Current) -> Result<Current, StoreError> {
-    let first = JudgementId::first(current.judgement.submission);
-    let key = keys::judgement(current.measured);
-    if current.measured != first && database.get(Table::Judgements, &key)?.is_none() {
-        current.measured = first;
-    }
-    Ok(current)
 }
 
 impl Batch<'_> {

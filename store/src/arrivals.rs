@@ -8,12 +8,12 @@
 use judging::ids::{SubmissionId, Timestamp};
 use uuid::Uuid;
 
-use super::codec::decode_among;
-use super::database::Database;
-use super::fold::Batch;
-use super::tables::{ROW_IDS, Table, Writes};
-use super::{StoreError, keys};
+use crate::codec::decode_among;
+use crate::database::Database;
+use crate::fold::Batch;
 use crate::layouts::{ArrivalsRecord, EventBody, EventRecord, SubmissionRecord};
+use crate::tables::{ROW_IDS, Table, Writes};
+use crate::{StoreError, keys};
 
 /// Number of rows read or removed per batch while the lists are rebuilt.
 const CHUNK: usize = 1024;
@@ -167,7 +167,7 @@ pub(crate) fn complete(database: &Database) -> Result<(), StoreError> {
             break;
         }
     }
-    super::index::catch_up(database)?;
+    crate::index::catching_up::catch_up(database)?;
     clear(database, Table::ByTenant)?;
     clear(database, Table::Contests)
 }

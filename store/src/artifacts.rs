@@ -9,6 +9,7 @@
 
 mod files;
 mod queue;
+mod reading;
 mod remote;
 mod sweeping;
 mod tiering;
@@ -30,42 +31,11 @@ pub use self::files::artifact_path;
 use self::queue::Queue;
 pub use self::remote::ObjectTier;
 use self::remote::Remote;
-use super::tables::Table;
-use super::{Shared, Store, StoreError, damage};
 use crate::bucket::CONCURRENCY;
+use crate::{StoreError, damage};
 
-impl Store {
-    /// The content of an artifact, checked against its name; `None` when there is no such artifact.
-    /// Blocks.
-    ///
-    /// # Errors
-    /// [`StoreError::Artifact`] when it cannot be read, [`StoreError::ArtifactContent`] when it was
-    /// changed on disk, and [`StoreError::ObjectStore`] during an outage.
-    pub fn artifact(&self, hash: ContentHash) -> Result<Option<Vec<u8>>, StoreError> {
-        let shared = &self.shared;
-        if shared.artifacts.is_evicted(&hash)
-            && !shared.kept.was_noted(&hash)
-            && !shared.refers_to(&hash)?
-        {
-            return Ok(None);
-        }
-        match shared.artifacts.read(&hash) {
-            Ok(bytes) => Ok(Some(bytes)),
-            Err(StoreError::Artifact { source, .. })
-                if source.kind() == io::ErrorKind::NotFound =>
-            {
-                Ok(None)
-            }
-            Err(error) => Err(error),
-        }
-    }
-}
-
-impl Shared {
-    fn refers_to(&self, hash: &ContentHash) -> Result<bool, StoreError> {
-        self.with(|db| Ok(db.get(Table::Artifacts, &hash.0)?.is_some()))
-    }
-}
+/// A listing of the directory that the next pass continues.
+type Listing = Box<dyn Iterator<Item = Found> + Send>;
 
 /// The artifacts of a store, on disk and in the object store.
 pub(crate) struct Artifacts {
@@ -77,7 +47,7 @@ pub(crate) struct Artifacts {
     postponed: Queue,
     /// Objects that have lost their last reference.
     unused_objects: Queue,
-    listing: Mutex<Option<sweeping::Listing>>,
+    listing: Mutex<Option<Listing>>,
     /// Removals are paused while this has other owners.
     pause: Arc<()>,
     /// Whether a damaged database that may refer to any artifact is in the data directory.

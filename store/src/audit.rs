@@ -10,18 +10,17 @@ use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::records::RecordSet;
 use uuid::Uuid;
 
-use super::amendments::AmendmentRecord;
-use super::codec::{Record, decode, encode};
-use super::offline::OfflineDatabase;
-use super::progress::Progress;
-use super::results::{ResultRecord, Tally};
-use super::tables::Table;
-use super::{StoreError, keys};
+use crate::codec::{Record, decode, encode};
 use crate::layouts::{
-    AppliedRecord, ArrivalsRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord,
-    JudgementRecord, PendingRecord, QueuedRecord, RecordRow, RunEntry, SubmissionRecord,
-    add_to_digest, entry_bodies, judgement_bodies, run_entry_bodies,
+    AmendmentRecord, AppliedRecord, ArrivalsRecord, Body, EventBody, EventEntry, EventRecord,
+    IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, RecordRow, ResultRecord,
+    RunEntry, SubmissionRecord, add_to_digest, entry_bodies, judgement_bodies, run_entry_bodies,
 };
+use crate::offline::OfflineDatabase;
+use crate::progress::Progress;
+use crate::tables::Table;
+use crate::tally::Tally;
+use crate::{StoreError, keys};
 
 /// Receives each consistent row: its key with the table, and its value. A later row replaces an
 /// earlier one with the same key.

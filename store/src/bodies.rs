@@ -8,14 +8,13 @@ use judging::judgements::VerdictReport;
 use judging::outputs::{FOR_JURY, Kept};
 use judging::submissions::Submission;
 
-use super::artifacts::Artifacts;
-use super::codec::decode;
-use super::convert::{GetBody, judgement_from, run_entry_from, submission_from};
-use super::database::Database;
-use super::reads::read;
-use super::tables::Table;
-use super::{Store, StoreError, amendments, keys};
+use crate::artifacts::Artifacts;
+use crate::codec::decode;
+use crate::convert::{GetBody, judgement_from, run_entry_from, submission_from};
+use crate::database::{Database, read};
 use crate::layouts::{Body, JudgementRecord, RunEntry, SubmissionRecord, run_entry_bodies};
+use crate::tables::Table;
+use crate::{Store, StoreError, generations, keys};
 
 /// Which evicted outputs a read downloads. The others appear as expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,7 +167,7 @@ impl Store {
         let newest = self.shared.last_seq();
         let found = self
             .shared
-            .with(|db| amendments::generation(db, id, newest))?;
+            .with(|db| generations::generation(db, id, newest))?;
         found.map_or(Ok(None), |current| self.report_with(&current, fetch))
     }
 

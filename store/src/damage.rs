@@ -3,12 +3,9 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
-use supervision::Escalation;
-
-use super::checkpoint::Checkpoint;
-use super::{Shared, StoreError};
+use crate::StoreError;
+use crate::checkpoint::Checkpoint;
 
 /// In a database's directory: why a running server found the database damaged.
 const NOTE: &str = "damaged";
@@ -18,23 +15,6 @@ const ASIDE: &str = "store.corrupt-";
 pub(crate) const RESTORING: &str = "restore.incomplete";
 /// In the data directory: a recovered database that is complete and has not replaced `store` yet.
 pub(crate) const RECOVERED: &str = "store.recovered";
-
-impl Shared {
-    /// Ends the process if `error` shows that the database is damaged. At the next start a single
-    /// server refuses the database, and a gateway rebuilds it.
-    pub(crate) fn stop_if_damaged(&self, error: StoreError) -> StoreError {
-        let error = classify(&self.config.dir.join("store"), error);
-        let is_damage = matches!(error, StoreError::Damaged { .. });
-        if is_damage && !self.is_damaged.swap(true, Ordering::Relaxed) {
-            metrics::counter!("gavel_store_corruptions_total").increment(1);
-            self.supervision.escalate(Escalation {
-                actor: "store".to_owned(),
-                reason: error.to_string(),
-            });
-        }
-        error
-    }
-}
 
 /// Turns an unreadable page of the database in `dir` into [`StoreError::Damaged`], and notes it
 /// there: the next start does not read every page and might not find it.

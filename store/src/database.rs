@@ -15,13 +15,15 @@ use std::thread::JoinHandle;
 use parking_lot::Mutex;
 use supervision::panic_text;
 
-use super::changes::Changes;
-use super::checkpoint::Commit;
-use super::disk::Disk;
-use super::redo::Redo;
-use super::rows::{Chunk, Found};
-use super::tables::{Table, Writes};
-use super::{StoreError, opening};
+use crate::changes::Changes;
+use crate::checkpoint::Commit;
+use crate::codec::{Record, decode};
+use crate::disk::Disk;
+use crate::layouts::AppliedRecord;
+use crate::redo::Redo;
+use crate::rows::{Chunk, Found};
+use crate::tables::{Table, Writes};
+use crate::{StoreError, keys, opening};
 
 /// Commits block when the backlog for sled reaches this multiple of the batch size.
 const BEHIND: u64 = 4;
@@ -240,6 +242,28 @@ impl Drop for Database {
             tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
         }
     }
+}
+
+pub(crate) fn read<R: Record>(
+    database: &Database,
+    table: Table,
+    key: &[u8],
+) -> Result<Option<R>, StoreError> {
+    Ok(database
+        .get(table, key)?
+        .as_deref()
+        .map(decode)
+        .transpose()?)
+}
+
+/// The newest sequence number in a database.
+pub(crate) fn applied(database: &Database) -> Result<u64, StoreError> {
+    let record = database.get(Table::Meta, keys::APPLIED)?;
+    Ok(record
+        .as_deref()
+        .map(decode::<AppliedRecord>)
+        .transpose()?
+        .map_or(0, |record| record.seq))
 }
 
 #[cfg(test)]

@@ -8,13 +8,12 @@ use judging::events::Event;
 use judging::ids::{TenantId, Timestamp, UserId};
 use judging::records::ERASURE;
 
-use super::codec::decode_among;
-use super::fold::Batch;
-use super::results::Tally;
-use super::retention::rows;
-use super::tables::Table;
-use super::{Store, StoreError, keys};
+use crate::codec::decode_among;
+use crate::fold::{Batch, rows};
 use crate::layouts::{RecordRow, SubmissionRecord};
+use crate::tables::Table;
+use crate::tally::Tally;
+use crate::{Store, StoreError, keys};
 
 /// The beginning of the keys of unfinished erasures in [`Table::Cursors`].
 const UNFINISHED: &[u8] = b"erasure/";

@@ -3,9 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::CodecError;
 use crate::bucket::BucketError;
-use crate::room;
+use crate::{CodecError, room};
 
 /// An error of the store.
 #[derive(Debug, thiserror::Error)]
@@ -183,4 +182,15 @@ impl StoreError {
 pub(crate) fn in_full(error: &dyn std::error::Error) -> String {
     let chain = std::iter::successors(Some(error), |error| error.source());
     Vec::from_iter(chain.map(ToString::to_string)).join(": ")
+}
+
+/// An error while appending to or reading from the event log.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LogError {
+    /// The log's queue is full, or the log is draining or restarting. The caller can retry.
+    #[error("the event log is busy")]
+    Busy,
+    /// The operation failed. The events may or may not have been stored.
+    #[error("the event log failed: {0}")]
+    Failed(String),
 }

@@ -11,6 +11,7 @@ use judging::events::{Event, Sequenced};
 use judging::submissions::Submission;
 use tokio::sync::watch;
 
+pub use crate::error::LogError;
 pub use embedded::EmbeddedEventLog;
 pub use follower::{EventBatch, follow};
 
@@ -47,15 +48,4 @@ pub trait EventLog: Send + Sync + 'static {
     /// Returns a channel that changes whenever [`EventLog::last_seq`] does, for readers that follow
     /// the log.
     fn watch(&self) -> watch::Receiver<u64>;
-}
-
-/// An error while appending to or reading from the event log.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LogError {
-    /// The log's queue is full, or the log is draining or restarting. The caller can retry.
-    #[error("the event log is busy")]
-    Busy,
-    /// The operation failed. The events may or may not have been stored.
-    #[error("the event log failed: {0}")]
-    Failed(String),
 }

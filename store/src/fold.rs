@@ -15,18 +15,18 @@ use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use uuid::Uuid;
 
-use super::codec::{Record, decode, decode_among, encode};
-use super::convert::{
+use crate::codec::{Record, decode, decode_among, encode};
+use crate::convert::{
     PutBody, compile_to, judgement_to, priority_code, run_entry_to, run_to, submission_to,
 };
-use super::database::Database;
-use super::index::IndexChanges;
-use super::tables::{Table, Writes};
-use super::{StoreError, keys};
+use crate::database::Database;
+use crate::index::changes::IndexChanges;
 use crate::layouts::{
     AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
     PendingRecord, QueuedEntry, SubmissionRecord,
 };
+use crate::tables::{Table, Writes};
+use crate::{StoreError, keys};
 
 /// Total inline content per record. Values are kept near 4 kB because sled can hang on large ones.
 const INLINE_BYTES: usize = 3500;
@@ -449,4 +449,26 @@ impl PutBody for Batch<'_> {
             bytes: bytes.len() as u64,
         }
     }
+}
+
+/// Returns the rows with this prefix, by prefixed key and including the batch's writes.
+pub(crate) fn rows(
+    batch: &Batch<'_>,
+    table: Table,
+    prefix: &[u8],
+) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StoreError> {
+    let mut rows = BTreeMap::new();
+    for item in batch.database.prefix(table, prefix) {
+        let (key, value) = item?;
+        rows.insert(table.key(&key), value.to_vec());
+    }
+    let first = table.key(prefix);
+    let written = batch.writes.range(first.clone()..);
+    for (key, value) in written.take_while(|(key, _)| key.starts_with(&first)) {
+        match value {
+            Some(value) => rows.insert(key.clone(), value.clone()),
+            None => rows.remove(key),
+        };
+    }
+    Ok(rows)
 }

@@ -3,10 +3,10 @@
 
 use judging::ids::SubmissionId;
 
-use super::reads::read;
-use super::tables::Table;
-use super::{Store, StoreError, keys};
+use crate::database::read;
 use crate::layouts::AppliedRecord;
+use crate::tables::Table;
+use crate::{Store, StoreError, keys};
 
 impl Store {
     /// Returns the last sequence number that a follower of an older version has processed. This

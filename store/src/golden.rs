@@ -7,13 +7,12 @@
 use std::fmt::Debug;
 use std::path::Path;
 
-use super::amendments::AmendmentRecord;
-use super::codec::{Record, decode, encode};
-use super::deferred::DeferredRecord;
-use super::replica::{PositionRecord, UnderstoodRecord};
-use super::results::{ResultRecord, Tally};
-use crate::layouts::RecordRow;
-use crate::layouts::*;
+use crate::codec::{Record, decode, encode};
+use crate::deferred::DeferredRecord;
+use crate::layouts::{AmendmentRecord, RecordRow, ResultRecord, *};
+use crate::position::PositionRecord;
+use crate::replica::UnderstoodRecord;
+use crate::tally::Tally;
 
 fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))

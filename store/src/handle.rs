@@ -6,24 +6,22 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
 
 use judging::ids::JudgementId;
 use parking_lot::{Mutex, RwLock};
-use supervision::Supervision;
 use supervision::clock::Clock;
+use supervision::{Escalation, Supervision};
 use tokio::sync::{Notify, watch};
 
 use crate::artifacts::{Artifacts, ObjectTier};
-use crate::damage::ensure_complete;
+use crate::damage::classify;
 use crate::database::Database;
 use crate::error::StoreError;
-use crate::event_log::EmbeddedEventLog;
 use crate::excuses::InterruptedAttempts;
 use crate::intake::Intake;
 use crate::recent::Recent;
 use crate::retention_guard::Guard;
-use crate::{arrivals, compaction, damage, journal, lock, reads, room, unlogged, writer};
+use crate::{journal, room, unlogged};
 
 /// The store's location and resource limits.
 #[derive(Clone, Debug)]
@@ -110,108 +108,7 @@ pub(crate) struct Shared {
     pub(crate) thread: Mutex<Option<JoinHandle<()>>>,
 }
 
-/// How long startup waits for free disk space. Waiting keeps a service manager from treating the
-/// restarts as a crash loop.
-const DISK_SPACE_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Opens the database and brings its submission indexes up to date.
-fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
-    let dir = config.dir.join("store");
-    let began = Instant::now();
-    let database = loop {
-        match Database::open(&dir, config.cache_bytes) {
-            Err(error) if error.is_disk_full() && began.elapsed() < DISK_SPACE_TIMEOUT => {
-                tracing::error!("the disk is full: waiting for room to open the store");
-                std::thread::sleep(Duration::from_secs(1));
-            }
-            opened => break opened?,
-        }
-    };
-    arrivals::complete(&database).map_err(|error| damage::classify(&dir, error))?;
-    Ok(database)
-}
-
-/// Opens the database. A replica's damaged database is moved aside for an empty one.
-fn open_or_replace(config: &StoreConfig, stamp: i64) -> Result<Database, StoreError> {
-    ensure_complete(&config.dir)?;
-    compaction::files::resume(&config.dir)?;
-    let opened = match damage::missing_database(&config.dir) {
-        Some(reason) => Err(StoreError::damaged(&config.dir.join("store"), reason)),
-        None => open_database(config),
-    };
-    match opened {
-        Err(StoreError::Damaged { reason, .. }) if config.is_replica => {
-            let aside = damage::move_aside(&config.dir, stamp);
-            let aside = aside.map_err(StoreError::file(&config.dir))?;
-            tracing::error!(
-                aside = %aside.display(),
-                "the store is damaged and will be rebuilt from the cluster: {reason}"
-            );
-            metrics::counter!("gavel_store_corruptions_total").increment(1);
-            open_database(config)
-        }
-        opened => opened,
-    }
-}
-
 impl Store {
-    /// Opens the store in `config.dir` and starts its thread under `supervision`.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the directory cannot be used or another process holds it, and
-    /// [`StoreError::Damaged`] unless the store [is a replica](StoreConfig::is_replica).
-    pub fn open(
-        config: StoreConfig,
-        supervision: &Supervision,
-        clock: Arc<dyn Clock>,
-    ) -> Result<Self, StoreError> {
-        let lock = lock::lock_dir(&config.dir)?;
-        let database = open_or_replace(&config, clock.now().0)?;
-        let artifacts = Artifacts::create(&config.dir, config.object_tier.clone())?;
-        artifacts.protect_for_damaged_database();
-        let excuses = InterruptedAttempts::open(&config.dir);
-        let kept = unlogged::Kept::new(&database)?;
-        let shared = Arc::new(Shared {
-            durable: watch::Sender::new(reads::applied(&database)?),
-            database: RwLock::new(Some(database)),
-            artifacts,
-            records: watch::Sender::new(0),
-            journal: journal::Journal::default(),
-            workspace_journal: journal::Journal::default(),
-            compacting: Mutex::default(),
-            concealed: Mutex::default(),
-            intake: Intake::default(),
-            recent: Recent::default(),
-            wakes: Mutex::default(),
-            clock,
-            supervision: supervision.clone(),
-            begun: AtomicU64::new(0),
-            has_room: AtomicBool::new(true),
-            ran_full: AtomicBool::new(false),
-            is_damaged: AtomicBool::new(false),
-            excuses,
-            retention_guard: OnceLock::new(),
-            begun_elsewhere: unlogged::BegunElsewhere::default(),
-            kept,
-            lock: Mutex::new(Some(lock)),
-            thread: Mutex::default(),
-            config,
-        });
-        let own = Arc::clone(&shared);
-        let body = move |beat: &supervision::Heartbeat| writer::run(&own, beat);
-        let thread = supervision
-            .supervise_thread("store", body)
-            .map_err(StoreError::Thread)?;
-        *shared.thread.lock() = Some(thread);
-        Ok(Self { shared })
-    }
-
-    /// Returns the event log that this store is built from.
-    #[must_use]
-    pub fn log(&self) -> EmbeddedEventLog {
-        EmbeddedEventLog::new(Arc::clone(&self.shared))
-    }
-
     /// Whether the disk has room for more submissions. Verdicts can still use the reserved space.
     #[must_use]
     pub fn has_room(&self) -> bool {
@@ -274,5 +171,22 @@ impl Store {
     /// Registers a `Notify` to be signalled after each group commit.
     pub fn add_wake(&self, wake: Arc<Notify>) {
         self.shared.wakes.lock().push(wake);
+    }
+}
+
+impl Shared {
+    /// Ends the process if `error` shows that the database is damaged. At the next start a single
+    /// server refuses the database, and a gateway rebuilds it.
+    pub(crate) fn stop_if_damaged(&self, error: StoreError) -> StoreError {
+        let error = classify(&self.config.dir.join("store"), error);
+        let is_damage = matches!(error, StoreError::Damaged { .. });
+        if is_damage && !self.is_damaged.swap(true, Ordering::Relaxed) {
+            metrics::counter!("gavel_store_corruptions_total").increment(1);
+            self.supervision.escalate(Escalation {
+                actor: "store".to_owned(),
+                reason: error.to_string(),
+            });
+        }
+        error
     }
 }

@@ -5,16 +5,15 @@ use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 
-use super::arrivals::newest_first;
-use super::codec::decode_among;
-use super::convert::{
+use crate::arrivals::newest_first;
+use crate::codec::decode_among;
+use crate::convert::{
     GetBody, cancellation, judgement_from, run_entry_from, submission_from, verdict_from,
 };
-use super::database::Database;
-use super::reads::read;
-use super::tables::Table;
-use super::{Store, StoreError, amendments, keys};
+use crate::database::{Database, read};
 use crate::layouts::{Body, JudgementRecord, SubmissionRecord};
+use crate::tables::Table;
+use crate::{Store, StoreError, generations, keys};
 
 /// A submission with its current result.
 #[derive(Clone, Debug)]
@@ -63,7 +62,7 @@ impl Store {
     /// Returns a judgement with its runs, but with empty messages and attachments.
     pub fn scores_of(&self, id: JudgementId) -> Result<Option<VerdictReport>, StoreError> {
         self.shared.with(|db| {
-            let Some(current) = amendments::generation(db, id, u64::MAX)? else {
+            let Some(current) = generations::generation(db, id, u64::MAX)? else {
                 return Ok(None);
             };
             let (key, mut runs) = (keys::judgement(current.measured), Vec::new());
@@ -113,12 +112,12 @@ fn head(db: &Database, id: SubmissionId) -> Result<Option<Head>, StoreError> {
 }
 
 fn result(db: &Database, id: SubmissionId) -> Result<Option<CurrentResult>, StoreError> {
-    let current = amendments::current(db, id, u64::MAX)?;
+    let current = generations::current(db, id, u64::MAX)?;
     let key = keys::judgement(current.measured);
     let Some(JudgementRecord { body, .. }) = read(db, Table::Judgements, &key)? else {
         return Ok(None);
     };
-    let amended = amendments::durable_rows(db, id, u64::MAX)?.pop();
+    let amended = generations::durable_rows(db, id, u64::MAX)?.pop();
     let measured = (verdict_from(body.verdict)?, body.score);
     let (verdict, score) = current.overridden.unwrap_or(measured);
     Ok(Some(CurrentResult {

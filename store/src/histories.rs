@@ -6,15 +6,15 @@ use judging::ids::{ContentHash, ContestId, JudgementId, SubmissionId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 
-use super::arrivals::oldest_first;
-use super::artifacts::Artifacts;
-use super::codec::decode_among;
-use super::convert::{submission_from, verdict_from};
-use super::database::Database;
-use super::reads::summary;
-use super::tables::Table;
-use super::{Store, StoreError, VerdictSummary, amendments, keys};
+use crate::arrivals::oldest_first;
+use crate::artifacts::Artifacts;
+use crate::codec::decode_among;
+use crate::convert::{submission_from, verdict_from};
+use crate::database::Database;
 use crate::layouts::{JudgementRecord, RunEntry, SubmissionRecord};
+use crate::reads::summary;
+use crate::tables::Table;
+use crate::{Store, StoreError, VerdictSummary, generations, keys};
 
 /// A submission with every judgement that it has had.
 pub struct SubmissionHistory {
@@ -81,7 +81,7 @@ impl Store {
             };
             let first = self.generation(db, JudgementId::first(id), newest)?;
             let mut generations = Vec::from_iter(first);
-            for (generation, row) in (2..).zip(amendments::durable_rows(db, id, newest)?) {
+            for (generation, row) in (2..).zip(generations::durable_rows(db, id, newest)?) {
                 let judgement = JudgementId {
                     submission: id,
                     generation,
@@ -104,7 +104,7 @@ impl Store {
         id: JudgementId,
         newest: u64,
     ) -> Result<Option<Generation>, StoreError> {
-        let Some(current) = amendments::generation(db, id, newest)? else {
+        let Some(current) = generations::generation(db, id, newest)? else {
             return Ok(None);
         };
         let key = keys::judgement(current.measured);

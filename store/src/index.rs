@@ -5,28 +5,25 @@
 //! find. A row's key ends with an upper bound of its numbers, which is `u64::MAX` for the newest
 //! row, and the rows of a term do not overlap. The index can be rebuilt from the other tables.
 
-mod catching_up;
-mod search;
+pub(crate) mod catching_up;
+pub(crate) mod changes;
+pub(crate) mod search;
 mod terms;
 #[cfg(test)]
 mod tests;
-
-use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 use judging::amendments::{Action, Amendment};
 use judging::ids::{JudgementId, SubmissionId};
 
-pub(crate) use self::catching_up::catch_up;
-pub(crate) use self::search::{Search, Step};
 use self::terms::Term;
-use super::codec::{Record, decode_among};
-use super::convert::{VERDICTS, extras_of, verdict_code};
-use super::database::Database;
-use super::fold::Batch;
-use super::tables::Table;
-use super::{StoreError, keys};
+use crate::codec::{Record, decode_among};
+use crate::convert::{VERDICTS, extras_of, verdict_code};
+use crate::database::Database;
+use crate::fold::Batch;
 use crate::layouts::{JudgementBody, JudgementRecord, SubmissionRecord};
+use crate::tables::Table;
+use crate::{StoreError, keys};
 
 /// The numbers in a row after a split.
 const ROW_NUMBERS: usize = 256;
@@ -64,29 +61,6 @@ impl IndexedRecord {
         Ok(stored
             .and_then(|it| decode_among("meta", &it))
             .unwrap_or_default())
-    }
-}
-
-/// What a batch changes in the index.
-#[derive(Default)]
-pub(crate) struct IndexChanges {
-    /// For each term, the numbers to add (true) or to remove.
-    terms: BTreeMap<Vec<u8>, BTreeMap<u64, bool>>,
-    submissions: i64,
-}
-
-impl IndexChanges {
-    fn set(&mut self, term: Term, seq: u64, is_listed: bool) {
-        self.terms
-            .entry(term.key())
-            .or_default()
-            .insert(seq, is_listed);
-    }
-
-    /// Adds a new submission.
-    pub(crate) fn accepted(&mut self, record: &SubmissionRecord) {
-        Term::of_submission(record).for_each(|term| self.set(term, record.seq, true));
-        self.submissions += 1;
     }
 }
 

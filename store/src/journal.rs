@@ -6,8 +6,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION};
 use parking_lot::Mutex;
 
-use super::Store;
-
 /// A reader that is further behind loads everything.
 const CAPACITY: usize = 4096;
 
@@ -30,7 +28,11 @@ impl Journal {
         newest.drain(..excess);
     }
 
-    fn since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
+    pub(crate) fn count(&self) -> u64 {
+        self.count.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
         let newest = self.newest.lock();
         let count = self.count.load(Ordering::Acquire);
         let missed = usize::try_from(count.saturating_sub(since)).ok();
@@ -43,26 +45,5 @@ impl Journal {
         let mut newest = self.newest.lock();
         self.count.fetch_add(1, Ordering::Release);
         newest.clear();
-    }
-}
-
-impl Store {
-    /// Returns the number of changes to contests, clarifications, balloons and decisions. It grows
-    /// before a write is acknowledged.
-    #[must_use]
-    pub fn journal_count(&self) -> u64 {
-        self.shared.journal.count.load(Ordering::Acquire)
-    }
-
-    /// Returns the current [`Store::journal_count`], and the records that changed after the count
-    /// was `since`. They are `None` if any record may have changed.
-    #[must_use]
-    pub fn journal_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
-        self.shared.journal.since(since)
-    }
-
-    /// Like [`Store::journal_since`], for the records of workspaces.
-    pub(crate) fn workspaces_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
-        self.shared.workspace_journal.since(since)
     }
 }

@@ -4,23 +4,14 @@
 //! **Invariant**: a copied row never replaces a later one, and never undoes an erasure.
 
 use judging::ids::Timestamp;
-use serde::{Deserialize, Serialize};
 
-use super::codec::decode_among;
-use super::fold::Batch;
-use super::results::{ResultRecord, Tally};
-use super::tables::Table;
-use super::{Store, StoreError};
-
-/// A stored result or tally.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptRow {
-    /// The key with its table's prefix.
-    #[serde(with = "judging::bytes")]
-    key: Vec<u8>,
-    #[serde(with = "judging::bytes")]
-    value: Vec<u8>,
-}
+use crate::codec::decode_among;
+use crate::fold::Batch;
+use crate::layouts::ResultRecord;
+use crate::requests::KeptRow;
+use crate::tables::Table;
+use crate::tally::Tally;
+use crate::{Store, StoreError};
 
 impl Store {
     /// Returns up to `limit` results and tallies that follow `after`.

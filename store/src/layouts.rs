@@ -4,9 +4,10 @@
 //! Field order defines the layout. Read `codec.rs` before changing anything here.
 
 use bincode::{Decode, Encode};
+use judging::amendments::Amendment;
 use judging::records::RecordSet;
 
-use super::codec::{CodecError, Record, decode_payload};
+use crate::codec::{CodecError, Record, decode_payload};
 
 /// Text or file content, stored inline if it is small and as an artifact otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -410,4 +411,39 @@ pub(crate) fn add_to_digest(digest: &mut [u8; 32], record: &RecordSet) {
     for (all, one) in digest.iter_mut().zip(record.hash().0) {
         *all ^= one;
     }
+}
+
+/// `amendments/<id><generation>`: the amendment that begins a generation.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct AmendmentRecord {
+    pub(crate) seq: u64,
+    /// An [`Amendment`] as JSON.
+    pub(crate) json: Vec<u8>,
+}
+
+impl Record for AmendmentRecord {
+    const VERSION: u8 = 1;
+}
+
+impl AmendmentRecord {
+    pub(crate) fn amendment(&self) -> Result<Amendment, CodecError> {
+        serde_json::from_slice(&self.json).map_err(CodecError::Amendment)
+    }
+}
+
+/// `results/<contest><id>`: what a scoreboard needs of a deleted submission. It names no user.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct ResultRecord {
+    pub(crate) team: String,
+    pub(crate) problem: String,
+    pub(crate) received_at: i64,
+    pub(crate) generation: u32,
+    pub(crate) verdict: u8,
+    pub(crate) score: Option<f64>,
+    pub(crate) max_score: Option<f64>,
+    pub(crate) subtasks: Vec<(String, f64)>,
+}
+
+impl Record for ResultRecord {
+    const VERSION: u8 = 1;
 }

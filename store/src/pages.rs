@@ -1,11 +1,11 @@
 //! Paginated submission lists: checks the candidates that the index finds for a filter.
 
-use super::index::{Search, Step};
-use super::reads::read;
-use super::tables::Table;
-use super::views::{Filter, Page};
-use super::{Store, StoreError, keys};
+use crate::database::read;
+use crate::index::search::{Search, Step};
 use crate::layouts::SubmissionRecord;
+use crate::tables::Table;
+use crate::views::{Filter, Page};
+use crate::{Store, StoreError, keys};
 
 /// Maximum number of records scanned per page. This bounds the cost of a filter that rarely
 /// matches.

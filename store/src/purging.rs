@@ -7,25 +7,17 @@ use judging::amendments::HEAD;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{REJUDGING, RecordSet, WITHDRAWN};
 
-use super::amendments::{AmendmentRecord, marker};
-use super::codec::decode_among;
-use super::fold::Batch;
-use super::requests::Replication;
-use super::tables::Table;
-use super::{Store, StoreError, keys, record_sets};
+use crate::amendments::marker;
+use crate::codec::decode_among;
 use crate::event_log::LogError;
-use crate::layouts::SubmissionRecord;
+use crate::fold::Batch;
+use crate::layouts::{AmendmentRecord, SubmissionRecord};
+use crate::requests::{Purge, Replication};
+use crate::tables::Table;
+use crate::{Store, StoreError, keys, record_sets};
 
 /// Repetitions read per commit.
 const CHUNK: usize = 256;
-
-/// What to remove.
-pub(crate) enum Purge {
-    /// These records, unless they were written again.
-    Records(Vec<RecordSet>),
-    /// The repetitions with these keys. One from an older version has no time, and gets one.
-    Repetitions(Vec<Vec<u8>>),
-}
 
 impl Batch<'_> {
     pub(crate) fn purge(&mut self, purge: Purge) -> Result<(), StoreError> {

@@ -12,22 +12,22 @@ use judging::submissions::Submission;
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use super::amendments::{self, durable_rows};
-use super::arrivals::{newest_first, oldest_first};
-use super::artifacts::{Artifacts, Found};
-use super::bodies::{Fetch, Prefetched};
-use super::codec::{decode, decode_among};
-use super::convert::{cancellation, priority_from, submission_from, verdict_from};
-use super::database::Database;
-use super::reads::{event_at, read, state};
-use super::requests::{Cleanup, Request};
-use super::tables::Table;
-use super::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
-use super::{Store, StoreError, keys};
+use crate::arrivals::{newest_first, oldest_first};
+use crate::artifacts::{Artifacts, Found};
+use crate::bodies::{Fetch, Prefetched};
+use crate::codec::{decode, decode_among};
+use crate::convert::{cancellation, priority_from, submission_from, verdict_from};
+use crate::database::{Database, read};
 use crate::event_log::LogError;
+use crate::generations::{self, durable_rows};
 use crate::layouts::{
     IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
 };
+use crate::reads::{event_at, state};
+use crate::requests::{Cleanup, Request};
+use crate::tables::Table;
+use crate::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
+use crate::{Store, StoreError, keys};
 
 impl Store {
     /// One submission with its sources. Blocks while it downloads evicted ones.
@@ -124,7 +124,9 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn latest_judgement(&self, id: SubmissionId) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
-        let current = self.shared.with(|db| amendments::current(db, id, newest))?;
+        let current = self
+            .shared
+            .with(|db| generations::current(db, id, newest))?;
         self.report_of(&current)
     }
 
@@ -295,7 +297,7 @@ impl Store {
                 let Some(team) = record.team.map(TeamId) else {
                     continue;
                 };
-                let current = amendments::current(db, submission, newest)?;
+                let current = generations::current(db, submission, newest)?;
                 let judged = db.get(Table::Judgements, &keys::judgement(current.measured))?;
                 let judged = judged
                     .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))

@@ -11,24 +11,23 @@ use judging::judgements::VerdictReport;
 use tokio::sync::{oneshot, watch};
 use uuid::Uuid;
 
-use super::amendments::{self, AmendmentRecord};
-use super::artifacts::Artifacts;
-use super::bodies::{Fetch, OnDisk, ReportRows};
-use super::codec::{Record, decode, decode_among};
-use super::convert::{
+use crate::artifacts::Artifacts;
+use crate::bodies::{Fetch, OnDisk, ReportRows};
+use crate::codec::{decode, decode_among};
+use crate::convert::{
     GetBody, cancellation, compile_from, run_from, submission_from, verdict_from,
 };
-use super::database::Database;
-use super::recent::weight;
-use super::requests::Request;
-use super::tables::Table;
-use super::views::{State, VerdictSummary};
-use super::{Shared, StoreError, keys};
+use crate::database::{Database, read};
 use crate::event_log::LogError;
 use crate::layouts::{
-    AppliedRecord, Body, EventBody, EventEntry, EventRecord, JudgementBody, JudgementRecord,
+    AmendmentRecord, Body, EventBody, EventEntry, EventRecord, JudgementBody, JudgementRecord,
     PendingRecord, SubmissionRecord,
 };
+use crate::recent::weight;
+use crate::requests::Request;
+use crate::tables::Table;
+use crate::views::{State, VerdictSummary};
+use crate::{Shared, StoreError, generations, keys};
 
 impl GetBody for Artifacts {
     fn get(&self, body: &Body) -> Result<Vec<u8>, StoreError> {
@@ -218,18 +217,6 @@ pub(crate) fn event(
     }))
 }
 
-pub(crate) fn read<R: Record>(
-    database: &Database,
-    table: Table,
-    key: &[u8],
-) -> Result<Option<R>, StoreError> {
-    Ok(database
-        .get(table, key)?
-        .as_deref()
-        .map(decode)
-        .transpose()?)
-}
-
 /// Reads a verdict without its evicted outputs.
 pub(crate) fn report(
     database: &Database,
@@ -284,7 +271,7 @@ pub(crate) fn state(
 ) -> Result<State, StoreError> {
     let prefix = keys::submission(id);
     let mut attempt = 0;
-    let current = amendments::current(database, id, newest)?;
+    let current = generations::current(database, id, newest)?;
     let key = keys::judgement(current.measured);
     match read::<JudgementRecord>(database, Table::Judgements, &key)? {
         Some(JudgementRecord { body, .. }) if body.seq <= newest => {
@@ -306,14 +293,4 @@ pub(crate) fn state(
     } else {
         State::Judging { attempt }
     })
-}
-
-/// The newest sequence number in a database.
-pub(crate) fn applied(database: &Database) -> Result<u64, StoreError> {
-    let record = database.get(Table::Meta, keys::APPLIED)?;
-    Ok(record
-        .as_deref()
-        .map(decode::<AppliedRecord>)
-        .transpose()?
-        .map_or(0, |record| record.seq))
 }

@@ -13,14 +13,15 @@ use judging::records::{
 };
 use tokio::sync::watch;
 
-use super::codec::{CodecError, decode, decode_among};
-use super::fold::Batch;
-use super::reads::read;
-use super::requests::Replication;
-use super::tables::Table;
-use super::{Store, StoreError, journal, keys};
+use crate::codec::{CodecError, decode, decode_among};
+use crate::database::read;
 use crate::event_log::LogError;
+use crate::fold::Batch;
+use crate::journal::{self, RecordKey};
 use crate::layouts::{RecordRow, add_to_digest};
+use crate::requests::Replication;
+use crate::tables::Table;
+use crate::{Store, StoreError, keys};
 
 /// A record's key, and its value unless the row is damaged.
 pub(crate) type KeyedValue = (String, Result<String, CodecError>);
@@ -207,5 +208,24 @@ impl Store {
     #[must_use]
     pub fn watch_records(&self) -> watch::Receiver<u64> {
         self.shared.records.subscribe()
+    }
+
+    /// Returns the number of changes to contests, clarifications, balloons and decisions. It grows
+    /// before a write is acknowledged.
+    #[must_use]
+    pub fn journal_count(&self) -> u64 {
+        self.shared.journal.count()
+    }
+
+    /// Returns the current [`Store::journal_count`], and the records that changed after the count
+    /// was `since`. They are `None` if any record may have changed.
+    #[must_use]
+    pub fn journal_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
+        self.shared.journal.since(since)
+    }
+
+    /// Like [`Store::journal_since`], for the records of workspaces.
+    pub(crate) fn workspaces_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
+        self.shared.workspace_journal.since(since)
     }
 }

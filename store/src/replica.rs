@@ -13,27 +13,16 @@ use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use tokio::sync::oneshot;
 
-use super::codec::{Record, decode};
-use super::database::Database;
-use super::deferred::has_turn;
-use super::fold::Batch;
-use super::reads::read;
-use super::recent::weight;
-use super::requests::{Aside, Folded, Position, Replicated, Replication, Request};
-use super::tables::Table;
-use super::{Store, StoreError, keys, record_sets};
+use crate::codec::{Record, decode};
+use crate::database::read;
+use crate::deferred::has_turn;
 use crate::event_log::LogError;
-
-/// `meta/position`.
-#[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct PositionRecord {
-    pub(crate) offset: u64,
-    pub(crate) anchor: String,
-}
-
-impl Record for PositionRecord {
-    const VERSION: u8 = 1;
-}
+use crate::fold::Batch;
+use crate::position::{PositionRecord, position};
+use crate::recent::weight;
+use crate::requests::{Aside, Folded, Position, Replicated, Replication, Request};
+use crate::tables::Table;
+use crate::{Store, StoreError, keys, record_sets};
 
 /// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
 /// Version 1 added records, and version 2 amendments.
@@ -161,15 +150,6 @@ fn fold(
     Ok(folded)
 }
 
-pub(crate) fn position(database: &Database) -> Result<Option<Position>, StoreError> {
-    let record = database.get(Table::Meta, keys::POSITION)?;
-    let record = record
-        .as_deref()
-        .map(decode::<PositionRecord>)
-        .transpose()?;
-    Ok(record.map(|PositionRecord { offset, anchor }| Position { offset, anchor }))
-}
-
 impl Store {
     /// Returns how far this replica has read its log, or `None` before the first entry.
     ///
@@ -233,7 +213,7 @@ impl Store {
         self.shared.with(|database| {
             let begun = database.get(Table::Meta, keys::REPAIRING)?.is_some();
             let has_records = database.get(Table::Meta, keys::RECORDS)?.is_some();
-            let is_filled = has_records || super::reads::applied(database)? > 0;
+            let is_filled = has_records || crate::database::applied(database)? > 0;
             let own = is_filled && position(database)?.is_none();
             Ok(begun || own)
         })

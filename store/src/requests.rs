@@ -8,12 +8,13 @@ use judging::events::Event;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::records::RecordSet;
 use judging::submissions::Submission;
+use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-use super::artifacts::Found;
-use super::expiry::Target;
-use super::results::Tally;
-use crate::event_log::LogError;
+use crate::artifacts::Found;
+use crate::error::LogError;
+use crate::expiry_keys::Target;
+use crate::tally::Tally;
 
 /// A request to the store thread.
 pub(crate) enum Request {
@@ -99,7 +100,7 @@ pub enum Aside {
     /// is kept as long as the submission.
     Note(SubmissionId, Vec<u8>),
     /// What another replica has kept of deleted submissions.
-    Results(Vec<super::KeptRow>),
+    Results(Vec<KeptRow>),
 }
 
 /// The result of applying an entry.
@@ -125,7 +126,7 @@ pub(crate) enum Replication {
     /// All previously skipped entries up to the position have been applied.
     Understood,
     /// Remove rows from this store only.
-    Purge(super::purging::Purge),
+    Purge(Purge),
 }
 
 impl Replication {
@@ -194,3 +195,21 @@ pub(crate) struct Snapshot {
 
 /// The reply channel of a snapshot request.
 pub(crate) type SnapshotReply = oneshot::Sender<Result<(), LogError>>;
+
+/// A stored result or tally.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptRow {
+    /// The key with its table's prefix.
+    #[serde(with = "judging::bytes")]
+    pub(crate) key: Vec<u8>,
+    #[serde(with = "judging::bytes")]
+    pub(crate) value: Vec<u8>,
+}
+
+/// What to remove.
+pub(crate) enum Purge {
+    /// These records, unless they were written again.
+    Records(Vec<RecordSet>),
+    /// The repetitions with these keys. One from an older version has no time, and gets one.
+    Repetitions(Vec<Vec<u8>>),
+}

@@ -1,21 +1,19 @@
 //! Applies the steps of a cleanup, and deletes submissions with all their data.
 
-use std::collections::BTreeMap;
-
 use judging::ids::{JudgementId, SubmissionId};
 
-use super::amendments::AmendmentRecord;
-use super::artifacts::{Artifacts, Found};
-use super::codec::decode_among;
-use super::expiry::{Target, copies_of, drop_outputs};
-use super::fold::Batch;
-use super::requests::{Cleanup, Deletion};
-use super::tables::Table;
-use super::{StoreError, keys};
+use crate::artifacts::{Artifacts, Found};
+use crate::codec::decode_among;
+use crate::expiry::drop_outputs;
+use crate::expiry_keys::{Target, copies_of};
+use crate::fold::{Batch, rows};
 use crate::layouts::{
-    AppliedRecord, EventRecord, IdempotencyRecord, JudgementRecord, RunEntry, SubmissionRecord,
-    entry_bodies, judgement_bodies, run_entry_bodies,
+    AmendmentRecord, AppliedRecord, EventRecord, IdempotencyRecord, JudgementRecord, RunEntry,
+    SubmissionRecord, entry_bodies, judgement_bodies, run_entry_bodies,
 };
+use crate::requests::{Cleanup, Deletion};
+use crate::tables::Table;
+use crate::{StoreError, keys};
 
 /// Returns the number of deleted submissions.
 pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize, StoreError> {
@@ -196,28 +194,6 @@ impl Batch<'_> {
     }
 }
 
-/// Returns the rows with this prefix, by prefixed key and including the batch's writes.
-pub(crate) fn rows(
-    batch: &Batch<'_>,
-    table: Table,
-    prefix: &[u8],
-) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, StoreError> {
-    let mut rows = BTreeMap::new();
-    for item in batch.database.prefix(table, prefix) {
-        let (key, value) = item?;
-        rows.insert(table.key(&key), value.to_vec());
-    }
-    let first = table.key(prefix);
-    let written = batch.writes.range(first.clone()..);
-    for (key, value) in written.take_while(|(key, _)| key.starts_with(&first)) {
-        match value {
-            Some(value) => rows.insert(key.clone(), value.clone()),
-            None => rows.remove(key),
-        };
-    }
-    Ok(rows)
-}
-
 /// Deletes the event with this sequence number, and its row if no other events remain in it.
 fn delete_event(batch: &mut Batch<'_>, seq: u64) -> Result<(), StoreError> {
     const NIL: [u8; 16] = [0; 16];
@@ -276,7 +252,7 @@ mod tests {
         let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let all = || vec![deletion(submission(1, "user"), 1)];
         for (event, deleted) in [(accepted(1), 0), (judged(1, Verdict::Ac), 0)] {
-            let seq = super::super::reads::applied(&database).expect("it reads");
+            let seq = crate::database::applied(&database).expect("it reads");
             let mut batch = Batch::new(&database, seq, Timestamp(7));
             batch.apply(event).expect("it folds");
             let retired = clean(&mut batch, all()).expect("it reads");

@@ -5,6 +5,8 @@
 //!
 //! **Invariant**: only a confirmation or the removal of the cause ends a hold. A restart does not.
 
+mod installing;
+
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -17,8 +19,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use supervision::clock::Clock;
 
-use crate::retention_policy::{DAY_SECONDS, Period, Periods, Policy, RetentionConfig};
-use crate::{Store, StoreError, Target};
+use crate::retention_policy::{DAY_SECONDS, Period, Periods};
 
 /// The guard's file in the data directory.
 pub const GUARD_FILE: &str = "retention.json";
@@ -30,8 +31,6 @@ const KEYS: Periods<&str> = [
 ];
 /// How far the time in the file may be behind.
 const SAVE_INTERVAL_MS: u64 = 3_600_000;
-/// How many chunks of its oldest submissions are examined when a store has no file.
-const EXAMINED_CHUNKS: usize = 20;
 
 /// A configured period.
 #[derive(Clone, Copy, Debug)]
@@ -70,45 +69,6 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// Creates the guard of a store. `others` are the periods of data outside the store.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn install(
-        store: &Store,
-        config: &RetentionConfig,
-        others: &[Setting],
-        clock: Arc<dyn Clock>,
-    ) -> Result<Arc<Self>, StoreError> {
-        let (periods, defaults) = (config.periods(), RetentionConfig::default().periods());
-        let own = [0, 1, 2].map(|at| Setting {
-            key: KEYS[at],
-            value: periods[at],
-            default: defaults[at],
-        });
-        let file = std::fs::read(store.directory().join(GUARD_FILE)).unwrap_or_default();
-        let accepted = match serde_json::from_slice(&file) {
-            Ok(accepted) => accepted,
-            Err(_) => infer(store, periods, clock.now())?,
-        };
-        let guard = Arc::new(Self {
-            periods,
-            settings: [&own, others].concat(),
-            max_jump: Period::of_seconds(u64::from(config.max_clock_jump_days) * DAY_SECONDS),
-            directory: store.directory().to_owned(),
-            state: Mutex::new(State {
-                accepted,
-                checked_ms: clock.monotonic_ms(),
-                saved: None,
-            }),
-            clock,
-        });
-        store.set_retention_guard(Arc::clone(&guard));
-        guard.holds();
-        guard.save_if_due();
-        Ok(guard)
-    }
-
     /// Returns the configured periods.
     pub fn periods(&self) -> Periods {
         self.periods
@@ -187,28 +147,4 @@ impl Guard {
         file.persist(self.directory.join(GUARD_FILE))?;
         Ok(())
     }
-}
-
-/// Guesses the time and periods of a store that an older version wrote. A submission that should
-/// have been deleted a day before the newest one arrived shows that its period was longer.
-fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, StoreError> {
-    let time = store
-        .newest_head()?
-        .map_or(now, |it| it.submission.received_at);
-    let earlier = Period::of_seconds(DAY_SECONDS).cutoff(time);
-    let policy = Policy::read(store, periods)?;
-    let (mut periods, mut after) = (BTreeMap::new(), 0);
-    for _ in 0..EXAMINED_CHUNKS {
-        for head in store.heads_after(after)? {
-            after = head.seq;
-            if head.result.is_some()
-                && !head.submission.tenant.is_for_reruns()
-                && policy.has_expired(Target::Submissions, &head.submission, earlier)
-            {
-                let key = KEYS[Target::Submissions.kind_of(&head.submission) as usize];
-                periods.insert(key.to_owned(), Period::Forever);
-            }
-        }
-    }
-    Ok(Accepted { time, periods })
 }

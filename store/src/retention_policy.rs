@@ -1,17 +1,19 @@
 //! Retention periods: the server's, and the exceptions for tenants.
 
-use std::collections::BTreeMap;
-use std::fmt;
-use std::ops::Range;
-use std::str::FromStr;
+mod reading;
 
-use judging::ids::Timestamp;
-use judging::records::{RETENTION, RecordType, SITE};
-use judging::submissions::Submission;
+use std::collections::{BTreeMap};
+use std::{fmt};
+use std::ops::{Range};
+use std::str::{FromStr};
+
+use judging::ids::{Timestamp};
+use judging::records::{RecordType};
+use judging::submissions::{Submission};
 use judging::units::{Span, parse_span};
 use serde::{Deserialize, Serialize};
 
-use crate::{Kind, Store, StoreError, Target};
+use crate::{Kind, Target};
 
 /// A tenant's own periods, by their names in [`PERIOD_NAMES`].
 pub const TENANT_PERIODS: RecordType<Period, 2> = RecordType::new(RETENTION, "{tenant}/{period}");
@@ -152,29 +154,6 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// Reads the periods of the tenants. One that is damaged or invalid counts as forever.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn read(store: &Store, defaults: Periods) -> Result<Self, StoreError> {
-        let mut tenants = BTreeMap::<_, Periods<_>>::new();
-        for (key, value) in store.record_values(RETENTION, "")? {
-            if let Some((tenant, name)) = key.split_once('/')
-                && let Some(index) = PERIOD_NAMES.iter().position(|it| *it == name)
-            {
-                let period = value.ok().and_then(|it| serde_json::from_str(&it).ok());
-                let period = period.unwrap_or(Period::Forever);
-                tenants.entry(tenant.to_owned()).or_default()[index] = Some(period);
-            }
-        }
-        let site = store.record(SITE, "")?;
-        Ok(Self {
-            defaults,
-            tenants,
-            adoption: site.and_then(|it| serde_json::from_str(&it.value).ok()),
-        })
-    }
-
     fn period(&self, tenant: &str, kind: Kind) -> Period {
         let own = self.tenants.get(tenant).and_then(|it| it[kind as usize]);
         own.unwrap_or(self.defaults[kind as usize])

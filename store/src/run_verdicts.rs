@@ -3,11 +3,11 @@
 use judging::ids::JudgementId;
 use judging::verdicts::Verdict;
 
-use super::codec::decode_among;
-use super::convert::verdict_from;
-use super::tables::Table;
-use super::{Store, StoreError, amendments, keys};
+use crate::codec::decode_among;
+use crate::convert::verdict_from;
 use crate::layouts::RunEntry;
+use crate::tables::Table;
+use crate::{Store, StoreError, generations, keys};
 
 impl Store {
     /// Returns the ordinals and verdicts of the first `limit` runs of a judgement.
@@ -22,7 +22,7 @@ impl Store {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let mut found = Vec::new();
-            let id = amendments::generation(db, id, newest)?.map_or(id, |it| it.measured);
+            let id = generations::generation(db, id, newest)?.map_or(id, |it| it.measured);
             for row in db.prefix(Table::Runs, &keys::judgement(id)).take(limit) {
                 if let Some(RunEntry { run, .. }) = decode_among("runs", &row?.1) {
                     found.push((run.ordinal, verdict_from(run.verdict)?));

@@ -5,40 +5,29 @@
 //! import is atomic: the snapshot is loaded into a separate database on disk, which then replaces
 //! the current one.
 
+mod parts;
 mod version_1;
 mod version_2;
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, BufReader, Write};
 use std::path::Path;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
-use judging::ids::ContentHash;
 use supervision::Heartbeat;
 use tokio::sync::oneshot;
 
-use super::checkpoint::Checkpoint;
-use super::database::Database;
-use super::requests::{Request, Snapshot, SnapshotReply};
-use super::{ExportSink, Loader, Position, Shared, Store, StoreError, replica};
+use self::parts::{Part, invalid, read_array};
+use crate::checkpoint::Checkpoint;
+use crate::database::Database;
 use crate::error::in_full;
 use crate::event_log::LogError;
+use crate::requests::{Request, Snapshot, SnapshotReply};
+use crate::{ExportSink, Loader, Position, Shared, Store, StoreError};
 
-/// Maximum size of an artifact or a chunk of rows.
-const MAX_PART_BYTES: u64 = 1 << 30;
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
-
-/// A piece of a snapshot that is being read.
-enum Part {
-    Row(Vec<u8>, Vec<u8>),
-    /// Rows as [`ExportSink::rows`] receives them.
-    Rows(Vec<u8>),
-    Artifact(ContentHash, Vec<u8>),
-}
-
-type Visit<'a> = &'a mut dyn FnMut(Part) -> Result<(), StoreError>;
 
 impl Store {
     /// Writes a snapshot to `out` while commits continue. Blocks.
@@ -140,7 +129,7 @@ fn import(shared: &Shared, from: &Path, beyond: Option<u64>) -> Result<(), Store
     fs::rename(&next, &dir).map_err(at(&next))?;
     fs::rename(Checkpoint::path(&next), Checkpoint::path(&dir)).map_err(at(&next))?;
     let opened = Database::open(&dir, shared.config.cache_bytes)?;
-    let newest = super::reads::applied(&opened)?;
+    let newest = crate::database::applied(&opened)?;
     *slot = Some(opened);
     drop(slot);
     shared.recent.clear();
@@ -169,29 +158,7 @@ fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<Option<Position>, S
         Part::Artifact(hash, content) => shared.artifacts.write(std::iter::once((&hash, &content))),
     })?;
     loader.finish()?;
-    replica::position(&Database::open(next, shared.config.cache_bytes)?)
-}
-
-fn invalid(reason: impl std::fmt::Display) -> StoreError {
-    StoreError::Broken(format!("the snapshot cannot be read: {reason}"))
-}
-
-fn read_array<const N: usize>(input: &mut dyn Read) -> Result<[u8; N], StoreError> {
-    let mut bytes = [0; N];
-    input.read_exact(&mut bytes).map_err(invalid)?;
-    Ok(bytes)
-}
-
-fn read_bytes(input: &mut dyn Read, length: u64) -> Result<Vec<u8>, StoreError> {
-    if length > MAX_PART_BYTES {
-        return Err(invalid("a part is too large"));
-    }
-    let mut bytes = Vec::new();
-    let read = input.take(length).read_to_end(&mut bytes);
-    if read.map_err(invalid)? as u64 != length {
-        return Err(invalid("it is incomplete"));
-    }
-    Ok(bytes)
+    crate::position::position(&Database::open(next, shared.config.cache_bytes)?)
 }
 
 #[cfg(test)]

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 
-use super::StoreError;
-use super::database::Database;
-use super::replica::position;
+use crate::StoreError;
+use crate::database::Database;
+use crate::position::position;
 
 /// Judgements reported as running on other machines. When the map is full, the oldest is evicted.
 #[derive(Default)]

@@ -17,17 +17,16 @@ use judging::records::{DECISION, WORKSPACE};
 use supervision::Heartbeat;
 use tokio::sync::oneshot;
 
-use super::database::Database;
-use super::fold::Batch;
-use super::intake::Taken;
-use super::news::{WakeSchedule, reach, records_changed, wake};
-use super::reads::applied;
-use super::requests::Request;
-use super::rush::{LINGER, LoadEstimate};
-use super::{Shared, StoreError, arrivals, replica, retention, snapshot};
+use crate::database::{Database, applied};
 use crate::error::in_full;
 use crate::event_log::LogError;
+use crate::fold::Batch;
+use crate::intake::Taken;
+use crate::news::{WakeSchedule, reach, records_changed, wake};
+use crate::requests::Request;
 use crate::room::{self, Room};
+use crate::rush::{LINGER, LoadEstimate};
+use crate::{Shared, StoreError, arrivals, replica, retention, snapshot};
 
 /// Maximum number of records per group commit.
 const MAX_RECORDS: usize = 100;

@@ -1,7 +1,7 @@
 //! Removes local files that no row refers to. Most are removed with their last reference, so this
 //! only handles postponed removals and what a crash has left.
 
-use super::Found;
+use super::{Found, Listing};
 use crate::event_log::LogError;
 use crate::{Store, StoreError};
 
@@ -9,9 +9,6 @@ use crate::{Store, StoreError};
 const BATCH_SIZE: usize = 256;
 /// Batches that one pass takes from the listing of the directory.
 const BATCHES_PER_PASS: usize = 16;
-
-/// A listing of the directory that the next pass continues.
-pub(super) type Listing = Box<dyn Iterator<Item = Found> + Send>;
 
 fn failed(error: StoreError) -> LogError {
     LogError::Failed(error.to_string())

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::{EventLog, LogError};
 use crate::Shared;
+use crate::handle::Store;
 
 /// The event log of a single server: a tree in the store that the store thread appends to.
 #[derive(Clone)]
@@ -49,4 +50,12 @@ impl EventLog for EmbeddedEventLog {
 
 fn restarted() -> LogError {
     LogError::Failed("the store thread failed before it responded".to_owned())
+}
+
+impl Store {
+    /// Returns the event log that this store is built from.
+    #[must_use]
+    pub fn log(&self) -> EmbeddedEventLog {
+        EmbeddedEventLog::new(Arc::clone(&self.shared))
+    }
 }

@@ -4,12 +4,10 @@ use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use uuid::Uuid;
 
 use super::{IndexedRecord, judgement_in};
-use crate::amendments::AmendmentRecord;
 use crate::codec::decode_among;
-use crate::database::Database;
+use crate::database::{Database, applied};
 use crate::fold::Batch;
-use crate::layouts::{EventBody, EventEntry, EventRecord};
-use crate::reads::applied;
+use crate::layouts::{AmendmentRecord, EventBody, EventEntry, EventRecord};
 use crate::tables::Table;
 use crate::{StoreError, keys};
 

@@ -8,9 +8,8 @@ use super::numbers_in;
 use super::terms::Term;
 use crate::codec::decode_among;
 use crate::convert::{VERDICTS, verdict_code};
-use crate::database::Database;
+use crate::database::{Database, read};
 use crate::layouts::{ArrivalsRecord, EventRecord, SubmissionRecord};
-use crate::reads::read;
 use crate::tables::Table;
 use crate::{Filter, Phase, Store, StoreError, keys};
 

@@ -81,7 +81,7 @@ fn check(store: &Store) {
         let key = keys::submission(id(n));
         let record = store
             .shared
-            .with(|db| crate::reads::read(db, Table::Submissions, &key));
+            .with(|db| crate::database::read(db, Table::Submissions, &key));
         Some((view, record.unwrap()?))
     };
     let all: Vec<(_, SubmissionRecord)> = (0..COUNT).rev().filter_map(stored).collect();

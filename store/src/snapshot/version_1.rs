@@ -10,7 +10,7 @@ use std::path::Path;
 
 use judging::ids::ContentHash;
 
-use super::{Part, Visit, invalid, read_array, read_bytes};
+use super::parts::{Part, Visit, invalid, read_array, read_bytes};
 use crate::database::Database;
 use crate::{ExportSink, Loader, Store, StoreError};
 

@@ -7,7 +7,7 @@ use std::io::{self, BufRead, Write};
 
 use judging::ids::ContentHash;
 
-use super::{Part, Visit, invalid, read_array, read_bytes};
+use super::parts::{Part, Visit, invalid, read_array, read_bytes};
 use crate::{ExportSink, Store, StoreError};
 
 pub(super) const MAGIC: &[u8; 17] = b"gavel-snapshot-2\n";

@@ -1,0 +1,29 @@
+//! The stored position of a replica in its log.
+
+use bincode::{Decode, Encode};
+
+use crate::codec::{Record, decode};
+use crate::database::Database;
+use crate::requests::Position;
+use crate::tables::Table;
+use crate::{StoreError, keys};
+
+/// `meta/position`.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct PositionRecord {
+    pub(crate) offset: u64,
+    pub(crate) anchor: String,
+}
+
+impl Record for PositionRecord {
+    const VERSION: u8 = 1;
+}
+
+pub(crate) fn position(database: &Database) -> Result<Option<Position>, StoreError> {
+    let record = database.get(Table::Meta, keys::POSITION)?;
+    let record = record
+        .as_deref()
+        .map(decode::<PositionRecord>)
+        .transpose()?;
+    Ok(record.map(|PositionRecord { offset, anchor }| Position { offset, anchor }))
+}
