@@ -32,8 +32,18 @@ fn the_store_of_version_0_1_0_opens_whole() {
     opens_whole("d1dcec2");
 }
 
+#[test]
+fn the_store_and_the_backup_of_commit_0e0a293_open_whole() {
+    let dir = opens_whole("0e0a293");
+    let [data, file] = ["from-backup", "released.backup"].map(|it| dir.path().join(it));
+    admin(&data, &format!("restore {}", file.display()));
+    responds_as_noted(dir.path(), &data);
+    admin(&data, "check");
+}
+
 /// Checks one version's data, also after a backup that is taken before the new version opens it.
-fn opens_whole(commit: &str) {
+/// Returns the directory with the unpacked archive.
+fn opens_whole(commit: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");
     let unpacked = Command::new("tar")
@@ -50,6 +60,7 @@ fn opens_whole(commit: &str) {
         responds_as_noted(dir.path(), &data);
         admin(&data, "check");
     }
+    dir
 }
 
 fn responds_as_noted(dir: &Path, data: &Path) {
@@ -100,7 +111,7 @@ fn responds_as_noted(dir: &Path, data: &Path) {
     );
 }
 
-/// The released versions had no index for these filters.
+/// The first two releases had no index for these filters.
 fn filters_find_everything(who: &Caller, url: &str) {
     let list = |query: &str| {
         let page = who.get(url, &format!("submissions?{query}")).json();
