@@ -164,7 +164,7 @@ impl Watch {
         // A new replica may read the first account, and many later events, before this
         // unauthenticated connection is closed.
         let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
-        if came_when_open && !self.service.access().is_open().unwrap_or(true) {
+        if came_when_open && !self.service.access().is_open().unwrap_or(false) {
             return Vec::new();
         }
         match &frame.content {
