@@ -2,25 +2,24 @@
 
 use contests::decisions::{ContestDecision, PAUSES};
 use judging::ids::{ContestId, ProblemId};
-use judging::records::DECISION;
+use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
 
 use super::error::in_full;
 use super::{CodecError, Store, StoreError};
 
 impl Store {
-    /// Returns the penalties or the pauses of a contest, including those that were undone. `which`
-    /// is the beginning of their keys.
+    /// Returns the penalties or the pauses of a contest, including those that were undone.
     ///
     /// # Errors
     /// [`StoreError`] when the store or one of these decisions cannot be read.
     pub fn decisions(
         &self,
-        which: &str,
+        which: RecordType<ContestDecision, 2>,
         contest: &ContestId,
     ) -> Result<Vec<ContestDecision>, StoreError> {
         let mut decisions = Vec::new();
-        for (key, value) in self.record_values(DECISION, &format!("{which}{contest}/"))? {
+        for (key, value) in self.record_values(DECISION, &which.below([contest]).text)? {
             let decision = serde_json::from_str(&value?);
             decisions.push(decision.map_err(|cause| CodecError::Value { key, cause })?);
         }

@@ -2,14 +2,14 @@
 
 mod reading;
 
-use std::collections::{BTreeMap};
-use std::{fmt};
-use std::ops::{Range};
-use std::str::{FromStr};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
 
-use judging::ids::{Timestamp};
-use judging::records::{RecordType};
-use judging::submissions::{Submission};
+use judging::ids::Timestamp;
+use judging::records::RecordType;
+use judging::submissions::Submission;
 use judging::units::{Span, parse_span};
 use serde::{Deserialize, Serialize};
 

@@ -82,7 +82,7 @@ impl Registry {
         let mut state = self.state.lock();
         self.update(&mut state)?;
         let stored = state.assemblies.get(id).and_then(|it| it.contest(id));
-        let Some(merged) = self.with_file(&state, id, stored.as_ref()) else {
+        let Some(merged) = self.with_file(&state, id, stored.as_ref())? else {
             state.unstored.remove(id);
             return Ok(None);
         };
@@ -106,7 +106,7 @@ impl Registry {
             changed.extend(record.map(|record| state.set(&record)));
         }
         if !changed.is_empty() {
-            contests = Arc::new(self.assemble(state, Contests::clone(&contests), changed));
+            contests = Arc::new(self.assemble(state, Contests::clone(&contests), changed)?);
         }
         *self.current.write() = (count, Arc::clone(&contests));
         Ok(contests)
@@ -117,7 +117,7 @@ impl Registry {
         state.assemblies.clear();
         let mut ids = state.unstored.clone();
         ids.extend(records.iter().map(|record| state.set(record)));
-        let mut contests = self.assemble(state, Contests::default(), ids);
+        let mut contests = self.assemble(state, Contests::default(), ids)?;
         contests.reindex(&self.files);
         Ok(contests)
     }
@@ -127,17 +127,17 @@ impl Registry {
         state: &State,
         mut contests: Contests,
         ids: BTreeSet<ContestId>,
-    ) -> Contests {
+    ) -> Result<Contests, StoreError> {
         let mut is_stale = false;
         for id in ids {
             let stored = state.assemblies.get(&id).and_then(|it| it.contest(&id));
-            let contest = self.with_file(state, &id, stored.as_ref()).or(stored);
+            let contest = self.with_file(state, &id, stored.as_ref())?.or(stored);
             is_stale |= contests.put(&id, contest, &self.files);
         }
         if is_stale {
             contests.reindex(&self.files);
         }
-        contests
+        Ok(contests)
     }
 
     /// Returns a contest with the changes of its file, or `None` if there are none to apply.
@@ -146,35 +146,44 @@ impl Registry {
         state: &State,
         id: &ContestId,
         stored: Option<&Contest>,
-    ) -> Option<Contest> {
-        state.unstored.get(id)?;
+    ) -> Result<Option<Contest>, StoreError> {
+        if !state.unstored.contains(id) {
+            return Ok(None);
+        }
         let (applied, now) = (
             state.assemblies.get(id).and_then(Assembly::file),
             self.files.read_at,
         );
         let Some(file) = self.files.valid.get(id) else {
-            let mut contest = stored?.clone();
-            let file = contest.file.as_mut().filter(|it| it.removed.is_none())?;
-            file.removed = Some(now);
-            return Some(contest);
+            return Ok(stored.cloned().and_then(|mut contest| {
+                let file = contest.file.as_mut().filter(|it| it.removed.is_none())?;
+                file.removed = Some(now);
+                Some(contest)
+            }));
         };
-        file.is_due(applied, stored.is_some()).then(|| {
-            let previous = applied.and_then(|applied| self.previous_file(id, applied));
-            file.merge(stored, previous.as_ref(), now)
-        })
+        if !file.is_due(applied, stored.is_some()) {
+            return Ok(None);
+        }
+        let previous = applied.map_or(Ok(None), |applied| self.previous_file(id, applied))?;
+        Ok(Some(file.merge(stored, previous.as_ref(), now)))
     }
 
     /// Reads the version of a file that was last applied.
-    fn previous_file(&self, id: &ContestId, applied: &FileState) -> Option<ContestFile> {
-        let piece = |number| {
+    fn previous_file(
+        &self,
+        id: &ContestId,
+        applied: &FileState,
+    ) -> Result<Option<ContestFile>, StoreError> {
+        let mut text = String::new();
+        for number in 0..applied.pieces {
             let record = self
                 .store
-                .record(CONTEST, &FILE_TEXTS.key([id, &number]).text);
-            serde_json::from_str::<String>(&record.ok()??.value).ok()
-        };
-        let text: Option<String> = (0..applied.pieces).map(piece).collect();
-        let file = ContestFile::parse(text?, applied.anchor).ok();
-        file.filter(|file| file.hash() == applied.hash)
+                .record(CONTEST, &FILE_TEXTS.key([id, &number]).text)?;
+            text.extend(record.and_then(|it| serde_json::from_str::<String>(&it.value).ok()));
+        }
+        // The hash also shows a missing piece.
+        let file = ContestFile::parse(text, applied.anchor).ok();
+        Ok(file.filter(|file| file.hash() == applied.hash))
     }
 }
 

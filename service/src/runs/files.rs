@@ -6,18 +6,18 @@
 //! **Invariants**: a file is returned completely or not at all. A tenant's services and admins
 //! share their files, and no user can read or replace those.
 
-use std::time::{Duration};
+use std::time::Duration;
 
-use actors::{admission};
-use base64::{Engine};
-use base64::engine::general_purpose::{STANDARD};
-use judging::records::{RecordType, TypedKey, RUN_FILE};
-use judging::codes::{Code};
-use judging::snippets::{MOST_FILE_BYTES};
+use actors::admission;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use judging::codes::Code;
+use judging::records::{RUN_FILE, RecordType, TypedKey};
+use judging::snippets::MOST_FILE_BYTES;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant};
+use tokio::time::Instant;
 
-use crate::views::{times};
+use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The uploaded files.

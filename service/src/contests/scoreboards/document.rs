@@ -40,7 +40,7 @@ impl Service {
                 .await?;
         }
         let snapshot = self.parts.boards.snapshot(id, view);
-        let snapshot = snapshot.ok_or(Refusal::NoContest)?;
+        let snapshot = snapshot.ok_or(Refusal::StoreAway)?;
         let table = match at {
             Some(at) => self.past_table(&snapshot.table, at).await?,
             None => snapshot.table,
@@ -64,7 +64,7 @@ impl Service {
             .parts
             .boards
             .inspect(&current.contest.id, |it| it.history().clone());
-        let history = history.ok_or(Refusal::NoContest)?;
+        let history = history.ok_or(Refusal::StoreAway)?;
         let (view, phase, seq) = (current.view, current.phase, current.public_seq);
         let table = move || {
             // The work goes on if the client disconnects.

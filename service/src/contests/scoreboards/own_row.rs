@@ -37,7 +37,7 @@ impl Service {
         // The scoreboard of a past contest may have to be built first.
         let (boards, id) = (Arc::clone(&self.parts.boards), id.clone());
         let row = self.blocking(move |_| Ok(boards.inspect(&id, |it| it.own_row(&team))));
-        let mut row = row.await?.ok_or(Refusal::NoContest)?;
+        let mut row = row.await?.ok_or(Refusal::StoreAway)?;
         if !is_staff && contest.phase(times::now()) == Phase::Before {
             row.problems.clear();
         }

@@ -284,7 +284,7 @@ impl Service {
 }
 
 fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
-let pauses = records.all(&PAUSES.all());
+    let pauses = records.all(&PAUSES.all());
     let mut held = 0;
     // An unreadable pause holds the submissions of its contest, and must not stop all rejudgings.
     if !pauses.is_ok_and(|all| all.iter().all(|(_, pause)| pause.undone.is_some())) {
