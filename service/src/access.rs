@@ -13,6 +13,7 @@ pub mod feeds;
 pub mod importing;
 pub mod keys;
 mod logins;
+pub(crate) mod parts;
 mod personal;
 mod records;
 pub mod retention;

@@ -22,6 +22,7 @@ mod files;
 mod importing;
 mod logos;
 mod overview;
+pub(crate) mod parts;
 mod past_submissions;
 mod records;
 mod resolver;

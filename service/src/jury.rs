@@ -3,5 +3,6 @@
 pub(crate) mod amending;
 pub(crate) mod decisions;
 pub(crate) mod evidence;
+pub(crate) mod parts;
 pub(crate) mod rejudgings;
 pub mod views;

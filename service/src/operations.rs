@@ -4,4 +4,5 @@ pub mod audit;
 pub mod backup;
 pub(crate) mod canary;
 pub(crate) mod maintenance;
+pub(crate) mod parts;
 pub(crate) mod status;

@@ -13,8 +13,17 @@ use store::Store;
 use store::event_log::EventLog;
 
 use crate::access::Access;
+use crate::access::parts::UserParts;
 use crate::contests::contest_api::Projections;
+use crate::contests::parts::ContestParts;
+use crate::jury::parts::JuryParts;
+use crate::operations::parts::OperationsParts;
+use crate::problems::parts::ProblemParts;
 use crate::problems::statements;
+use crate::runs::parts::RunParts;
+use crate::submissions::parts::SubmissionParts;
+use crate::webhooks::parts::WebhookParts;
+use crate::workspaces::parts::WorkspaceParts;
 use crate::{LanguageAvailability, Stop, contests, problems, webhooks, workspaces};
 
 /// The components that the service uses to validate, store and read submissions.
@@ -24,8 +33,8 @@ pub struct Parts {
     pub public_problems: bool,
     /// The disk space for one tenant's problems, in bytes.
     pub problem_quota: u64,
-    pub imports: problems::Imports,
-    pub reception: Reception,
+    pub imports: Arc<problems::Imports>,
+    pub reception: Arc<Reception>,
     pub store: Store,
     pub log: Arc<dyn EventLog>,
     pub boards: Arc<Boards>,
@@ -33,7 +42,7 @@ pub struct Parts {
     pub problems: ProblemLibrary,
     pub catalogue: Catalogue,
     pub contests: Arc<Registry>,
-    pub availability: LanguageAvailability,
+    pub availability: Arc<LanguageAvailability>,
     /// False if this server has sandboxes but was told not to judge.
     pub is_judging: bool,
     pub stop: Stop,
@@ -42,43 +51,50 @@ pub struct Parts {
     /// The maximum limits of runs.
     pub ceilings: judging::snippets::MaxLimits,
     pub records: store::records::Records,
-    pub webhooks: webhooks::Webhooks,
-    pub workspaces: workspaces::Workspaces,
+    pub webhooks: Arc<webhooks::Webhooks>,
+    pub workspaces: Arc<workspaces::Workspaces>,
 }
 
-/// The service layer.
+/// The service layer. Each feature has only the parts that it uses, and reaches other features
+/// through their methods.
 pub struct Service {
-    pub(crate) parts: Parts,
-    pub(crate) conversions: statements::Conversions,
-    pub(crate) uploading: problems::Uploading,
-    pub(crate) contest_turns: contests::Turns,
-    pub(crate) projections: Projections,
-    /// Makes the changes to rejudgings and decisions at this gateway take turns.
-    pub(crate) amending: tokio::sync::Mutex<()>,
-    /// Guards the daily totals of the files that are uploaded for runs.
-    pub(crate) counting_uploads: tokio::sync::Mutex<()>,
+    access: Arc<Access>,
+    is_replica: bool,
+    pub(crate) users: UserParts,
+    pub(crate) contests: ContestParts,
+    pub(crate) jury: JuryParts,
+    pub(crate) operations: OperationsParts,
+    pub(crate) problems: ProblemParts,
+    pub(crate) runs: RunParts,
+    pub(crate) submissions: SubmissionParts,
+    pub(crate) webhooks: WebhookParts,
+    pub(crate) workspaces: WorkspaceParts,
 }
 
 impl Service {
     pub fn new(parts: Parts) -> Arc<Self> {
         Arc::new_cyclic(|service| Self {
-            parts,
-            conversions: statements::Conversions::new(service),
-            uploading: problems::Uploading::default(),
-            contest_turns: contests::Turns::default(),
-            projections: Projections::default(),
-            amending: tokio::sync::Mutex::default(),
-            counting_uploads: tokio::sync::Mutex::default(),
+            access: Arc::clone(&parts.access),
+            is_replica: parts.availability.members.is_some(),
+            users: UserParts::new(&parts),
+            contests: ContestParts::new(&parts),
+            jury: JuryParts::new(&parts),
+            operations: OperationsParts::new(&parts),
+            problems: ProblemParts::new(&parts, service),
+            runs: RunParts::new(&parts),
+            submissions: SubmissionParts::new(&parts),
+            webhooks: WebhookParts::new(&parts),
+            workspaces: WorkspaceParts::new(&parts),
         })
     }
 
     /// Returns the authentication and account service.
     pub fn access(&self) -> &Arc<Access> {
-        &self.parts.access
+        &self.access
     }
 
     /// Whether this process is a gateway in a cluster.
     pub(crate) fn is_replica(&self) -> bool {
-        self.parts.availability.members.is_some()
+        self.is_replica
     }
 }

@@ -10,6 +10,7 @@ mod foreign;
 pub(crate) mod functions;
 mod imports;
 mod listing;
+pub(crate) mod parts;
 mod quota;
 mod sources;
 pub(crate) mod statements;

@@ -1,6 +1,7 @@
 //! Accepts runs without a problem. After this point they are handled as submissions.
 
 mod files;
+pub(crate) mod parts;
 mod reading;
 pub mod views;
 
@@ -59,12 +60,12 @@ fn is_rate_limit(refusal: &Refusal) -> bool {
 impl Service {
     /// Returns the maximum limits that a run may request.
     pub fn ceilings(&self) -> MaxLimits {
-        self.parts.ceilings
+        self.runs.ceilings
     }
 
     /// Returns the number of unfinished submissions and runs of the caller's tenant.
     pub fn outstanding(&self, caller: &Caller) -> usize {
-        self.parts.reception.gate().outstanding_of(&caller.tenant)
+        self.runs.reception.gate().outstanding_of(&caller.tenant)
     }
 
     /// Accepts a run. When this returns, the run is on disk and will be executed.
@@ -177,7 +178,7 @@ impl Service {
         let language = self.named(&language, true)?;
         self.check_available(&language.id)?;
         let takes_options = self
-            .parts
+            .runs
             .catalogue
             .get(language.id.as_str())
             .is_some_and(|it| it.takes_options());

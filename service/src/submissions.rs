@@ -4,6 +4,7 @@ pub(crate) mod cancelling;
 mod compatibility;
 pub(crate) mod draft;
 pub(crate) mod languages;
+pub(crate) mod parts;
 pub(crate) mod reading;
 pub(crate) mod samples;
 pub(crate) mod submitting;

@@ -9,6 +9,7 @@ mod disabling;
 mod endpoints;
 mod following;
 mod guard;
+pub(crate) mod parts;
 mod records;
 mod sealing;
 mod sending;
@@ -174,11 +175,11 @@ impl Service {
         let one = TenantWebhook {
             id: uuid::Uuid::now_v7().to_string(),
             webhook: self.validate_webhook(caller, asked)?,
-            since: (self.parts.log.last_seq(), times::now()),
+            since: (self.webhooks.log.last_seq(), times::now()),
         };
         self.check_events(&one.webhook).await?;
         self.begin_delivering().await?;
-        self.parts
+        self.webhooks
             .records
             .set(&TENANT_WEBHOOKS.key([&tenant, &one.id]), &one)
             .await?;
@@ -196,11 +197,11 @@ impl Service {
     /// Removes a webhook and drops its pending deliveries.
     pub async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         let key = TENANT_WEBHOOKS.key([&managed_tenant(caller, Scope::Admin)?, &id]);
-        self.parts
+        self.webhooks
             .records
             .get(&key)?
             .ok_or(Refusal::NoSuch("webhook"))?;
-        self.parts.records.delete(&key).await?;
+        self.webhooks.records.delete(&key).await?;
         self.clear_disabled_webhook(id).await
     }
 
@@ -209,8 +210,8 @@ impl Service {
     pub fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
         Ok(sealing::spelled(
             &self
-                .parts
                 .webhooks
+                .settings
                 .sealer
                 .of_tenant(managed_tenant(caller, Scope::Admin)?)?,
         ))
@@ -218,8 +219,8 @@ impl Service {
 
     /// Validates a webhook URL as far as possible without a DNS lookup.
     pub fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
-        self.parts
-            .webhooks
+        self.webhooks
+            .settings
             .guard
             .check(url)
             .map_err(Refusal::invalid)
@@ -245,12 +246,12 @@ impl Service {
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
         static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
         let _alone = ALONE.lock().await;
-        if self.parts.records.get(&IN_USE_SINCE.key([]))?.is_none() {
-            self.parts
+        if self.webhooks.records.get(&IN_USE_SINCE.key([]))?.is_none() {
+            self.webhooks
                 .records
                 .set(
                     &IN_USE_SINCE.key([]),
-                    &self.parts.log.last_seq().saturating_sub(MARGIN),
+                    &self.webhooks.log.last_seq().saturating_sub(MARGIN),
                 )
                 .await?;
         }
@@ -258,7 +259,10 @@ impl Service {
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
-        let all = self.parts.records.all(&TENANT_WEBHOOKS.below([&tenant]))?;
+        let all = self
+            .webhooks
+            .records
+            .all(&TENANT_WEBHOOKS.below([&tenant]))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 
@@ -271,7 +275,7 @@ impl Service {
                 "a webhook must list each event only once, and at most 32 top-level fields",
             ));
         }
-        let sealer = &self.parts.webhooks.sealer;
+        let sealer = &self.webhooks.settings.sealer;
         if !asked.is_callback {
             sealer.key()?;
         }

@@ -4,6 +4,7 @@
 mod files;
 pub mod following;
 pub mod making;
+pub(crate) mod parts;
 pub mod views;
 
 use std::sync::{Arc, OnceLock};
@@ -63,18 +64,18 @@ impl Caller {
 
 impl Service {
     pub fn directory(&self) -> &Arc<Directory> {
-        &self.parts.workspaces.directory
+        &self.workspaces.state.directory
     }
 
     pub fn serve_apps_at(&self, addresses: Addresses) {
-        self.parts.workspaces.addresses.get_or_init(|| addresses);
+        self.workspaces.state.addresses.get_or_init(|| addresses);
     }
 
     pub fn may_make_workspaces(&self, caller: &Caller) -> Result<(), Refusal> {
         caller.needs(Scope::Submit)?;
         let role = format!("{:?}", caller.rights.role).to_lowercase();
-        self.parts
-            .workspaces
+        self.workspaces
+            .state
             .config
             .roles
             .contains(&role)
@@ -89,7 +90,7 @@ impl Service {
             .map(|()| {
                 (
                     self.directory().profiles(),
-                    self.parts.workspaces.config.contenders.clone(),
+                    self.workspaces.state.config.contenders.clone(),
                 )
             })
             .unwrap_or_default()
@@ -225,7 +226,7 @@ impl Service {
     }
 
     pub(crate) fn workspace_view(&self, workspace: Workspace) -> WorkspaceView {
-        WorkspaceView::of(workspace, self.parts.workspaces.addresses.get())
+        WorkspaceView::of(workspace, self.workspaces.state.addresses.get())
     }
 }
 

@@ -176,8 +176,8 @@ impl SubsystemBuilder<'_> {
             access: Access::new(self.config, records.clone(), issuers, informed),
             public_problems: self.config.access.public_problems || http.practice,
             problem_quota: self.config.access.problem_quota.0,
-            imports: self.imports(gateway)?,
-            reception: Reception::new(Arc::clone(gate), Arc::clone(log), store),
+            imports: Arc::new(self.imports(gateway)?),
+            reception: Arc::new(Reception::new(Arc::clone(gate), Arc::clone(log), store)),
             store: store.clone(),
             log: Arc::clone(log),
             boards: Arc::clone(&storage.boards),
@@ -185,11 +185,11 @@ impl SubsystemBuilder<'_> {
             problems: self.problems.clone(),
             catalogue: catalogue.clone(),
             contests: Arc::clone(&storage.contests),
-            availability: LanguageAvailability {
+            availability: Arc::new(LanguageAvailability {
                 routing: pools::routing(self.config)?,
                 pools: judging.map(|it| it.pools.clone()),
                 members: gateway.map(|gateway| Arc::clone(&gateway.link.members)),
-            },
+            }),
             is_judging: self.config.pools.judging || gateway.is_some(),
             stop: gateway.map_or_else(
                 || live::stop_here(judging),
@@ -198,8 +198,8 @@ impl SubsystemBuilder<'_> {
             usual: settings::bounds(http),
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
-            webhooks: settings::webhooks(self.config, self.launch)?,
-            workspaces: self.workspace_parts(records)?,
+            webhooks: Arc::new(settings::webhooks(self.config, self.launch)?),
+            workspaces: Arc::new(self.workspace_parts(records)?),
         });
         for warning in service.contest_warnings() {
             tracing::warn!(contest = warning.contest, "{}", warning.message);

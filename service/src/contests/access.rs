@@ -13,7 +13,7 @@ use crate::{Caller, Refusal, Role, Scope, Service};
 impl Service {
     /// Returns a contest, whoever may see it.
     pub(crate) fn find_contest(&self, id: &ContestId) -> Option<Arc<Contest>> {
-        self.parts.contests.current().get(id).cloned()
+        self.contests.registry.current().get(id).cloned()
     }
 
     /// Returns a contest if the caller may see the given view of its scoreboard.
@@ -83,7 +83,7 @@ impl Service {
         &self,
         prefix: Prefix<T>,
     ) -> Result<Vec<(String, T)>, Refusal> {
-        let (records, length) = (self.parts.records.clone(), prefix.text.len());
+        let (records, length) = (self.contests.records.clone(), prefix.text.len());
         let all = self.blocking(move |_| Ok(records.all(&prefix))).await??;
         let all = all.into_iter();
         Ok(all

@@ -36,7 +36,7 @@ impl Service {
     /// Fails while a submission is unjudged or a judge error, a question is unanswered, or a
     /// rejudging is open.
     async fn check_settled(&self, id: &ContestId) -> Result<(), Refusal> {
-        let (boards, contest) = (std::sync::Arc::clone(&self.parts.boards), id.clone());
+        let (boards, contest) = (std::sync::Arc::clone(&self.contests.boards), id.clone());
         let unsettled = self.blocking(move |_| {
             // The board follows the log with a short delay.
             boards.reload(&contest);

@@ -82,18 +82,18 @@ impl Service {
         );
         if !is_delivered {
             self.audit(caller, id, "balloon.undo", &detail).await?;
-            return Ok(self.parts.records.delete(&key).await?);
+            return Ok(self.contests.records.delete(&key).await?);
         }
         let delivery = Delivery {
             at: times::now(),
             by: caller.user.to_string(),
         };
         self.audit(caller, id, "balloon.deliver", &detail).await?;
-        Ok(self.parts.records.set(&key, &delivery).await?)
+        Ok(self.contests.records.set(&key, &delivery).await?)
     }
 
     fn earned_balloons(&self, id: &ContestId) -> Result<Vec<Balloon>, Refusal> {
-        let snapshot = self.parts.boards.snapshot(id, View::Public);
+        let snapshot = self.contests.boards.snapshot(id, View::Public);
         let table = snapshot.ok_or(Refusal::NoContest)?.table;
         let mut balloons = Vec::new();
         for row in table.ranked().map(|line| &line.row) {

@@ -90,7 +90,7 @@ impl Service {
     ) -> Result<ContestCheck, Refusal> {
         caller.needs(Scope::Read)?;
         // A contest that is not served because of its file needs the check most.
-        let withheld = self.parts.contests.current().withheld.get(id).cloned();
+        let withheld = self.contests.registry.current().withheld.get(id).cloned();
         let contest = match withheld.filter(|it| caller.is_staff_of(it)) {
             Some(contest) => contest,
             None => self.staffed(caller, id, Scope::Read)?,
@@ -149,7 +149,7 @@ impl Check<'_> {
     }
 
     fn file(&mut self) {
-        let (files, id) = (self.service.parts.contests.files(), &self.contest.id);
+        let (files, id) = (self.service.contests.registry.files(), &self.contest.id);
         for broken in &files.broken {
             let name = broken.path.file_name().unwrap_or_default().display();
             let message = format!("the contest file {name} is broken: {}", broken.reason);
@@ -178,7 +178,7 @@ impl Check<'_> {
     fn times(&mut self) {
         let (service, contest) = (self.service, self.contest);
         let has_submissions = service
-            .parts
+            .contests
             .boards
             .inspect(&contest.id, |it| it.has_submissions());
         let (start, end) = (iso(contest.schedule.start), iso(contest.schedule.end));
@@ -203,7 +203,7 @@ impl Check<'_> {
 
     fn judging(&mut self) {
         let (service, allowed) = (self.service, &self.contest.settings.languages);
-        if !service.parts.is_judging {
+        if !service.contests.is_judging {
             let message = "judging is turned off (pools.judging), so submissions would wait";
             self.add(Severity::Warning, "judging_off", message);
         }

@@ -165,7 +165,7 @@ impl Service {
             team: Some(team),
             ..message(caller, &body.text)?
         };
-        let _turn = self.contest_turns.asking.lock().await;
+        let _turn = self.contests.turns.asking.lock().await;
         let all = self.all_clarifications(id).await?;
         let asked = || all.iter().filter(|it| it.first.is_question);
         let own = || asked().filter(|it| it.first.team == question.team);
@@ -232,7 +232,7 @@ impl Service {
         let detail = format!("{question} to {to}: {}", answer.text);
         self.audit(caller, id, "answer", &detail).await?;
         let key = ANSWERS.key([id, &question]);
-        self.parts.records.set(&key, &answer).await?;
+        self.contests.records.set(&key, &answer).await?;
         found.answer = Some(answer);
         found
             .view(caller, &contest)
@@ -254,7 +254,7 @@ impl Service {
         self.audit(caller, id, "clarification.delete", &detail)
             .await?;
         let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).deletion());
-        Ok(self.parts.records.write_all(keys.into()).await?)
+        Ok(self.contests.records.write_all(keys.into()).await?)
     }
 
     /// Returns a clarification for a subscriber. It is `None` if there is none, and `Some(None)` if
@@ -284,7 +284,7 @@ impl Service {
     ) -> Result<ClarificationView, Refusal> {
         let id = ordered_id();
         let key = MESSAGES.key([&contest.id, &id]);
-        self.parts.records.set(&key, &first).await?;
+        self.contests.records.set(&key, &first).await?;
         let new = Clarification {
             id,
             first,
@@ -302,8 +302,9 @@ impl Service {
         if !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Ok(None);
         }
-        let get =
-            |records: RecordType<Message, 2>| self.parts.records.get(&records.key([contest, &id]));
+        let get = |records: RecordType<Message, 2>| {
+            self.contests.records.get(&records.key([contest, &id]))
+        };
         let (id, answer) = (id.to_owned(), get(ANSWERS)?);
         Ok(get(MESSAGES)?.map(|first| Clarification { id, first, answer }))
     }

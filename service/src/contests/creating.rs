@@ -82,17 +82,17 @@ impl Service {
         }
         self.audit(caller, id, "delete", &edit.old.settings.name)
             .await?;
-        self.parts.records.delete(&OWNERS.key([id])).await?;
-        let (records, id) = (self.parts.records.clone(), id.clone());
+        self.contests.records.delete(&OWNERS.key([id])).await?;
+        let (records, id) = (self.contests.records.clone(), id.clone());
         let deletions = self
             .blocking(move |_| Ok(deletions(&records, &id)))
             .await??;
-        Ok(self.parts.records.write_all(deletions).await?)
+        Ok(self.contests.records.write_all(deletions).await?)
     }
 
     /// Returns the contest of a tenant that was created with this requested id.
     pub(crate) fn contest_requested_as(&self, tenant: &str, id: &str) -> Option<Arc<Contest>> {
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         let mut own = contests.by_id.values().filter(|it| it.tenant == tenant);
         own.find(|it| it.external_id.as_deref().unwrap_or(it.id.as_str()) == id)
             .cloned()
@@ -121,7 +121,7 @@ impl Service {
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
         body.apply(&mut contest, times::now())?;
         self.check_references(caller, None, &mut contest)?;
-        let _turn = self.contest_turns.editing.lock().await;
+        let _turn = self.contests.turns.editing.lock().await;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
         contest.external_id = requested.filter(|it| *it != contest.id.0);
         let detail = format!(
@@ -139,10 +139,10 @@ impl Service {
         let [parts, head] = writes(None, &contest);
         // An interrupted creation or deletion may have left records under an id that is reused.
         let left = self
-            .parts
+            .contests
             .records
             .deletions(&CONTEST_PARTS.below([&contest.id]))?;
-        self.parts.records.write_all(left).await?;
+        self.contests.records.write_all(left).await?;
         self.write_contest([parts, head]).await?;
         let stored = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
         Ok(self.contest_view(caller, &stored))
@@ -154,7 +154,7 @@ impl Service {
         contest: &Contest,
         requested: Option<&str>,
     ) -> Result<ContestId, Refusal> {
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         if contests
             .by_id
             .values()
@@ -179,8 +179,8 @@ impl Service {
         let id = ContestId::from(requested);
         if contests.get(&id).is_some()
             || contests.withheld.contains_key(&id)
-            || !self.parts.store.contest_entries(&id)?.is_empty()
-            || !self.parts.store.kept_results(&id)?.is_empty()
+            || !self.contests.store.contest_entries(&id)?.is_empty()
+            || !self.contests.store.kept_results(&id)?.is_empty()
         {
             let sentence = format!("the id {id} is or was in use; choose another one");
             return Err(Refusal::Conflict(sentence));

@@ -71,7 +71,7 @@ impl Service {
         body.apply(&mut edit.new, now)?;
         if edit.new.schedule.start != old.schedule.start
             && old.phase(now) != Phase::Before
-            && self.parts.boards.inspect(id, |it| it.has_submissions()) != Some(false)
+            && self.contests.boards.inspect(id, |it| it.has_submissions()) != Some(false)
         {
             let sentence = "the start cannot be moved, because teams have submitted";
             return Err(Refusal::Conflict(sentence.to_owned()));
@@ -150,7 +150,7 @@ impl Service {
         self.may_organise(caller)?;
         self.access().informed(false).await?;
         self.organised(caller, id)?;
-        let turn = self.contest_turns.editing.lock().await;
+        let turn = self.contests.turns.editing.lock().await;
         self.store_file(id).await?;
         let old = self.organised(caller, id)?;
         if let Precondition(Some(tags)) = expected {
@@ -187,7 +187,7 @@ impl Service {
 
     pub(super) async fn write_contest(&self, steps: [Vec<Write>; 2]) -> Result<(), Refusal> {
         for step in steps {
-            self.parts.records.write_all(step).await?;
+            self.contests.records.write_all(step).await?;
         }
         Ok(())
     }
@@ -204,7 +204,8 @@ impl Service {
                 continue;
             }
             let id = self.resolve_for(&new.tenant, &listed.id);
-            let exists = self.parts.problems.get(&id).is_some() || self.parts.problems.expects(&id);
+            let exists =
+                self.contests.library.get(&id).is_some() || self.contests.library.expects(&id);
             if !exists || !self.shows(caller, &id) {
                 let sentence = format!("problems[{index}].id: there is no problem {}", listed.id);
                 return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
@@ -232,7 +233,7 @@ impl Service {
         }
         for name in &mut new.settings.languages {
             match self
-                .parts
+                .contests
                 .catalogue
                 .get(name)
                 .filter(|it| !it.internal && !it.runs_tests())

@@ -53,14 +53,15 @@ impl Service {
             return Ok(());
         };
         let shared = ProblemId::from(name);
-        if self.resolve_for(owner, &shared) == *id || self.parts.problems.get(&shared).is_none() {
+        if self.resolve_for(owner, &shared) == *id || self.contests.library.get(&shared).is_none() {
             return Ok(());
         }
-        let (all, now) = (self.parts.contests.current(), times::now());
+        let (all, now) = (self.contests.registry.current(), times::now());
         let mut running = all
             .naming(&shared)
             .filter(|it| it.tenant == owner && it.is_open(now) && it.lists(&shared));
-        let is_used = |id| self.parts.boards.inspect(id, |it| it.has_submissions()) != Some(false);
+        let is_used =
+            |id| self.contests.boards.inspect(id, |it| it.has_submissions()) != Some(false);
         match running.find(|it| is_used(&it.id)) {
             None => Ok(()),
             Some(contest) => Err(Refusal::Conflict(format!(
@@ -109,15 +110,15 @@ impl Service {
         if team.as_str() == JURY_TEAM {
             let detail = format!("{} to {}", submission.id, submission.problem_name());
             let subject = Subject::Contest(&contest.id);
-            audit::note(&self.parts.records, caller, subject, "submit", &detail).await;
+            audit::note(&self.contests.records, caller, subject, "submit", &detail).await;
         } else if contest.would_register(team) {
-            if self.parts.contests.unstored().contains(&contest.id) {
-                let _turn = self.contest_turns.editing.lock().await;
+            if self.contests.registry.unstored().contains(&contest.id) {
+                let _turn = self.contests.turns.editing.lock().await;
                 self.store_file(&contest.id).await?;
             }
             let team = Team::new(team.clone(), contest.teams.next_position());
             let write = team_write(&contest.id, &team);
-            self.parts.records.write_all(vec![write]).await?;
+            self.contests.records.write_all(vec![write]).await?;
         }
         Ok(())
     }
@@ -130,7 +131,7 @@ impl Service {
         action: &str,
         detail: &str,
     ) {
-        let (records, owner) = (&self.parts.records, self.owner_of(id));
+        let (records, owner) = (&self.contests.records, self.owner_of(id));
         let detail = format!("{} {detail}", id.name_for(owner));
         if caller.tenant.name().is_some() {
             audit::note(records, caller, Subject::Tenant(owner), action, &detail).await;
@@ -165,8 +166,8 @@ impl Service {
 
     fn check_language(&self, contest: &Contest, submission: &Submission) -> Result<(), Refusal> {
         let (allowed, used) = (&contest.settings.languages, submission.language.as_str());
-        let catalogue = &self.parts.catalogue;
-        let package = self.parts.problems.get(&submission.problem);
+        let catalogue = &self.contests.catalogue;
+        let package = self.contests.library.get(&submission.problem);
         let of_problem = package.as_ref().and_then(|it| it.languages.as_deref());
         let is_used = |name: &String| {
             catalogue.get(name).is_some_and(|it| {

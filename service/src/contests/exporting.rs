@@ -144,7 +144,7 @@ impl Service {
         }
         let permit = self.uploading.export_permit(caller.tenant.owner())?;
         if !is_table {
-            let (records, subject) = (&self.parts.records, Subject::Contest(id));
+            let (records, subject) = (&self.contests.records, Subject::Contest(id));
             audit::note(records, caller, subject, "export", name).await;
         }
         let feed = match file {
@@ -156,7 +156,7 @@ impl Service {
             caller.clone(),
         );
         let written = supervision::blocking(move || {
-            let dir = self.parts.problems.incoming()?;
+            let dir = self.contests.library.incoming()?;
             let mut content = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
             self.write_export(&caller, file, (&results, &feed), &content)?;
             content.rewind().map_err(write_failed)?;

@@ -16,15 +16,15 @@ impl Service {
     /// Stores the changes of all files, and retries until that has succeeded.
     pub async fn store_contest_files(&self) {
         let mut is_first = true;
-        while !self.parts.contests.unstored().is_empty() {
+        while !self.contests.registry.unstored().is_empty() {
             if !std::mem::replace(&mut is_first, false) {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
-            for id in self.parts.contests.unstored() {
+            for id in self.contests.registry.unstored() {
                 if self.access().informed(false).await.is_err() {
                     break;
                 }
-                let _turn = self.contest_turns.editing.lock().await;
+                let _turn = self.contests.turns.editing.lock().await;
                 if let Err(error) = self.store_file(&id).await {
                     tracing::debug!(contest = %id, %error, "a contest file is not stored yet");
                 }
@@ -34,13 +34,13 @@ impl Service {
 
     /// Stores the changes of one contest's file, if there are any.
     pub(super) async fn store_file(&self, id: &ContestId) -> Result<(), Refusal> {
-        let registry = &self.parts.contests;
+        let registry = &self.contests.registry;
         if registry.file_writes(id)?.is_none() {
             return Ok(());
         }
         // A write returns when this gateway has read everything before it. Another gateway may have
         // stored the same file meanwhile, followed by edits that must not be undone.
-        let records = &self.parts.records;
+        let records = &self.contests.records;
         records.set(&FILE_READ_AT.key([id]), &times::now()).await?;
         if let Some(steps) = registry.file_writes(id)? {
             let detail = match registry.files().valid.get(id) {

@@ -34,7 +34,7 @@ impl Service {
         let team = contest.teams.get(team).filter(|it| is_shown(it));
         let hash = team.and_then(|it| it.logo.as_ref());
         let key = LOGOS.key([id, hash.ok_or(Refusal::NoSuch("logo"))?]);
-        let logo = self.parts.records.get(&key)?;
+        let logo = self.contests.records.get(&key)?;
         logo.ok_or(Refusal::NoSuch("logo"))
     }
 
@@ -69,7 +69,7 @@ impl Service {
         for hash in new.difference(&old) {
             if let Some(logo) = logos.get(*hash) {
                 let key = LOGOS.key([&edit.new.id, &hash]);
-                self.parts.records.set(&key, logo).await?;
+                self.contests.records.set(&key, logo).await?;
             }
         }
         Ok(())
@@ -80,14 +80,14 @@ impl Service {
         let (old, new) = (hashes(&edit.old), hashes(&edit.new));
         for hash in old.difference(&new) {
             let key = LOGOS.key([&edit.old.id, &hash]);
-            self.parts.records.delete(&key).await?;
+            self.contests.records.delete(&key).await?;
         }
         Ok(())
     }
 
     /// Copies the logos of a clone from its original.
     pub(super) async fn copy_logos(&self, from: &ContestId, to: &Contest) -> Result<(), Refusal> {
-        let records = &self.parts.records;
+        let records = &self.contests.records;
         for hash in hashes(to) {
             if let Some(logo) = records.get(&LOGOS.key([from, &hash]))? {
                 records.set(&LOGOS.key([&to.id, &hash]), &logo).await?;

@@ -56,7 +56,7 @@ impl Service {
     ) -> Result<ContestProblems, Refusal> {
         self.watched(caller, id, view)?;
         let table = self
-            .parts
+            .contests
             .boards
             .snapshot(id, view)
             .ok_or(Refusal::NoContest)?
@@ -82,7 +82,7 @@ impl Service {
                 color: listed.color.clone(),
                 name: package.map(title),
                 time_limit_ms: package
-                    .and_then(|it| self.parts.problems.time_limit(it))
+                    .and_then(|it| self.contests.library.time_limit(it))
                     .map(times::millis),
                 memory_limit_bytes: package.map(|it| it.limits.memory_bytes),
                 max_score: match contest.settings.scoring {

@@ -57,9 +57,9 @@ impl Service {
         id: &ContestId,
         work: impl FnOnce(Arc<Contest>, History) -> T + Send + 'static,
     ) -> Result<T, Refusal> {
-        let turn = Arc::clone(&self.contest_turns.past_scoreboards);
+        let turn = Arc::clone(&self.contests.turns.past_scoreboards);
         let turn = turn.acquire_owned().await;
-        let (boards, id) = (Arc::clone(&self.parts.boards), id.clone());
+        let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
         let done = self.blocking(move |_| {
             let _turn = turn;
             let found = boards.inspect(&id, |it| (Arc::clone(it.contest()), it.history().clone()));

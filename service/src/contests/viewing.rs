@@ -19,7 +19,7 @@ impl Service {
     /// contest files.
     pub fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
         caller.needs(Scope::Read)?;
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         let all = contests.by_id.values().filter(|it| caller.watches(it));
         let mut list = ContestList {
             contests: all.map(|it| self.contest_view(caller, it)).collect(),
@@ -27,7 +27,7 @@ impl Service {
             warnings: Vec::new(),
         };
         if caller.is_operator() {
-            for broken in &self.parts.contests.files().broken {
+            for broken in &self.contests.registry.files().broken {
                 let file = broken.path.file_name().unwrap_or_default();
                 list.broken.push(BrokenContest {
                     file: file.display().to_string(),
@@ -48,8 +48,8 @@ impl Service {
     /// Returns warnings about all contests. A missing problem is only a warning, because it may be
     /// uploaded later.
     pub fn contest_warnings(&self) -> Vec<ContestWarning> {
-        let mut all = self.parts.contests.files().remarks.clone();
-        for contest in self.parts.contests.current().by_id.values() {
+        let mut all = self.contests.registry.files().remarks.clone();
+        for contest in self.contests.registry.current().by_id.values() {
             all.extend(self.missing_problems(contest).map(|problem| {
                 let sentence = format!("there is no problem {problem:?}");
                 (contest.id.clone(), sentence)
@@ -70,7 +70,7 @@ impl Service {
         let ids = contest.problems.iter().map(|it| &it.id);
         let exists = |id| {
             let id = self.resolve_for(&contest.tenant, id);
-            self.parts.problems.get(&id).is_some()
+            self.contests.library.get(&id).is_some()
         };
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
     }

@@ -69,7 +69,7 @@ impl Service {
     /// Appends amendments in one step, and waits briefly until the scoreboards have them.
     pub(crate) async fn amend(&self, amendments: Vec<Amendment>) -> Result<(), Refusal> {
         let events = amendments.into_iter().map(Box::new).map(Event::Amended);
-        let seq = self.parts.log.append(events.collect()).await?;
+        let seq = self.jury.log.append(events.collect()).await?;
         self.wait_for_scoreboards(seq).await;
         Ok(())
     }
@@ -121,7 +121,7 @@ impl Service {
         caller.needs(Scope::Read)?;
         let (found, visibility) = self.find(caller, judgement.submission)?;
         let found = match found.state {
-            State::Judged(_) => self.parts.store.view_at(judgement)?,
+            State::Judged(_) => self.jury.store.view_at(judgement)?,
             State::Queued | State::Judging { .. } => None,
         };
         let found = found.ok_or(Refusal::NoSuch("judgement"))?;

@@ -33,7 +33,7 @@ impl Service {
             let whose = format!("{} {} {key}", caller.tenant, caller.user);
             format!("{:.24}", ContentHash::of(whose.as_bytes()).to_string())
         });
-        let _turn = self.amending.lock().await;
+        let _turn = self.jury.amending.lock().await;
         match body.kind {
             DecisionType::Override | DecisionType::Ignore => {
                 self.decide_about_submission(caller, &body, &token, made)
@@ -55,7 +55,7 @@ impl Service {
         self.may_amend(caller, Scope::Judge)?;
         let undone = signed(caller, &body.reason)?;
         let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
-        let _turn = self.amending.lock().await;
+        let _turn = self.jury.amending.lock().await;
         match first.parse::<SubmissionId>() {
             Ok(submission) => {
                 self.undo_about_submission(caller, submission, id, undone)
@@ -85,7 +85,7 @@ impl Service {
             }
             (None, Some(id)) => {
                 let found = self.amendable(caller, submission_id(id)?)?;
-                of_submissions::views(&self.parts.store, &found.submission)?
+                of_submissions::views(&self.jury.store, &found.submission)?
             }
             _ => return Err(Refusal::invalid("give either contest or submission")),
         };

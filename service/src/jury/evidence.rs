@@ -83,7 +83,7 @@ impl Service {
 
     /// Returns the problem version with which a judgement was made, or `None` if it is gone.
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
-        let (library, problem) = (self.parts.problems.clone(), of.submission.problem.clone());
+        let (library, problem) = (self.jury.library.clone(), of.submission.problem.clone());
         let hash = of.version()?;
         let found = supervision::blocking(move || library.version(&problem, hash)).await;
         let step = "load a version of a problem";

@@ -156,7 +156,7 @@ impl Service {
         detail: &str,
     ) -> Result<(), Refusal> {
         write(
-            &self.parts.records,
+            &self.operations.records,
             caller,
             Subject::Contest(id),
             action,

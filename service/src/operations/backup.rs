@@ -82,7 +82,10 @@ enum SourceStore {
 impl Service {
     /// This server's data. The caller must have authorised the operator.
     pub fn backup_source(&self, paths: Paths) -> Source {
-        let store = SourceStore::Running(self.parts.store.clone(), self.parts.problems.clone());
+        let store = SourceStore::Running(
+            self.operations.store.clone(),
+            self.operations.library.clone(),
+        );
         Source { paths, store }
     }
 }

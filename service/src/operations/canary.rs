@@ -26,7 +26,7 @@ impl Service {
     pub async fn run_canary(&self, config: &Canary) {
         let failing = metrics::gauge!("gavel_canary_failing");
         let duration = metrics::gauge!("gavel_canary_duration_seconds");
-        if config.interval.0.is_zero() || !self.parts.is_judging {
+        if config.interval.0.is_zero() || !self.operations.is_judging {
             return;
         }
         loop {

@@ -27,7 +27,7 @@ impl Service {
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
         loop {
             let mut results = Vec::new();
-            if !self.parts.store.is_retention_held() {
+            if !self.operations.store.is_retention_held() {
                 results.push(self.purge_records().await);
                 if !settings.keep_versions.0.is_zero() && duty.may_begin() {
                     results.push(self.prune_versions(settings).await);
@@ -44,7 +44,7 @@ impl Service {
     }
 
     async fn purge_records(&self) -> Result<(), Refusal> {
-        let store = &self.parts.store;
+        let store = &self.operations.store;
         for kind in Property::Expiring.kinds() {
             let mut scan = RecordScan::new(store, Some(kind));
             while let Some((chunk, rest)) = scan.advance().await? {
@@ -58,7 +58,7 @@ impl Service {
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
-        let Ok(inventory) = self.parts.problems.inventory() else {
+        let Ok(inventory) = self.operations.library.inventory() else {
             return Ok(());
         };
         let inventory = inventory.borrow().clone();
@@ -82,8 +82,8 @@ impl Service {
     }
 
     async fn prune_version(&self, problem: ProblemId, version: ContentHash) -> Result<(), Refusal> {
-        let _turn = self.uploading.turn(self.owner_of(&problem)).await?;
-        let library = self.parts.problems.clone();
+        let _turn = self.upload_turn(self.owner_of(&problem)).await?;
+        let library = self.operations.library.clone();
         // The version may have been uploaded again since the pass began.
         let versions = library.inventory()?.borrow().versions(&problem);
         if !versions

@@ -21,24 +21,24 @@ impl Service {
     /// Returns the status of the store and of admission.
     pub fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
         caller.operates(Scope::Read)?;
-        let store = &self.parts.store;
+        let store = &self.operations.store;
         let view = StoreView {
-            last_seq: self.parts.log.last_seq(),
+            last_seq: self.operations.log.last_seq(),
             bytes_on_disk: store.bytes_on_disk(),
             waiting_appends: store.waiting_appends(),
             records: store.records_digest().unwrap_or_default(),
         };
-        Ok((view, self.parts.reception.gate().status()))
+        Ok((view, self.operations.reception.gate().status()))
     }
 
     /// Returns the number of slots and the number of submissions without a verdict, across all
     /// tenants.
     pub fn capacity(&self) -> (usize, usize) {
-        let (availability, mut slots) = (&self.parts.availability, 0);
+        let (availability, mut slots) = (&self.operations.availability, 0);
         match (&availability.members, &availability.pools) {
             (Some(members), _) => members.each(|member| slots += member.state.slots),
             (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
         }
-        (slots, self.parts.reception.gate().status().outstanding)
+        (slots, self.operations.reception.gate().status().outstanding)
     }
 }

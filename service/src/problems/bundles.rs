@@ -36,7 +36,7 @@ pub(crate) enum BundledProblem {
 impl Service {
     /// Waits until nobody else changes the problems of a tenant.
     pub(crate) async fn problems_turn(&self, tenant: &str) -> Result<Turn, Refusal> {
-        Ok(self.uploading.turn(tenant).await?.into())
+        Ok(self.problems.uploading.turn(tenant).await?.into())
     }
 
     /// Unpacks a contest package. Blocks.
@@ -70,8 +70,8 @@ impl Service {
     ) -> Result<Option<BundledProblem>, Refusal> {
         // Even the operator's problem stays secret if the import is interrupted.
         let visibility = self
-            .parts
             .problems
+            .library
             .get(id)
             .is_none()
             .then_some(Visibility::Private);
@@ -93,9 +93,9 @@ impl Service {
             source => source,
         };
         let source_format = source.source_format();
-        let (incoming, is_package) = (self.parts.problems.incoming()?, source.is_package());
+        let (incoming, is_package) = (self.problems.library.incoming()?, source.is_package());
         let warnings = self.write_version(source, None, &incoming.path().join(id.as_str()))?;
-        let (staged, current) = (Staged::read(&incoming, id)?, self.parts.problems.get(id));
+        let (staged, current) = (Staged::read(&incoming, id)?, self.problems.library.get(id));
         if current
             .as_ref()
             .is_some_and(|it| it.hash == staged.package.hash)
@@ -122,7 +122,7 @@ impl Service {
         (id, path): (&ProblemId, &Path),
         settings: Box<ProblemBody>,
     ) -> Result<Source, Refusal> {
-        let archive = ReceivedArchive::inside_another(self.parts.problems.incoming()?);
+        let archive = ReceivedArchive::inside_another(self.problems.library.incoming()?);
         let room = bundle.left.bytes;
         let problem = if path.is_dir() && !formats::find(path).is_empty() {
             self.convert_dir(id.clone(), (path, &bundle.root), settings, room)?

@@ -152,7 +152,7 @@ impl Service {
             linked: Vec::from_iter(top.canonicalize()),
             ..Options::default()
         };
-        let target = self.parts.problems.incoming()?;
+        let target = self.problems.library.incoming()?;
         let converted =
             formats::convert(dir, &target.path().join(PACKAGE), &options).map_err(broken)?;
         Ok(ConvertedProblem {

@@ -14,7 +14,7 @@ impl Service {
     /// Returns the starter code of a function problem by language id, for every available language
     /// that it can be solved in. It is empty for other problems.
     pub fn starter_code(&self, package: &ProblemPackage) -> BTreeMap<String, String> {
-        let catalogue = &self.parts.catalogue;
+        let catalogue = &self.problems.catalogue;
         let starters = catalogue.languages().filter_map(|language| {
             let code = starter_code(catalogue, package, language)?;
             self.offered(&language.id)?;
@@ -29,7 +29,7 @@ impl Service {
         package: Option<&ProblemPackage>,
         language: &LanguageId,
     ) -> Result<(), DraftError> {
-        let catalogue = &self.parts.catalogue;
+        let catalogue = &self.problems.catalogue;
         let both = package.zip(catalogue.get(language.as_str()));
         match both.and_then(|(package, language)| lacks_templates(catalogue, package, language)) {
             Some(why) => Err(DraftError::new(Code::LanguageUnavailable, why).at("/language")),

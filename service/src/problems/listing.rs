@@ -143,7 +143,7 @@ impl Service {
             )));
         }
         let mut found = Vec::new();
-        for package in self.parts.problems.list() {
+        for package in self.problems.library.list() {
             let id = self.id_for(caller, &package.id);
             if query.after.as_ref().is_none_or(|after| id > *after)
                 && query
@@ -159,7 +159,7 @@ impl Service {
         let mut visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
         let page = visible.by_ref().take(query.limit.unwrap_or(usize::MAX));
         let problems: Vec<_> = page.map(|(_, it)| self.problem_view(caller, it)).collect();
-        let broken = self.parts.problems.report().broken.into_iter();
+        let broken = self.problems.library.report().broken.into_iter();
         let broken = broken
             .filter(|_| caller.is_operator())
             .map(|broken| BrokenView {
@@ -243,7 +243,7 @@ impl Service {
             owner: owner.to_owned(),
             visibility: self.shown_visibility(&package.id),
             editable: manages && caller.scopes.contains(&Scope::Upload),
-            time_limit_ms: self.parts.problems.time_limit(package).map(times::millis),
+            time_limit_ms: self.problems.library.time_limit(package).map(times::millis),
             memory_limit_bytes: package.limits.memory_bytes,
             output_limit_bytes: package.limits.output_bytes,
             testcase_count: package.testcases.len(),
@@ -260,7 +260,7 @@ impl Service {
             starter_code: BTreeMap::new(),
             package: package.hash.to_string(),
             format: package.format,
-            uploaded: self.parts.problems.is_uploaded(&package.id),
+            uploaded: self.problems.library.is_uploaded(&package.id),
             warnings: warnings.map(ToString::to_string).collect(),
             statements: Vec::new(),
         }

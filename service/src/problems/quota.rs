@@ -98,11 +98,11 @@ impl Service {
             return Ok(());
         }
         self.check_time_limits(package)?;
-        let inventory = Arc::clone(&self.parts.problems.inventory()?.borrow());
+        let inventory = Arc::clone(&self.problems.library.inventory()?.borrow());
         if inventory.has(&package.id, package.hash) {
             return Ok(());
         }
-        let (used, quota) = (self.used_bytes(owner)?, self.parts.problem_quota);
+        let (used, quota) = (self.used_bytes(owner)?, self.problems.problem_quota);
         match disk_bytes(&package.root) + pending_bytes {
             needed if used + needed > quota => Err(ProblemError::OverQuota {
                 needed,
@@ -116,8 +116,8 @@ impl Service {
 
     /// Returns the disk space of a tenant's stored versions. Blocks.
     pub(super) fn used_bytes(&self, owner: &str) -> Result<u64, Refusal> {
-        let inventory = Arc::clone(&self.parts.problems.inventory()?.borrow());
-        let tenant = self.uploading.of(owner);
+        let inventory = Arc::clone(&self.problems.library.inventory()?.borrow());
+        let tenant = self.problems.uploading.of(owner);
         let known = std::mem::take(&mut *tenant.sizes.lock());
         let mut sizes = HashMap::new();
         for id in inventory
@@ -130,8 +130,8 @@ impl Service {
                 .map(|hash| (id.clone(), hash))
             {
                 let measure = || {
-                    self.parts
-                        .problems
+                    self.problems
+                        .library
                         .version_dir(id, version.1)
                         .map_or(0, |dir| disk_bytes(&dir))
                 };
@@ -146,7 +146,7 @@ impl Service {
 
     /// A tenant must not be able to occupy a slot for hours with one run.
     fn check_time_limits(&self, package: &ProblemPackage) -> Result<(), ProblemError> {
-        let of_runs = self.parts.ceilings.time;
+        let of_runs = self.problems.ceilings.time;
         let of_programs = of_runs.max(USUAL_PROGRAM_TIME);
         let given = match package.time_limit {
             TimeLimit::Given { limit, .. } => limit,

@@ -124,8 +124,12 @@ impl Service {
     pub fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
         self.may_upload(caller)?;
         Ok(ReceivedArchive {
-            _permit: Some(self.uploading.archive_permit(caller.tenant.owner())?),
-            dir: self.parts.problems.incoming()?,
+            _permit: Some(
+                self.problems
+                    .uploading
+                    .archive_permit(caller.tenant.owner())?,
+            ),
+            dir: self.problems.library.incoming()?,
         })
     }
 
@@ -170,7 +174,7 @@ impl Service {
     pub(super) fn archive_bounds(&self, caller: &Caller) -> archives::Bounds {
         let mut bounds = archives::Bounds::default();
         if !caller.is_operator() {
-            bounds.bytes = bounds.bytes.min(self.parts.problem_quota);
+            bounds.bytes = bounds.bytes.min(self.problems.problem_quota);
         }
         bounds
     }
@@ -208,7 +212,7 @@ impl Service {
                 packages::check_attachments(&current.root, &current.leniency).map_err(broken)?;
                 let members =
                     packages::members(&current.root, &current.leniency).map_err(broken)?;
-                let links = self.parts.problems.is_uploaded(&current.id);
+                let links = self.problems.library.is_uploaded(&current.id);
                 Editor::copy(&members, root, links).map_err(failed)?;
                 Editor::edit(root, current, &edit, &source_name)?;
             }

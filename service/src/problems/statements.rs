@@ -168,7 +168,7 @@ impl Service {
             Download::Attachment(name) => all.downloads.attachments.get(&name),
             Download::Sample(name) => all.downloads.samples.get(&name),
             Download::SamplesZip => {
-                let archive = self.conversions.archive(&package, all).await?;
+                let archive = self.problems.conversions.archive(&package, all).await?;
                 return open("application/zip", Content::Made(archive.ok_or(NO_FILE)?)).await;
             }
         };
@@ -195,7 +195,7 @@ impl Service {
         package: &Arc<ProblemPackage>,
         wait: Duration,
     ) -> Result<Arc<Statements>, Refusal> {
-        self.conversions.get(package, wait).await
+        self.problems.conversions.get(package, wait).await
     }
 }
 

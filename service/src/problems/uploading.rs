@@ -72,6 +72,11 @@ pub struct UploadedView {
 }
 
 impl Service {
+    /// Waits until no other change to the problems of `owner` is under way.
+    pub(crate) async fn upload_turn(&self, owner: &str) -> Result<Turn, Refusal> {
+        self.problems.uploading.turn(owner).await
+    }
+
     /// Builds and reads a new version. Other changes to the owner's problems wait until the result
     /// is stored or dropped.
     pub async fn stage_version(
@@ -94,10 +99,10 @@ impl Service {
             source_format: source.source_format(),
             warnings: Vec::new(),
         };
-        let current = self.parts.problems.get(&id);
+        let current = self.problems.library.get(&id);
         if let Source::Edit { edit, expected, .. } = &source {
             let current = current.as_ref().ok_or(Refusal::NoProblem)?;
-            if self.parts.problems.expects(&id) {
+            if self.problems.library.expects(&id) {
                 return Err(ProblemError::Arriving.into());
             }
             if expected.is_some_and(|hash| hash != current.hash) {
@@ -110,7 +115,7 @@ impl Service {
         let service = Arc::clone(self);
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
-            let incoming = service.parts.problems.incoming()?;
+            let incoming = service.problems.library.incoming()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();
             pending.warnings = service.write_version(source, current.as_deref(), &root)?;
@@ -139,7 +144,7 @@ impl Service {
             warnings: notes,
             _turn,
         } = pending;
-        let (library, owner) = (self.parts.problems.clone(), self.owner_of(&id));
+        let (library, owner) = (self.problems.library.clone(), self.owner_of(&id));
         self.record_visibility_first(&id, visibility).await?;
         let (package, created, mut warnings) = match files {
             None => (
@@ -196,7 +201,7 @@ impl Service {
         id: &ProblemId,
         visibility: Option<Visibility>,
     ) -> Result<(), Refusal> {
-        let library = &self.parts.problems;
+        let library = &self.problems.library;
         let is_first =
             self.owner_of(id) != OPERATOR && !library.is_uploaded(id) && !library.expects(id);
         match visibility {

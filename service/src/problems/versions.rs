@@ -48,7 +48,7 @@ impl Service {
         name: &ProblemId,
     ) -> Result<VersionList, Refusal> {
         let active = self.managed_problem(caller, name, Scope::Read)?;
-        let (library, id) = (self.parts.problems.clone(), active.id.clone());
+        let (library, id) = (self.problems.library.clone(), active.id.clone());
         let uploaded = blocking(move || Ok(library.versions(&id)?)).await?;
         let uploaded = uploaded.into_iter().map(|version| VersionView {
             hash: version.hash.to_string(),
@@ -58,7 +58,7 @@ impl Service {
             name: version.name,
             testcases: version.testcases,
         });
-        let configured = (!self.parts.problems.is_uploaded(&active.id)).then(|| VersionView {
+        let configured = (!self.problems.library.is_uploaded(&active.id)).then(|| VersionView {
             hash: active.hash.to_string(),
             active: true,
             source: "directory",
@@ -80,8 +80,11 @@ impl Service {
     ) -> Result<(String, File), Refusal> {
         let active = self.managed_problem(caller, name, Scope::Upload)?;
         let name = active.id.name_for(self.owner_of(&active.id)).to_owned();
-        let permit = self.uploading.archive_permit(caller.tenant.owner())?;
-        let library = self.parts.problems.clone();
+        let permit = self
+            .problems
+            .uploading
+            .archive_permit(caller.tenant.owner())?;
+        let library = self.problems.library.clone();
         blocking(move || {
             let _permit = permit;
             let package = match version.filter(|hash| *hash != active.hash) {
@@ -115,10 +118,10 @@ impl Service {
             .managed_problem(caller, name, Scope::Upload)?
             .id
             .clone();
-        let turn = self.uploading.turn(self.owner_of(&id)).await?;
+        let turn = self.problems.uploading.turn(self.owner_of(&id)).await?;
         let (service, by, problem) = (Arc::clone(self), caller.clone(), id.clone());
         let deleted = blocking(move || {
-            let (library, _turn) = (&service.parts.problems, turn);
+            let (library, _turn) = (&service.problems.library, turn);
             let versions = library.versions(&id)?;
             if versions.is_empty() {
                 return Err(ProblemError::NotUploaded.into());
@@ -147,8 +150,8 @@ impl Service {
             return Err(ProblemError::InContest(shown.to_owned()).into());
         }
         let mut waiting = 0;
-        for pending in self.parts.store.pending()? {
-            let found = self.parts.store.view(pending.judgement.submission)?;
+        for pending in self.problems.store.pending()? {
+            let found = self.problems.store.view(pending.judgement.submission)?;
             waiting += usize::from(found.is_some_and(|view| view.submission.problem == *id));
         }
         match waiting {

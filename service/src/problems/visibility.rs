@@ -66,7 +66,7 @@ impl Service {
 
     /// Returns the id of the problem that a tenant means by a name.
     pub(crate) fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
-        let problems = &self.parts.problems;
+        let problems = &self.problems.library;
         match name.split() {
             Some((OPERATOR, name)) => name.into(),
             None if tenant != OPERATOR => {
@@ -97,7 +97,7 @@ impl Service {
             self.resolve_for(tenant, name),
             ProblemId::of_tenant(tenant, name.as_str()),
         );
-        let is_deleted = self.parts.problems.get(&id).is_none() && name.split().is_none();
+        let is_deleted = self.problems.library.get(&id).is_none() && name.split().is_none();
         if is_deleted && self.decided_visibility(&own).is_some() {
             own
         } else {
@@ -125,7 +125,7 @@ impl Service {
 
     /// Returns the name of the tenant that owns a problem.
     pub(crate) fn owner_of<'a>(&self, id: &'a ProblemId) -> &'a str {
-        let problems = &self.parts.problems;
+        let problems = &self.problems.library;
         // The name of a configured directory may have the form of a tenant's id.
         let is_configured = || !problems.is_uploaded(id) && problems.get(id).is_some();
         id.split()
@@ -142,7 +142,7 @@ impl Service {
                     && self.resolve_for(&contest.tenant, &listed.id) == *problem
             })
         };
-        let all = self.parts.contests.current();
+        let all = self.problems.registry.current();
         all.naming(problem).filter(restricts).cloned().collect()
     }
 
@@ -154,7 +154,7 @@ impl Service {
     /// Returns the visibility that was decided. Without one, a tenant's problem is private, and one
     /// of the operator's is public unless a contest hides it.
     pub(crate) fn decided_visibility(&self, id: &ProblemId) -> Option<Visibility> {
-        match self.parts.records.get(&VISIBILITIES.key([&id.as_str()])) {
+        match self.problems.records.get(&VISIBILITIES.key([&id.as_str()])) {
             Ok(record) => record.map(|it| it.visibility),
             Err(_) => Some(Visibility::Private),
         }
@@ -167,7 +167,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         if self.decided_visibility(id) != Some(visibility) {
             let record = ProblemRecord { visibility };
-            self.parts
+            self.problems
                 .records
                 .set(&VISIBILITIES.key([&id.as_str()]), &record)
                 .await?;
@@ -209,10 +209,10 @@ impl Service {
         }
         let is_known = caller.rights.role != Role::Public;
         let is_decided = match visibility {
-            _ if is_undecided => is_known || self.parts.public_problems && contests.is_empty(),
+            _ if is_undecided => is_known || self.problems.public_problems && contests.is_empty(),
             Visibility::Private => false,
             Visibility::Tenant => caller.is_of(owner),
-            Visibility::Public => is_known || self.parts.public_problems,
+            Visibility::Public => is_known || self.problems.public_problems,
         };
         is_decided || contests.iter().any(releases)
     }
@@ -226,7 +226,7 @@ impl Service {
                 && contest.phase(now) != Phase::Over
                 && self.missing_problems(contest).next().is_some()
         };
-        let all = self.parts.contests.current();
+        let all = self.problems.registry.current();
         all.is_embargoed(id, now) || all.naming(id).any(was_mistyped)
     }
 

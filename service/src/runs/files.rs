@@ -68,7 +68,7 @@ impl Service {
                 "a file can have at most {MOST_FILE_BYTES} bytes"
             )));
         }
-        let (records, key) = (&self.parts.records, key_of(caller, id));
+        let (records, key) = (&self.runs.records, key_of(caller, id));
         let file = RunFile {
             bytes: content.len(),
             hash: hash_for(caller, content),
@@ -91,7 +91,7 @@ impl Service {
         caller.needs(Scope::Submit)?;
         let (key, deadline) = (key_of(caller, id), Instant::now() + REPLICATION);
         loop {
-            let found = self.parts.records.get(&key)?;
+            let found = self.runs.records.get(&key)?;
             if found.is_some() || !self.is_replica() || Instant::now() >= deadline {
                 return Ok(found);
             }
@@ -103,7 +103,7 @@ impl Service {
     pub async fn read_run_file(&self, file: &RunFile) -> Result<Option<Vec<u8>>, Refusal> {
         let mut content = Vec::with_capacity(file.bytes);
         for index in 0..file.bytes.div_ceil(PART_BYTES) {
-            let part: Option<String> = self.parts.records.get(&file.part_key(index))?;
+            let part: Option<String> = self.runs.records.get(&file.part_key(index))?;
             match part.and_then(|text| STANDARD.decode(text).ok()) {
                 Some(part) => content.extend(part),
                 None => return Ok(None),
@@ -117,8 +117,8 @@ impl Service {
     async fn charge(&self, caller: &Caller, file: &RunFile, most: u64) -> Result<(), Refusal> {
         let group = if is_user(caller) { "users" } else { "services" };
         let key = UPLOADED_BYTES.key([&file.day, &group, &caller.tenant.as_str()]);
-        let _turn = self.counting_uploads.lock().await;
-        let before: u64 = self.parts.records.get(&key)?.unwrap_or(0);
+        let _turn = self.runs.counting_uploads.lock().await;
+        let before: u64 = self.runs.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
             let until_midnight = (DAY_MS - times::now().0 % DAY_MS).unsigned_abs();
@@ -128,7 +128,7 @@ impl Service {
                 retry_after: Some(Duration::from_millis(until_midnight)),
             }));
         }
-        Ok(self.parts.records.set(&key, &used).await?)
+        Ok(self.runs.records.set(&key, &used).await?)
     }
 }
 

@@ -88,11 +88,11 @@ impl Service {
     /// Waits briefly for runs that another gateway may just have accepted. This serves clients that
     /// cannot send `min_offset`.
     pub async fn arrival_of(&self, ids: impl IntoIterator<Item = &SubmissionId>) {
-        let mut grown = self.parts.log.watch();
+        let mut grown = self.runs.log.watch();
         let arrived = async {
             for &id in ids {
                 while self.is_replica()
-                    && matches!(self.parts.store.view(id), Ok(None))
+                    && matches!(self.runs.store.view(id), Ok(None))
                     && grown.changed().await.is_ok()
                 {}
             }
@@ -148,7 +148,7 @@ impl Service {
         caller.needs(Scope::Admin)?;
         self.find_run(caller, id)?;
         Ok(self
-            .parts
+            .runs
             .records
             .set(&WITHDRAWN_RUNS.key([&id]), &true)
             .await?)
@@ -156,7 +156,7 @@ impl Service {
 
     pub(crate) fn is_withdrawn(&self, id: SubmissionId) -> bool {
         matches!(
-            self.parts.records.get(&WITHDRAWN_RUNS.key([&id])),
+            self.runs.records.get(&WITHDRAWN_RUNS.key([&id])),
             Ok(Some(true))
         )
     }
@@ -177,7 +177,7 @@ impl Service {
     }
 
     async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {
-        let (mut session, mut inbox) = self.parts.hub.open();
+        let (mut session, mut inbox) = self.runs.hub.open();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
         loop {
@@ -198,7 +198,7 @@ impl Service {
     fn find_run(&self, caller: &Caller, id: SubmissionId) -> Result<(Stored, Audience), Refusal> {
         caller.needs(Scope::Read)?;
         let found = self
-            .parts
+            .runs
             .store
             .view(id)?
             .filter(|it| it.submission.is_snippet());

@@ -34,12 +34,19 @@ impl Service {
             State::Queued | State::Judging { .. } => {
                 if let Some(contest) = &found.submission.contest {
                     let (subject, detail) = (Subject::Contest(contest), id.to_string());
-                    audit::note(&self.parts.records, caller, subject, "cancel", &detail).await;
+                    audit::note(
+                        &self.submissions.records,
+                        caller,
+                        subject,
+                        "cancel",
+                        &detail,
+                    )
+                    .await;
                 }
                 self.end(caller, id).await?
             }
         };
-        if !self.parts.store.is_cancelled(judgement) {
+        if !self.submissions.store.is_cancelled(judgement) {
             return Err(Refusal::AlreadyJudged);
         }
         self.view(caller, id).await
@@ -56,8 +63,8 @@ impl Service {
         };
         let verdict = Event::Judged(Box::new(cancellation.verdict(judgement)));
         let (appended, stop) = (
-            self.parts.log.append(vec![verdict]),
-            Arc::clone(&self.parts.stop),
+            self.submissions.log.append(vec![verdict]),
+            Arc::clone(&self.submissions.stop),
         );
         // Use a separate task, so that the sandbox is killed even if the caller disconnects.
         let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) }).await;

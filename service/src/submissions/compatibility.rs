@@ -16,10 +16,10 @@ impl Service {
     /// Names an extension of a submission's package that an old judgehost would ignore. Returns
     /// `None` on a single server.
     pub(super) fn extension_to_check(&self, submission: &Submission) -> Option<&'static str> {
-        if self.parts.availability.members.is_none() || submission.is_snippet() {
+        if self.submissions.availability.members.is_none() || submission.is_snippet() {
             return None;
         }
-        let package = self.parts.problems.get(&submission.problem)?;
+        let package = self.submissions.library.get(&submission.problem)?;
         package.unversioned_extension()
     }
 
@@ -45,7 +45,7 @@ impl Service {
         role: Option<MemberRole>,
         ability: &str,
     ) -> Result<Option<String>, Refusal> {
-        let Some(members) = &self.parts.availability.members else {
+        let Some(members) = &self.submissions.availability.members else {
             return Ok(None);
         };
         let known = tokio::time::timeout(MEMBERS_TIMEOUT, async {

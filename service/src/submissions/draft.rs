@@ -50,7 +50,7 @@ impl Service {
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission);
-        submission.files = validate_files(submission.files, package, self.parts.usual)?;
+        submission.files = validate_files(submission.files, package, self.submissions.usual)?;
         Ok(Box::new(submission))
     }
 
@@ -66,7 +66,7 @@ impl Service {
             return 0;
         }
         let package = self.package(caller, &self.resolve(caller, &draft.body.problem));
-        source_bytes(package.as_deref(), self.parts.usual)
+        source_bytes(package.as_deref(), self.submissions.usual)
     }
 
     /// Replaces the name of a draft's problem by its id. In a contest, it is the name that the
@@ -83,7 +83,7 @@ impl Service {
         caller: &Caller,
         problem: &ProblemId,
     ) -> Option<Arc<ProblemPackage>> {
-        let package = self.parts.problems.get(problem);
+        let package = self.submissions.library.get(problem);
         package.filter(|_| self.shows(caller, problem))
     }
 

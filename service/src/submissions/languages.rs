@@ -58,11 +58,11 @@ impl Service {
             pools,
             members,
             routing,
-        } = &self.parts.availability;
+        } = &self.submissions.availability;
         if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
             return None;
         }
-        let package = self.parts.problems.get(&submission.problem);
+        let package = self.submissions.library.get(&submission.problem);
         let language = submission.language.as_str();
         let kind = routing.wanted(
             &submission.full_user(),
@@ -115,7 +115,7 @@ impl Service {
     ) {
         let among = |allowed: &[String]| {
             let found = self
-                .parts
+                .submissions
                 .catalogue
                 .environment_among(allowed, language.as_str());
             found.map(|it| LanguageId(it.id.clone()))
@@ -132,15 +132,15 @@ impl Service {
 
     /// Returns the definitions of all languages, whether or not they are available.
     pub fn catalogue(&self) -> &sandboxes::languages::Catalogue {
-        &self.parts.catalogue
+        &self.submissions.catalogue
     }
 
     /// Returns a language if it is available or still being tested.
     pub fn offered(&self, name: &str) -> Option<Offered> {
-        let language = Arc::clone(self.parts.catalogue.get(name)?);
+        let language = Arc::clone(self.submissions.catalogue.get(name)?);
         self.check_available(&language.id.as_str().into()).ok()?;
         let state = self
-            .parts
+            .submissions
             .availability
             .pools
             .as_ref()
@@ -157,7 +157,7 @@ impl Service {
 
     /// Returns all available languages that users can submit in.
     pub fn all_offered(&self) -> impl Iterator<Item = Offered> {
-        self.parts
+        self.submissions
             .catalogue
             .languages()
             .filter(|it| !it.runs_tests())
@@ -166,10 +166,10 @@ impl Service {
 
     /// Fails if a language is known to work nowhere.
     pub fn check_available(&self, language: &LanguageId) -> Result<(), DraftError> {
-        let LanguageAvailability { pools, members, .. } = &self.parts.availability;
+        let LanguageAvailability { pools, members, .. } = &self.submissions.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self
-            .parts
+            .submissions
             .catalogue
             .get(language.as_str())
             .filter(|it| !it.internal)
@@ -185,7 +185,7 @@ impl Service {
         {
             return Err(unavailable(&known.id, "it is not installed"));
         }
-        self.parts.availability.check(language)
+        self.submissions.availability.check(language)
     }
 
     pub(crate) fn named(
@@ -193,7 +193,7 @@ impl Service {
         name: &str,
         also_internal: bool,
     ) -> Result<ResolvedLanguage, DraftError> {
-        let language = self.parts.catalogue.get(name);
+        let language = self.submissions.catalogue.get(name);
         let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();

@@ -56,7 +56,7 @@ impl Service {
         let (found, visibility) = self.find(caller, id)?;
         let mut view = self.shown(found, visibility.audience).await?;
         if view.status == Status::Queued {
-            view.queue = self.parts.reception.gate().place(id).map(Into::into);
+            view.queue = self.submissions.reception.gate().place(id).map(Into::into);
         }
         Ok(Seen::by(visibility.audience, view))
     }
@@ -87,12 +87,12 @@ impl Service {
                 Some(_) => contest.is_some_and(|it| it.settings.sample_outputs),
                 // A program could print the code that the package includes with it.
                 None => self
-                    .parts
-                    .problems
+                    .submissions
+                    .library
                     .get(&head.problem)
                     .is_some_and(|it| it.includes.is_empty()),
             };
-        let problems = self.parts.problems.clone();
+        let problems = self.submissions.library.clone();
         let fetch = match has_outputs {
             true => Fetch::WithoutEvidence,
             false => Fetch::Nothing,
@@ -158,7 +158,7 @@ impl Service {
             )));
         }
         if let Some(named) = &mut filter.language
-            && let Some(language) = self.parts.catalogue.get(named.as_str())
+            && let Some(language) = self.submissions.catalogue.get(named.as_str())
         {
             *named = LanguageId(language.id.clone());
         }
@@ -210,7 +210,7 @@ impl Service {
 
     /// Waits briefly until this replica has reached `offset`, which another gateway reported.
     pub async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
-        let mut reached = self.parts.log.watch();
+        let mut reached = self.submissions.log.watch();
         let reached = reached.wait_for(|reached| *reached >= offset);
         match tokio::time::timeout(CATCHING_UP, reached).await {
             Ok(Ok(_)) => Ok(()),
@@ -224,7 +224,7 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<(Stored, Visibility), Refusal> {
-        let found = self.parts.store.view(id)?;
+        let found = self.submissions.store.view(id)?;
         let seen = found.and_then(|found| self.seen(caller, found));
         seen.ok_or(Refusal::NoSubmission)
     }
@@ -253,7 +253,7 @@ impl Service {
         }
         let (tenant, user) = (&submission.tenant, &submission.user);
         let is_erased = self
-            .parts
+            .submissions
             .store
             .is_erased(tenant, user, submission.received_at);
         // An erasure that cannot be read may cover the submission. While the store restarts, only
@@ -277,7 +277,7 @@ impl Service {
         &self,
         read: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let store = self.parts.store.clone();
+        let store = self.submissions.store.clone();
         let read = supervision::blocking(move || read(&store)).await;
         Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
     }

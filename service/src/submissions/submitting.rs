@@ -39,7 +39,11 @@ impl Service {
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
             // A submission accepted before the contest ended can still be repeated afterwards.
-            Err(refusal) => self.parts.reception.earlier(&submission)?.ok_or(refusal)?,
+            Err(refusal) => self
+                .submissions
+                .reception
+                .earlier(&submission)?
+                .ok_or(refusal)?,
         };
         Ok(AcceptedSubmission {
             problem,
@@ -103,7 +107,7 @@ impl Service {
             each
         )));
         match self
-            .parts
+            .submissions
             .store
             .together(|| futures_util::FutureExt::now_or_never(&mut all))
         {
@@ -114,22 +118,22 @@ impl Service {
 
     /// Returns the caller's remaining allowance under each submission limit.
     pub fn allowances(&self, caller: &Caller) -> Vec<LimitStatus> {
-        let gate = self.parts.reception.gate();
+        let gate = self.submissions.reception.gate();
         gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
     }
 
     /// Whether the disk has room for more submissions.
     pub fn has_room(&self) -> bool {
-        self.parts.store.has_room()
+        self.submissions.store.has_room()
     }
 
     /// Whether an id is certainly new, so that a draft with it needs disk space.
     pub fn is_new(&self, id: SubmissionId) -> bool {
-        matches!(self.parts.store.has_submission(id), Ok(false))
+        matches!(self.submissions.store.has_submission(id), Ok(false))
     }
 
     fn under_the_id_of(&self, own: &Envelope) -> Result<Option<Receipt>, Refusal> {
-        let (store, id) = (&self.parts.store, own.id());
+        let (store, id) = (&self.submissions.store, own.id());
         let Some(known) = Envelope::stored(store, id)? else {
             return Ok(None);
         };
@@ -172,14 +176,18 @@ impl Service {
             is_run: submission.is_awaited(),
             ..caller.limits.clone()
         };
-        Ok(self.parts.reception.accept(submission, &client).await?)
+        Ok(self
+            .submissions
+            .reception
+            .accept(submission, &client)
+            .await?)
     }
 
     /// Checks that all gateways support runs and webhooks, and starts webhook delivery if needed.
     /// An older gateway would drop a submission's extras and send runs to judgehosts that cannot
     /// handle them.
     async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
-        let members = self.parts.availability.members.as_ref();
+        let members = self.submissions.availability.members.as_ref();
         if let Some(name) = members.and_then(|all| all.gateway_ignoring(judging::records::WEBHOOK))
         {
             return Err(Refusal::UpgradeUnfinished(format!(
@@ -207,7 +215,7 @@ impl Service {
             return Err(self.unknown(caller, problem));
         };
         if !package.kind.submit_answer {
-            self.parts.availability.check(&submission.language)?;
+            self.submissions.availability.check(&submission.language)?;
         }
         if submission.extras.samples_only {
             return super::samples::check_samples(package);
@@ -216,7 +224,7 @@ impl Service {
     }
 
     fn unknown(&self, caller: &Caller, problem: &ProblemId) -> Refusal {
-        if self.parts.problems.expects(problem) && self.shows(caller, problem) {
+        if self.submissions.library.expects(problem) && self.shows(caller, problem) {
             return ProblemError::Arriving.into();
         }
         let sentence = "there is no problem with this id; see /api/v1/problems";

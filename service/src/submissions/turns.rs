@@ -25,7 +25,7 @@ impl Service {
         let Some(tenant) = submission.tenant.name() else {
             return false;
         };
-        let all = self.parts.contests.current();
+        let all = self.submissions.registry.current();
         let mut contests = all.by_id.values();
         contests.any(|it| it.tenant == tenant && it.is_open(submission.received_at))
     }

@@ -40,7 +40,7 @@ impl Service {
     /// Opens a watch without subscriptions. Use [`Watch::messages`] to encode the frames from its
     /// inbox.
     pub fn watch(self: &Arc<Self>, caller: Caller) -> (Watch, Inbox) {
-        let (session, inbox) = self.parts.hub.open();
+        let (session, inbox) = self.submissions.hub.open();
         let watch = Watch {
             service: Arc::clone(self),
             caller,
@@ -63,7 +63,7 @@ impl Service {
         if self.find(caller, id)?.1.audience != Audience::Jury {
             return Err(caller.may_not("see all of a verdict"));
         }
-        let (mut grown, mut since) = (self.parts.log.watch(), 0);
+        let (mut grown, mut since) = (self.submissions.log.watch(), 0);
         loop {
             grown.borrow_and_update();
             // The caller may share its thread with the actors, and a verdict can be large.
@@ -191,7 +191,7 @@ impl Watch {
             };
             let waits = found.state == State::Queued && sees(visibility.audience, "", "queue");
             if waits
-                && let Some(place) = service.parts.reception.gate().place(*id)
+                && let Some(place) = service.submissions.reception.gate().place(*id)
                 && std::mem::replace(last_position, place.position) != place.position
             {
                 messages.push(feed::position(*id, place.into()));

@@ -52,12 +52,12 @@ impl Service {
     /// Makes one more attempt to deliver a dead letter.
     pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
         let key = key(managed_tenant(caller, Scope::Submit)?, id);
-        let find = || Ok::<_, Refusal>(self.parts.records.get(&key)?.filter(|it| it.id == id));
+        let find = || Ok::<_, Refusal>(self.webhooks.records.get(&key)?.filter(|it| it.id == id));
         let sent = self
             .send(&find()?.ok_or(Refusal::NoSuch("dead letter"))?.letter)
             .await;
         if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
-            self.parts.records.delete(&key).await?;
+            self.webhooks.records.delete(&key).await?;
         }
         Ok(Resent {
             delivered: sent.is_ok(),
@@ -84,11 +84,11 @@ impl Service {
             reason: format!("{reason:.200}"),
             at: times::iso(times::now()),
         };
-        Ok(self.parts.records.set(&key(tenant, id), &dead).await?)
+        Ok(self.webhooks.records.set(&key(tenant, id), &dead).await?)
     }
 
     fn dead_of(&self, tenant: &str) -> Result<Vec<DeadLetter>, Refusal> {
-        let all = self.parts.records.all(&DEAD_LETTERS.below([&tenant]))?;
+        let all = self.webhooks.records.all(&DEAD_LETTERS.below([&tenant]))?;
         let mut all: Vec<DeadLetter> = all.into_iter().map(|(_, one)| one).collect();
         all.sort_by_key(|one| one.id);
         Ok(all)

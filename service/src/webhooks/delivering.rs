@@ -110,7 +110,7 @@ impl Delivery {
         let backoff = backoff.with_min_delay(PAUSES.0).with_max_delay(PAUSES.1);
         let mut pauses = backoff.without_max_times().build();
         let began = Instant::now();
-        let deadline = began + self.service.parts.webhooks.config.give_up_after.0;
+        let deadline = began + self.service.webhooks.settings.config.give_up_after.0;
         while let Ok(permits) = timeout_at(deadline, self.turn()).await {
             let sent = Box::pin(self.service.send(&self.letter)).await;
             if let Err(error) = &sent {

@@ -21,7 +21,7 @@ impl Service {
     }
 
     pub(super) fn webhook_disabled_at(&self, id: &str) -> Result<Option<Timestamp>, Refusal> {
-        Ok(self.parts.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
+        Ok(self.webhooks.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
     }
 
     pub(super) async fn disable_webhook(&self, id: &str) -> Result<(), Refusal> {
@@ -29,7 +29,7 @@ impl Service {
         static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
         let _alone = ALONE.lock().await;
         if self.webhook_disabled_at(id)?.is_none() {
-            self.parts
+            self.webhooks
                 .records
                 .set(&WEBHOOK_DISABLED_AT.key([&id]), &times::now())
                 .await?;
@@ -41,7 +41,7 @@ impl Service {
 
     pub(super) async fn clear_disabled_webhook(&self, id: &str) -> Result<(), Refusal> {
         if self.webhook_disabled_at(id)?.is_some() {
-            self.parts
+            self.webhooks
                 .records
                 .delete(&WEBHOOK_DISABLED_AT.key([&id]))
                 .await?;

@@ -48,7 +48,7 @@ struct Following {
 impl Service {
     /// Delivers webhooks. After an error, the next call resumes from the stored cursor.
     pub async fn deliver_webhooks(self: &Arc<Self>) -> Result<Infallible, Refusal> {
-        let records = &self.parts.records;
+        let records = &self.webhooks.records;
         let mut changes = records.watch();
         let since = loop {
             match records.get(&IN_USE_SINCE.key([]))? {
@@ -97,7 +97,7 @@ impl Following {
 
     /// Returns the submission of a verdict or an amendment, and the generation that it began.
     fn subject_of(&self, event: &Event) -> Result<Option<(Stored, u32)>, StoreError> {
-        let store = &self.service.parts.store;
+        let store = &self.service.webhooks.store;
         let generation = match event {
             Event::Amended(it) => store.amended(it)?.map(|it| it.summary.judgement.generation),
             _ => Some(1),

@@ -61,8 +61,8 @@ pub(super) enum SendError {
 impl Service {
     pub(super) async fn send(&self, letter: &Letter) -> Result<(), SendError> {
         let found = match letter.event {
-            Stage::Accepted => self.parts.store.view(letter.submission),
-            Stage::Finished | Stage::Rejudged => self.parts.store.view_at(JudgementId {
+            Stage::Accepted => self.webhooks.store.view(letter.submission),
+            Stage::Finished | Stage::Rejudged => self.webhooks.store.view_at(JudgementId {
                 submission: letter.submission,
                 generation: letter.generation.unwrap_or(1),
             }),
@@ -71,7 +71,10 @@ impl Service {
         let mut found = found
             .filter(|_| !self.is_withdrawn(letter.submission))
             .ok_or(SendError::Gone)?;
-        let (tenant, sealer) = (found.submission.tenant.owner(), &self.parts.webhooks.sealer);
+        let (tenant, sealer) = (
+            found.submission.tenant.owner(),
+            &self.webhooks.settings.sealer,
+        );
         let webhook = match &letter.webhook {
             Some(id) if self.webhook_disabled_at(id)?.is_some() => return Err(SendError::Disabled),
             Some(id) => self
@@ -92,7 +95,7 @@ impl Service {
         }
         let body = self.body(found, &webhook).await?.to_string();
         let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
-        let agent = self.parts.webhooks.agent().clone();
+        let agent = self.webhooks.settings.agent().clone();
         let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
         let sent = sent.map_err(|error| Refusal::failed("send a webhook", &error))?;
         if let (Err(SendError::Disabled), Some(id)) = (&sent, &letter.webhook) {
@@ -106,7 +109,7 @@ impl Service {
             callback,
             public_url,
             ..
-        } = &self.parts.webhooks;
+        } = &self.webhooks.settings;
         let audience = match webhook.form {
             Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
             Form::Owner => Audience::Owner,
@@ -120,7 +123,7 @@ impl Service {
         let id = found.submission.id;
         let (event, at) = match &found.state {
             State::Judged(summary) if summary.judgement.generation > 1 => {
-                let amendments = self.parts.store.amendments(id)?;
+                let amendments = self.webhooks.store.amendments(id)?;
                 let own = amendments.get(summary.judgement.generation as usize - 2);
                 ("rejudged", own.map_or(summary.ended_at, |it| it.at))
             }

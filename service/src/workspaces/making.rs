@@ -43,7 +43,7 @@ impl Service {
     ) -> Result<WorkspaceView, Refusal> {
         self.may_make_workspaces(caller)?;
         let profiles = asked.profiles.take().unwrap_or_else(|| match &asked.wish {
-            _ if asked.is_race => self.parts.workspaces.config.contenders.clone(),
+            _ if asked.is_race => self.workspaces.state.config.contenders.clone(),
             wish if wish.prompt.is_some() && self.has_model() => vec![MODEL_PROFILE.to_owned()],
             wish if wish.prompt.is_some() || !wish.files.is_empty() => {
                 vec!["static-site".to_owned()]
@@ -52,10 +52,10 @@ impl Service {
         });
         check(&profiles, &asked.wish)?;
         let heads = self.heads(caller, &profiles, &asked)?;
-        let addresses = self.parts.workspaces.addresses.get();
+        let addresses = self.workspaces.state.addresses.get();
         asked.wish.app_host = addresses.map(|it| it.host(heads[0].id));
         let (id, starting) = {
-            let _alone = self.parts.workspaces.admitting.lock();
+            let _alone = self.workspaces.state.admitting.lock();
             match self.earlier(&heads[0])? {
                 Some(id) => (id, None),
                 None => {
@@ -158,7 +158,7 @@ impl Service {
     }
 
     fn admit_workspaces(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
-        let (config, directory) = (&self.parts.workspaces.config, self.directory());
+        let (config, directory) = (&self.workspaces.state.config, self.directory());
         let of_tenant = |it: &Head| it.tenant == caller.tenant;
         let of_user = |it: &Head| of_tenant(it) && it.user == caller.user;
         let per_user = if caller.rights.role < Role::Service {
@@ -198,7 +198,7 @@ impl Service {
                     .is_none_or(|job| contender(job, 0) == it.head.id))
             .then_some(it.head.created_at)
         });
-        Ok(self.parts.reception.gate().check_other(
+        Ok(self.workspaces.reception.gate().check_other(
             &caller.tenant,
             &caller.user,
             &caller.limits,

@@ -53,7 +53,7 @@ impl Service {
             .len();
         let workspaces = self.workspaces_of(&person).len();
         audit::write(
-            &self.parts.records,
+            &self.users.records,
             caller,
             Subject::Tenant(tenant),
             "user.erase",
@@ -97,8 +97,8 @@ impl Service {
         for (tenant, within) in parts {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
-                let erasure = Erasure::new(within, times::now(), self.parts.store.erasure(&key)?);
-                self.parts
+                let erasure = Erasure::new(within, times::now(), self.users.store.erasure(&key)?);
+                self.users
                     .records
                     .set(&ERASURES.stored_key(&key), &erasure)
                     .await?;
@@ -111,7 +111,7 @@ impl Service {
     /// Returns whether the janitor has finished these erasures in time.
     async fn await_erasures(&self, keys: &[String], deadline: Instant) -> Result<bool, Refusal> {
         while self
-            .parts
+            .users
             .store
             .unfinished_erasures()?
             .iter()

@@ -74,7 +74,7 @@ impl Service {
             // The export includes the account, which services cannot read.
             caller.needs(Scope::Admin)?;
             audit::note(
-                &self.parts.records,
+                &self.users.records,
                 caller,
                 Subject::Tenant(&tenant),
                 "user.export",

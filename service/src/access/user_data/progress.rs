@@ -128,7 +128,7 @@ impl Service {
         &self,
         person: Person,
     ) -> Result<UserProgressView, Refusal> {
-        let (problems, contests) = (self.parts.problems.clone(), self.parts.contests.current());
+        let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
         let read = move |store: &Store| {
             let (tenants, tenant) = (person.tenants(store)?, person.owner.name);
             let mut reader = Reader::new(store, &problems, contests, person.owner.unnamed);
@@ -163,7 +163,7 @@ impl Service {
                 "limit must be between 1 and {MAX_PAGE}"
             )));
         }
-        let (problems, contests) = (self.parts.problems.clone(), self.parts.contests.current());
+        let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
         let read = move |store: &Store| {
             let (tenants, mut after) = (owner.tenants(store)?, query.after.unwrap_or_default());
             let mut reader = Reader::new(store, &problems, contests, owner.unnamed);

@@ -15,7 +15,7 @@ use crate::{Refusal, Role, Service};
 impl Service {
     /// Whether a contest of the tenant has this team, or would admit it.
     pub(crate) fn knows_team(&self, tenant: &str, team: &TeamId) -> bool {
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         let all = contests.by_id.values().chain(contests.withheld.values());
         all.filter(|it| it.tenant == tenant)
             .any(|it| it.settings.open_registration || it.teams.get(team).is_some())
@@ -27,7 +27,7 @@ impl Service {
         &self,
         contest: &Contest,
     ) -> impl Iterator<Item = String> {
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         let others = contests.by_id.values();
         let others = others.filter(|it| it.tenant == contest.tenant && it.id != contest.id);
         let reused = others.flat_map(|other| {
@@ -86,7 +86,7 @@ impl Check<'_> {
         }
         let board = self
             .service
-            .parts
+            .contests
             .boards
             .snapshot(&self.contest.id, View::Jury);
         let rows = board

@@ -66,7 +66,7 @@ impl Check<'_> {
     }
 
     fn why_missing(&self, id: &ProblemId) -> String {
-        let broken = self.service.parts.problems.report().broken;
+        let broken = self.service.contests.library.report().broken;
         let broken = broken.iter().find(|it| it.root.ends_with(id.as_str()));
         match broken.filter(|_| self.caller.is_operator()) {
             Some(broken) => format!("has a broken package: {}", broken.message),
@@ -87,7 +87,7 @@ impl Check<'_> {
             let what = "has no time limit, and no accepted solution to measure one";
             add(true, Error, "no_time_limit", what);
         } else if !kind.submit_answer {
-            let is_open = self.service.parts.problems.time_limit(package).is_none();
+            let is_open = self.service.contests.library.time_limit(package).is_none();
             let what = "has no time limit yet; the first submission waits until one is measured";
             add(is_open, Warning, "no_time_limit", what);
         }

@@ -42,7 +42,7 @@ impl Service {
                 ..question.first.clone()
             };
             let key = MESSAGES.key([contest, &question.id]);
-            self.parts.records.set(&key, &erased).await?;
+            self.contests.records.set(&key, &erased).await?;
         }
         Ok(all.len())
     }
@@ -52,7 +52,7 @@ impl Service {
         tenant: &str,
         user: &str,
     ) -> Result<Vec<(ContestId, Clarification)>, Refusal> {
-        let (contests, mut found) = (self.parts.contests.current(), Vec::new());
+        let (contests, mut found) = (self.contests.registry.current(), Vec::new());
         for (id, contest) in contests.by_id.iter().chain(&contests.withheld) {
             if contest.tenant == tenant {
                 let all = self.all_clarifications(id).await?.into_iter();

@@ -1,18 +1,16 @@
 //! Keeps the projections of the contests that are in use. A request updates its projection first,
 //! and a task does so regularly while feeds are open.
 
-use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt};
-use std::collections::HashMap;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use tokio::sync::Notify;
 
 use contests::{Contest, Phase};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use judging::ids::{ContestId, Timestamp};
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 use super::history::{History, HistoryView};
 use super::objects::{Object, Viewer};
@@ -97,17 +95,17 @@ impl Projection {
         contest: Arc<Contest>,
     ) -> Result<Arc<Self>, Refusal> {
         let projection = {
-            let mut all = service.projections.by_contest.lock();
+            let mut all = service.contests.projections.by_contest.lock();
             let entry = all.entry(contest.id.clone());
             Arc::clone(entry.or_insert_with(|| Self::start(service, contest)))
         };
-        service.projections.evict();
+        service.contests.projections.evict();
         projection.update(service).await?;
         Ok(projection)
     }
 
     fn start(service: &Arc<Service>, contest: Arc<Contest>) -> Arc<Self> {
-        service.projections.added.notify_one();
+        service.contests.projections.added.notify_one();
         Arc::new(Self {
             id: contest.id.clone(),
             content: RwLock::new(Content {
@@ -151,7 +149,7 @@ impl Service {
     pub async fn update_event_feeds(self: Arc<Self>) {
         let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
         loop {
-            for projection in self.projections.by_contest.lock().values() {
+            for projection in self.contests.projections.by_contest.lock().values() {
                 let address = Arc::as_ptr(projection);
                 if started.insert(address) {
                     running
@@ -160,7 +158,7 @@ impl Service {
             }
             tokio::select! {
                 Some(address) = running.next() => drop(started.remove(&address)),
-                () = self.projections.added.notified() => {}
+                () = self.contests.projections.added.notified() => {}
             }
         }
     }
@@ -175,7 +173,7 @@ async fn maintain(service: &Arc<Service>, projection: Weak<Projection>) {
         };
         if projection.updates.receiver_count() == 0 {
             drop(projection);
-            service.projections.evict();
+            service.contests.projections.evict();
             continue;
         }
         let is_due = projection.updater.lock().await.is_due(service);

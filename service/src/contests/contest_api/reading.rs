@@ -21,7 +21,7 @@ impl Service {
     /// Returns the contests that the caller may see.
     pub fn api_contests(&self, caller: &Caller, version: Version) -> Result<Value, Refusal> {
         caller.needs(Scope::Read)?;
-        let contests = self.parts.contests.current();
+        let contests = self.contests.registry.current();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         Ok(visible
             .map(|it| contest_api::contest(version, it))
@@ -112,7 +112,7 @@ impl Service {
         viewer: Viewer,
         group: Option<String>,
     ) -> Result<String, Refusal> {
-        let boards = Arc::clone(&self.parts.boards);
+        let boards = Arc::clone(&self.contests.boards);
         self.build_response(move || {
             let group = group
                 .map(|id| group_name(&contest, &viewer, &id))
@@ -134,7 +134,9 @@ impl Service {
         &self,
         build: impl FnOnce() -> Result<String, Refusal> + Send + 'static,
     ) -> Result<String, Refusal> {
-        let permit = Arc::clone(&self.projections.reads).acquire_owned().await;
+        let permit = Arc::clone(&self.contests.projections.reads)
+            .acquire_owned()
+            .await;
         self.blocking(move |_| {
             // The work goes on if the client disconnects.
             let _permit = permit;

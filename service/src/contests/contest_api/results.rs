@@ -61,7 +61,7 @@ impl Rules {
     pub(super) fn of(service: &Service, contest: &Contest) -> Self {
         let points = |listed: &ContestProblem| {
             let id = service.resolve_for(&contest.tenant, &listed.id);
-            let package = service.parts.problems.get(&id);
+            let package = service.contests.library.get(&id);
             let points = Points {
                 full: listed.full_points(),
                 required_score: package.as_ref().and_then(|it| it.required_score()),

@@ -66,7 +66,7 @@ pub(super) fn problems(
         for (ordinal, listed) in contest.problems.iter().enumerate() {
             let id = service.resolve_for(&contest.tenant, &listed.id);
             let is_shown = audience == Staff && listed.is_granted || service.shows(&reader, &id);
-            let package = service.parts.problems.get(&id).filter(|_| is_shown);
+            let package = service.contests.library.get(&id).filter(|_| is_shown);
             let forms = problem(service, contest, ordinal, package.as_deref());
             objects.extend(forms.map(|it| it.seen_by(audience..=audience)));
         }
@@ -124,16 +124,16 @@ fn describe_package(
 ) {
     data["name"] = json!(title(package));
     data["test_data_count"] = json!(package.testcases.len());
-    data["time_limit"] = json!(service.parts.problems.time_limit(package).map(seconds));
+    data["time_limit"] = json!(service.contests.library.time_limit(package).map(seconds));
     if version == Version::V2026 {
         data["memory_limit"] = json!(package.limits.memory_bytes.div_ceil(1 << 20));
         data["output_limit"] = json!(package.limits.output_bytes.div_ceil(1 << 20));
-        data["code_limit"] = json!(source_bytes(Some(package), service.parts.usual) >> 10);
+        data["code_limit"] = json!(source_bytes(Some(package), service.contests.usual) >> 10);
     }
 }
 
 fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) -> Vec<Object> {
-    let (catalogue, allowed) = (&service.parts.catalogue, &contest.settings.languages);
+    let (catalogue, allowed) = (&service.contests.catalogue, &contest.settings.languages);
     ids.extend(
         allowed
             .iter()
@@ -234,7 +234,10 @@ fn logo(
     for team in members.iter().filter(|it| it.status.is_public()) {
         let Some(hash) = &team.logo else { continue };
         if !logos.contains_key(hash) {
-            let logo = service.parts.records.get(&LOGOS.key([&contest.id, hash]))?;
+            let logo = service
+                .contests
+                .records
+                .get(&LOGOS.key([&contest.id, hash]))?;
             logos.insert(hash.clone(), logo.and_then(file_reference));
         }
         if let Some(mut file) = logos[hash].clone() {

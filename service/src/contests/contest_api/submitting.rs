@@ -70,7 +70,7 @@ impl Service {
         let package = self.package(caller, &self.resolve_for(&contest.tenant, &problem));
         let language = body.language_id.map(|given| {
             let known = self
-                .parts
+                .contests
                 .catalogue
                 .languages()
                 .find(|it| identifier(&it.id) == given);
@@ -87,7 +87,7 @@ impl Service {
                 priority: None,
                 samples_only: false,
             }),
-            max_bytes: source_bytes(package.as_deref(), self.parts.usual),
+            max_bytes: source_bytes(package.as_deref(), self.contests.usual),
             has_answers: package.is_some_and(|it| it.kind.submit_answer),
             time: body.time,
         })
@@ -110,7 +110,7 @@ impl Service {
             Some(time) => self.submit_in_the_past(caller, (id, time), draft).await?,
             None => self.submit(caller, draft).await?,
         };
-        let stored = self.parts.store.view(accepted.receipt.submission)?;
+        let stored = self.contests.store.view(accepted.receipt.submission)?;
         let stored = stored.ok_or(Refusal::NoSubmission)?.submission;
         let head = Head {
             id: stored.id,

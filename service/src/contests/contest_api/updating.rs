@@ -71,8 +71,8 @@ impl Updater {
 
     pub(super) fn is_due(&self, service: &Service) -> bool {
         self.last.as_ref().is_none_or(|last| {
-            last.seq != service.parts.log.last_seq()
-                || last.journal_count != service.parts.store.journal_count()
+            last.seq != service.contests.log.last_seq()
+                || last.journal_count != service.contests.store.journal_count()
                 || last.began.elapsed() >= CHECK_INTERVAL
         })
     }
@@ -81,11 +81,11 @@ impl Updater {
     pub(super) fn begin(&self, service: &Service, id: &ContestId) -> Result<Inputs, Refusal> {
         let (began, seq, last) = (
             Instant::now(),
-            service.parts.log.last_seq(),
+            service.contests.log.last_seq(),
             self.last.as_ref(),
         );
         let since = last.map_or(0, |it| it.journal_count);
-        let (journal_count, records) = service.parts.store.journal_since(since);
+        let (journal_count, records) = service.contests.store.journal_since(since);
         let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
         let (now, rules) = (times::now(), Rules::of(service, &contest));
         let is_new_contest = last.is_none_or(|it| {
@@ -171,7 +171,7 @@ impl Updater {
     ) -> Result<[Option<Vec<Object>>; SECTIONS], Refusal> {
         let messages = std::mem::take(&mut inputs.clarifications);
         let (contest, now, is_new) = (&inputs.contest, inputs.now, inputs.is_new_contest);
-        let table = |view| Some(service.parts.boards.snapshot(&contest.id, view)?.table);
+        let table = |view| Some(service.contests.boards.snapshot(&contest.id, view)?.table);
         let tables = Vec::from_iter([View::Public, View::Jury].into_iter().filter_map(table));
         let has_results = tables
             .iter()
@@ -199,7 +199,7 @@ impl Updater {
         {
             return Ok(false);
         }
-        let count = service.parts.store.kept_results(id)?.len();
+        let count = service.contests.store.kept_results(id)?.len();
         let known = self.deleted.replace((count, Instant::now()));
         Ok(known.is_some_and(|(known, _)| known != count))
     }
@@ -217,7 +217,7 @@ fn changed_submissions(
         if since >= until {
             return Some(ids);
         }
-        let events = service.parts.log.read(since, BATCH).ok()?;
+        let events = service.contests.log.read(since, BATCH).ok()?;
         let own = events
             .iter()
             .map(|it| &it.event)
@@ -238,9 +238,9 @@ fn read_entries(
     ids: impl IntoIterator<Item = SubmissionId>,
 ) -> Result<Vec<Entry>, Refusal> {
     let mut entries = Vec::new();
-    let mut outcomes = Outcomes::new(&service.parts.problems);
+    let mut outcomes = Outcomes::new(&service.contests.library);
     for id in ids {
-        let history = service.parts.store.submission_history(id, inputs.seq)?;
+        let history = service.contests.store.submission_history(id, inputs.seq)?;
         entries.extend(
             history
                 .and_then(|it| inputs.rules.entries(it, &mut outcomes))
@@ -251,7 +251,7 @@ fn read_entries(
 }
 
 fn read_all_entries(service: &Service, inputs: &Inputs) -> Result<Vec<Entry>, Refusal> {
-    let (store, id) = (&service.parts.store, &inputs.contest.id);
+    let (store, id) = (&service.contests.store, &inputs.contest.id);
     let mut entries = read_entries(service, inputs, store.contest_submission_ids(id)?)?;
     let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
     let kept = store.kept_results(id)?;
@@ -265,7 +265,7 @@ fn read_all_entries(service: &Service, inputs: &Inputs) -> Result<Vec<Entry>, Re
 /// A client that is notified of a judgement must find it on the scoreboard.
 fn await_scoreboards(service: &Service, seq: u64) {
     let began = Instant::now();
-    while service.parts.boards.reached() < seq && began.elapsed() < SCOREBOARD_TIMEOUT {
+    while service.contests.boards.reached() < seq && began.elapsed() < SCOREBOARD_TIMEOUT {
         std::thread::sleep(Duration::from_millis(2));
     }
 }

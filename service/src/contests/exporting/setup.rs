@@ -34,7 +34,7 @@ impl Service {
         for team in contest.teams.iter() {
             let Some(hash) = &team.logo else { continue };
             let key = LOGOS.key([&contest.id, hash]);
-            if let Some(logo) = self.parts.records.get(&key)? {
+            if let Some(logo) = self.contests.records.get(&key)? {
                 let extension = logo.media_type.trim_start_matches("image/");
                 zip.add(
                     &format!("teams/{}/logo.{extension}", team.id),

@@ -99,7 +99,7 @@ impl Service {
             contest: Some(contest.id.clone()),
             ..Filter::default()
         };
-        let (store, mut all, mut before) = (&self.parts.store, Vec::new(), Some(u64::MAX));
+        let (store, mut all, mut before) = (&self.contests.store, Vec::new(), Some(u64::MAX));
         while before.is_some() {
             let page = store.list(&filter, before, PAGE_SIZE)?;
             let seen = page

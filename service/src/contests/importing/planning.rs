@@ -145,7 +145,7 @@ impl Service {
                         BundledProblem::Unbuilt(it) => prepared.unbuilt.push((place.clone(), it)),
                     }
                     let is_own = self.owner_of(&known) == tenant;
-                    let contests = self.parts.contests.current();
+                    let contests = self.contests.registry.current();
                     let is_used = contests.naming(&known).any(|it| it.tenant == *tenant);
                     let replaces = package.is_some() && (is_own || is_used);
                     let is_listed = prepared.old.as_ref().is_some_and(|it| it.lists(&name));

@@ -24,12 +24,12 @@ impl Service {
     }
 
     fn scoreboards_include(&self, seq: u64) -> bool {
-        let reached = self.parts.boards.reached();
+        let reached = self.contests.boards.reached();
         if reached >= seq {
             return true;
         }
         // The scoreboards never reach a sequence number whose event was deleted.
-        let unread = self.parts.log.read(reached, 1);
+        let unread = self.contests.log.read(reached, 1);
         unread.is_ok_and(|events| events.iter().all(|event| event.seq > seq))
     }
 }

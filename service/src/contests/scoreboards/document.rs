@@ -34,12 +34,12 @@ impl Service {
     ) -> Result<BoardDocument, Refusal> {
         let contest = self.watched(caller, id, view)?;
         let selection = Selection::new(range, caller, &contest, view)?;
-        if !self.parts.boards.is_loaded(id) {
-            let (boards, id) = (Arc::clone(&self.parts.boards), id.clone());
+        if !self.contests.boards.is_loaded(id) {
+            let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
             self.blocking(move |_| Ok(boards.snapshot(&id, view)))
                 .await?;
         }
-        let snapshot = self.parts.boards.snapshot(id, view);
+        let snapshot = self.contests.boards.snapshot(id, view);
         let snapshot = snapshot.ok_or(Refusal::StoreAway)?;
         let table = match at {
             Some(at) => self.past_table(&snapshot.table, at).await?,
@@ -58,10 +58,10 @@ impl Service {
     async fn past_table(&self, current: &Table, at: &str) -> Result<Arc<Table>, Refusal> {
         let at = parse_local_time(at, None);
         let at = at.map_err(|reason| Refusal::invalid(format!("at {reason}")))?;
-        let turn = Arc::clone(&self.contest_turns.past_scoreboards);
+        let turn = Arc::clone(&self.contests.turns.past_scoreboards);
         let turn = turn.acquire_owned().await;
         let history = self
-            .parts
+            .contests
             .boards
             .inspect(&current.contest.id, |it| it.history().clone());
         let history = history.ok_or(Refusal::StoreAway)?;

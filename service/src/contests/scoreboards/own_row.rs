@@ -31,11 +31,14 @@ impl Service {
                 return Err(Refusal::NoSuch("team"));
             }
         }
-        if !self.wait_for_scoreboards(self.parts.log.last_seq()).await {
+        if !self
+            .wait_for_scoreboards(self.contests.log.last_seq())
+            .await
+        {
             return Err(Refusal::Behind);
         }
         // The scoreboard of a past contest may have to be built first.
-        let (boards, id) = (Arc::clone(&self.parts.boards), id.clone());
+        let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
         let row = self.blocking(move |_| Ok(boards.inspect(&id, |it| it.own_row(&team))));
         let mut row = row.await?.ok_or(Refusal::StoreAway)?;
         if !is_staff && contest.phase(times::now()) == Phase::Before {

@@ -41,7 +41,7 @@ impl Service {
         }
         let what = match &effect {
             Effect::Penalty { team, minutes } => format!("{minutes} minutes for {team}"),
-            Effect::Pause { problem } if self.parts.store.pause_of(&id, problem)? == Some(true) => {
+            Effect::Pause { problem } if self.jury.store.pause_of(&id, problem)? == Some(true) => {
                 let sentence = "the judging of this problem is paused already";
                 return Err(Refusal::Conflict(sentence.to_owned()));
             }
@@ -100,7 +100,7 @@ impl Service {
         self.audit(caller, id, &action, &format!("{token}.{id}: {detail}"))
             .await?;
         let key = decision.key(id, token);
-        self.parts.records.set(&key, &decision).await?;
+        self.jury.records.set(&key, &decision).await?;
         Ok(view(contest, token, decision))
     }
 

@@ -30,7 +30,7 @@ impl Service {
         let (action, found) = (action_of(body)?, self.amendable(caller, submission)?);
         let (id, known) = (
             format!("{submission}.{token}"),
-            self.parts.store.amendments(submission)?,
+            self.jury.store.amendments(submission)?,
         );
         match known.iter().find(|it| it.id == id) {
             Some(earlier) if earlier.action != action => return Err(key_reused()),
@@ -118,8 +118,8 @@ impl Service {
         };
         let name = format!("decision.{}", action.name());
         let detail = format!("{what}: {}", signature.reason);
-        audit::write(&self.parts.records, caller, subject, &name, &detail).await?;
-        let known = self.parts.store.amendments(head.id)?;
+        audit::write(&self.jury.records, caller, subject, &name, &detail).await?;
+        let known = self.jury.store.amendments(head.id)?;
         self.amend(vec![Amendment {
             id,
             submission: head.id,
@@ -132,7 +132,7 @@ impl Service {
     }
 
     fn decision_view(&self, head: &Submission, id: &str) -> Result<Option<DecisionView>, Refusal> {
-        let mut all = views(&self.parts.store, head)?.into_iter();
+        let mut all = views(&self.jury.store, head)?.into_iter();
         Ok(all.find(|it| it.id == id))
     }
 }

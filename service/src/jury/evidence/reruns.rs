@@ -112,7 +112,7 @@ impl Service {
         if let Some(contest) = &inspected.submission.contest {
             let (subject, detail) = (Subject::Contest(contest), id.to_string());
             audit::note(
-                &self.parts.records,
+                &self.jury.records,
                 caller,
                 subject,
                 "run-remaining",

@@ -25,7 +25,7 @@ impl Service {
         if !contest.lists(&problem) {
             return Err(Refusal::NoProblem);
         }
-        let library = &self.parts.problems;
+        let library = &self.jury.library;
         let limit = library.get(&problem).and_then(|it| library.time_limit(&it));
         let filter = Filter {
             contest: Some(id.clone()),

@@ -72,7 +72,7 @@ fn window(slots: usize, urgent: usize) -> usize {
 impl Service {
     /// Queues the jobs of rejudgings. After an error, the next call resumes from the records.
     pub async fn run_rejudgings(&self) -> Result<Infallible, Refusal> {
-        let (mut records, mut log) = (self.parts.records.watch(), self.parts.log.watch());
+        let (mut records, mut log) = (self.jury.records.watch(), self.jury.log.watch());
         let (mut feeds, mut is_stale) = (Feeds::default(), true);
         loop {
             if is_stale {
@@ -117,7 +117,7 @@ impl Service {
 
     async fn close(&self, id: &str, head: Head, has_end: bool) -> Result<(), Refusal> {
         if has_end {
-            return Ok(self.parts.records.delete(&OPEN_MARKS.key([&id])).await?);
+            return Ok(self.jury.records.delete(&OPEN_MARKS.key([&id])).await?);
         }
         let own = id.to_owned();
         let end = self.with_reader(move |reader| reader.end_of_applied(&own, &head));
@@ -126,7 +126,7 @@ impl Service {
     }
 
     async fn load_feed(&self, id: String) -> Result<Feed, Refusal> {
-        let library = (!self.is_replica()).then(|| self.parts.problems.clone());
+        let library = (!self.is_replica()).then(|| self.jury.library.clone());
         self.with_reader(move |reader| {
             let (mut waiting, mut out, mut packages) = (VecDeque::new(), Vec::new(), Vec::new());
             for members in reader.members(&id)? {
@@ -160,7 +160,7 @@ impl Service {
 
     /// Submits as many copies as there is room for, taking the rejudgings in turn.
     async fn feed(&self, feeds: &mut Feeds) -> Result<(), Refusal> {
-        let store = &self.parts.store;
+        let store = &self.jury.store;
         if !feeds.all.iter().any(Feed::has_work) || !store.has_room() {
             return Ok(());
         }
@@ -200,7 +200,7 @@ impl Service {
         }
         if !copies.is_empty() {
             self.check_rejudging_support().await?;
-            let append = |events| self.parts.log.append(events);
+            let append = |events| self.jury.log.append(events);
             store
                 .together(|| try_join_all(Vec::from_iter(copies.into_iter().map(append))))
                 .await?;
@@ -215,7 +215,7 @@ impl Service {
         submission: SubmissionId,
         version: ContentHash,
     ) -> Result<Option<Vec<Event>>, Refusal> {
-        let store = &self.parts.store;
+        let store = &self.jury.store;
         let (id, mut failure) = (copy_id(rejudging, submission), None);
         let found = match store.fetching(move |it| it.submission(submission)).await {
             // The copy of damaged sources ends as a judge error, so that it blocks nothing.
@@ -263,7 +263,7 @@ impl Service {
     }
 
     fn slots(&self) -> usize {
-        let availability = &self.parts.availability;
+        let availability = &self.jury.availability;
         let Some(members) = &availability.members else {
             return availability.pools.as_ref().map_or(0, |it| it.slots());
         };
@@ -275,7 +275,7 @@ impl Service {
     /// Returns the number of submissions that go before copies. Those that wait for a paused
     /// problem do not, because a problem is often paused until its rejudging is done.
     async fn urgent(&self, feeds: &mut Feeds) -> Result<usize, Refusal> {
-        let urgent = self.parts.reception.gate().urgent();
+        let urgent = self.jury.reception.gate().urgent();
         if urgent > 0 && feeds.held.is_none_or(|(at, _)| at.elapsed() >= EVERY) {
             feeds.held = Some((Instant::now(), self.with_reader(count_held).await?));
         }

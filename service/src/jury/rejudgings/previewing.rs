@@ -168,7 +168,7 @@ impl Service {
         contest: ContestId,
         amendments: Vec<Amendment>,
     ) -> Result<Vec<RankChange>, Refusal> {
-        let boards = Arc::clone(&self.parts.boards);
+        let boards = Arc::clone(&self.jury.boards);
         self.blocking(move |_| {
             let [old, new] = boards.preview(&contest, &amendments)?;
             let old: HashMap<_, _> = old.iter().map(|row| (&row.team_id, row)).collect();

@@ -109,7 +109,7 @@ impl Service {
         head: &Head,
         selected: Selected,
     ) -> Result<String, Refusal> {
-        let _turn = self.amending.lock().await;
+        let _turn = self.jury.amending.lock().await;
         let tenant = head.tenant.clone();
         let open = self.with_reader(move |reader| reader.open(|it| it.tenant == tenant));
         if open.await?.len() >= MAX_OPEN {
@@ -137,7 +137,7 @@ impl Service {
         let detail = format!("{id}: {} submissions, selected by {detail}", head.total);
         self.audit_rejudging(caller, head, "create", &detail)
             .await?;
-        let records = &self.parts.records;
+        let records = &self.jury.records;
         records.write_all(values).await?;
         records.set(&REJUDGINGS.key([&id]), head).await?;
         Ok(id)
@@ -212,7 +212,7 @@ impl Service {
             filter.problem = Some(id);
         }
         if let Some(name) = asked.language.as_deref() {
-            let Some(language) = self.parts.catalogue.get(name) else {
+            let Some(language) = self.jury.catalogue.get(name) else {
                 let sentence = format!("language: there is no language {name:?}");
                 return Err(drafts::DraftError::new(Code::UnknownLanguage, sentence).into());
             };
@@ -233,7 +233,7 @@ impl Service {
         if !self.is_problem_staff(caller, problem) {
             return Err(caller.may_not("choose a version of another owner's problem"));
         }
-        let (library, problem) = (self.parts.problems.clone(), problem.clone());
+        let (library, problem) = (self.jury.library.clone(), problem.clone());
         let found = self.blocking(move |_| Ok(library.version(&problem, hash)));
         found.await??.ok_or(ProblemError::NoVersion)?;
         Ok(hash)
@@ -287,7 +287,7 @@ impl Service {
         let is_due = match &found.state {
             State::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
             // Its job may have the old version already, unless the job is held.
-            State::Queued | State::Judging { .. } => !self.parts.store.is_paused(head)?,
+            State::Queued | State::Judging { .. } => !self.jury.store.is_paused(head)?,
         };
         if version.is_none()
             || !is_due

@@ -64,7 +64,7 @@ impl Service {
         is_paused: bool,
     ) -> Result<RejudgingView, Refusal> {
         let found = self.find_rejudging(caller, id, Scope::Judge).await?;
-        let (key, records) = (PAUSE_MARKS.key([&id]), &self.parts.records);
+        let (key, records) = (PAUSE_MARKS.key([&id]), &self.jury.records);
         match (found.status, is_paused) {
             (Applied | Discarded, _) => return Err(not_while(found.status, "paused or resumed")),
             (RejudgingStatus::Running, true) => {
@@ -89,7 +89,7 @@ impl Service {
         id: &str,
     ) -> Result<RejudgingView, Refusal> {
         self.may_amend(caller, Scope::Judge)?;
-        let _turn = self.amending.lock().await;
+        let _turn = self.jury.amending.lock().await;
         let found = self.find_rejudging(caller, id, Scope::Judge).await?;
         match found.status {
             Applied => return Ok(found.into()),
@@ -132,7 +132,7 @@ impl Service {
         id: &str,
     ) -> Result<RejudgingView, Refusal> {
         self.may_amend(caller, Scope::Judge)?;
-        let _turn = self.amending.lock().await;
+        let _turn = self.jury.amending.lock().await;
         let mut found = self.find_rejudging(caller, id, Scope::Judge).await?;
         if found.status.is_open() {
             self.audit_rejudging(caller, &found.head, "discard", id)
@@ -175,7 +175,7 @@ impl Service {
         key: TypedKey<End>,
         end: &End,
     ) -> Result<(), Refusal> {
-        let records = &self.parts.records;
+        let records = &self.jury.records;
         records.set(&key, end).await?;
         Ok(records.delete(&OPEN_MARKS.key([&id])).await?)
     }
@@ -226,15 +226,15 @@ impl Service {
         let contests = head.contests.iter().map(Subject::Contest);
         let action = format!("rejudging.{action}");
         for subject in Vec::from_iter(contests.chain(of_tenant.map(Subject::Tenant))) {
-            audit::write(&self.parts.records, caller, subject, &action, detail).await?;
+            audit::write(&self.jury.records, caller, subject, &action, detail).await?;
         }
         Ok(())
     }
 
     pub(super) fn reader(&self) -> Reader {
         Reader {
-            store: self.parts.store.clone(),
-            records: self.parts.records.clone(),
+            store: self.jury.store.clone(),
+            records: self.jury.records.clone(),
         }
     }
 

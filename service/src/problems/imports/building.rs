@@ -23,7 +23,10 @@ impl Service {
         progress: &ProgressSender,
     ) -> Result<(), Refusal> {
         // Each owner has few builds waiting for a machine, so owners take turns.
-        let permits = self.uploading.build_permits(&job.description.record.owner);
+        let permits = self
+            .problems
+            .uploading
+            .build_permits(&job.description.record.owner);
         let _permit = permits.acquire().await;
         let mut spec = job.description.spec.clone();
         spec.max_bytes = self.room_for_tests(spec.max_bytes)?;
@@ -31,7 +34,7 @@ impl Service {
         loop {
             let (host, built) = match here {
                 Some(env) => {
-                    let _permit = self.parts.imports.local_builds.acquire().await;
+                    let _permit = self.problems.imports.local_builds.acquire().await;
                     progress.send_replace(Some(Progress::default()));
                     let built = builds::build_here(env, &spec, &job.package(), progress).await;
                     (env.judgehost.clone(), built)
@@ -77,7 +80,7 @@ impl Service {
     ) -> (String, Result<(), Failure>) {
         let (package, job) = (job.package(), Arc::clone(job));
         let (host, tests) = self
-            .parts
+            .problems
             .imports
             .queue
             .offer(spec, &package, unable, progress)
@@ -97,7 +100,7 @@ impl Service {
 
     fn has_judgehost_besides(&self, names: &[String]) -> bool {
         let mut found = false;
-        if let Some(members) = &self.parts.availability.members {
+        if let Some(members) = &self.problems.availability.members {
             members
                 .each(|it| found |= !it.state.serves.is_empty() && !names.contains(&it.state.name));
         }

@@ -53,7 +53,7 @@ impl ImportRunner {
     }
 
     async fn run_jobs(&self) {
-        let imports = &self.service.parts.imports;
+        let imports = &self.service.problems.imports;
         let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
         loop {
             for job in imports.jobs() {
@@ -93,7 +93,12 @@ impl ImportRunner {
             }
             tracing::info!(job = job.id(), problem = %record.problem, status = ?record.status, "an import ended");
         }
-        let close = move || service.parts.imports.close(&job, outcome.map_err(Arc::new));
+        let close = move || {
+            service
+                .problems
+                .imports
+                .close(&job, outcome.map_err(Arc::new))
+        };
         if let Err(error) = supervision::blocking(close).await {
             tracing::error!(%error, "failed to close an import job");
         }
@@ -102,7 +107,7 @@ impl ImportRunner {
     /// Reads the record of a job. Waits while the store restarts, so that a job that has ended does
     /// not run again.
     async fn latest_record(&self, first: &JobRecord) -> JobRecord {
-        let records = &self.service.parts.records;
+        let records = &self.service.problems.records;
         loop {
             let delay = match records.get(&first.key()) {
                 Ok(Some(stored)) => return stored,
@@ -182,7 +187,7 @@ impl ImportRunner {
         })?;
         pending.warnings.extend(warning);
         // The job may have stored its version just before a crash.
-        let library = &service.parts.problems;
+        let library = &service.problems.library;
         let is_stored =
             library.get(id).is_some_and(|it| it.hash == package.hash) && !library.expects(id);
         let superseded = self.superseded(job).filter(|_| !is_stored);
@@ -202,8 +207,8 @@ impl ImportRunner {
     fn superseded(&self, job: &ImportJob) -> Option<ProblemError> {
         let last_change = self
             .service
-            .parts
             .problems
+            .library
             .last_change(&job.description.record.problem);
         let reason = "the problem was changed or deleted while its tests were being built";
         (last_change != job.description.last_change)
@@ -212,7 +217,7 @@ impl ImportRunner {
 
     /// Ends the jobs of this gateway that have no files, for example after a restore.
     async fn fail_lost_jobs(&self) -> Result<(), Refusal> {
-        let imports = &self.service.parts.imports;
+        let imports = &self.service.problems.imports;
         // Jobs are read first, because a job ends its record before it goes.
         let jobs = imports.jobs();
         for mut record in self.service.job_records(None).await? {
@@ -229,7 +234,7 @@ impl ImportRunner {
 
 /// Links the built package into a staging directory, so that the job keeps its own. Blocks.
 fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal> {
-    let (dir, description) = (service.parts.problems.incoming()?, &job.description);
+    let (dir, description) = (service.problems.library.incoming()?, &job.description);
     let members = packages::members(&job.package(), &Leniency::kept()).map_err(broken)?;
     Editor::copy(&members, &dir.path().join(PACKAGE), true)
         .map_err(|error| Refusal::failed("stage a package", &error))?;

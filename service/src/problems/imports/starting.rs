@@ -30,7 +30,7 @@ const MIN_FREE_BYTES: u64 = 16 << 20;
 impl Service {
     /// Returns the builds that this gateway offers to judgehosts.
     pub fn build_queue(&self) -> Arc<BuildQueue> {
-        Arc::clone(&self.parts.imports.queue)
+        Arc::clone(&self.problems.imports.queue)
     }
 
     /// Starts a job, and cancels earlier ones for the same problem. A repeated upload gets the job
@@ -60,7 +60,7 @@ impl Service {
         let is_repeated = |job: &Arc<ImportJob>| {
             rivals.iter().any(|it| it.id == job.id()) && new.repeats(&job.description)
         };
-        if let Some(job) = self.parts.imports.jobs().into_iter().find(is_repeated) {
+        if let Some(job) = self.problems.imports.jobs().into_iter().find(is_repeated) {
             return Ok(job);
         }
         let service = Arc::clone(self);
@@ -74,7 +74,7 @@ impl Service {
             .skip(HISTORY - 1)
             .map(|it| it.key().deletion())
             .collect();
-        self.parts.records.write_all(oldest).await?;
+        self.problems.records.write_all(oldest).await?;
         self.write_job(&new.record).await?;
         for rival in rivals {
             self.record_cancellation(rival, "the problem was uploaded again")
@@ -83,7 +83,7 @@ impl Service {
         let service = Arc::clone(self);
         blocking(move || {
             let _turn = turn;
-            let added = service.parts.imports.add(new, &problem.dir);
+            let added = service.problems.imports.add(new, &problem.dir);
             added.map_err(|error| Refusal::failed("store an import job", &error))
         })
         .await
@@ -94,7 +94,7 @@ impl Service {
         &self,
         problem: &ConvertedProblem,
     ) -> Result<bool, Refusal> {
-        let Some(current) = self.parts.problems.get(&problem.id) else {
+        let Some(current) = self.problems.library.get(&problem.id) else {
             return Ok(false);
         };
         let (fingerprint, hash) = (fingerprint(problem)?, current.hash.to_string());
@@ -111,7 +111,7 @@ impl Service {
         count: usize,
         bytes: u64,
     ) -> Result<u64, Refusal> {
-        let all = self.parts.imports.jobs();
+        let all = self.problems.imports.jobs();
         let own = || {
             all.iter()
                 .map(|it| &it.description)
@@ -126,7 +126,7 @@ impl Service {
             return Ok(most);
         }
         let used = self.used_bytes(owner)? + own().map(|it| it.bytes).sum::<u64>();
-        let (needed, quota) = (bytes, self.parts.problem_quota);
+        let (needed, quota) = (bytes, self.problems.problem_quota);
         let left = quota.checked_sub(used + needed);
         Ok(left
             .ok_or(ProblemError::OverQuota {
@@ -139,7 +139,7 @@ impl Service {
 
     /// Reduces `bytes` until tests of that size leave the disk's reserve untouched.
     pub(super) fn room_for_tests(&self, mut bytes: u64) -> Result<u64, ProblemError> {
-        let root = &self.parts.imports.root;
+        let root = &self.problems.imports.root;
         // Tests from a judgehost are on the disk twice while they are unpacked.
         while !store::room::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
             if bytes <= MIN_FREE_BYTES {
@@ -163,7 +163,7 @@ impl Service {
                 id: audit::ordered_id(),
                 problem: problem.id.clone(),
                 owner: self.owner_of(&problem.id).to_owned(),
-                gateway: self.parts.imports.gateway.clone(),
+                gateway: self.problems.imports.gateway.clone(),
                 source_format: problem.source_format.clone(),
                 fingerprint: fingerprint(problem)?,
                 created_at: times::now(),
@@ -184,7 +184,7 @@ impl Service {
             settings,
             warnings: problem.warnings.clone(),
             bytes: disk_bytes(problem.dir.path()),
-            last_change: self.parts.problems.last_change(&problem.id),
+            last_change: self.problems.library.last_change(&problem.id),
             visibility: self.decided_visibility(&problem.id),
         })
     }

@@ -200,19 +200,19 @@ impl Service {
         reason: &str,
     ) -> Result<(), Refusal> {
         Ok(self
-            .parts
+            .problems
             .records
             .set(&record.cancellation_key(), &reason.to_owned())
             .await?)
     }
 
     pub(super) async fn write_job(&self, record: &JobRecord) -> Result<(), Refusal> {
-        Ok(self.parts.records.set(&record.key(), record).await?)
+        Ok(self.problems.records.set(&record.key(), record).await?)
     }
 
     /// Returns why a job must stop, if it was cancelled or has expired.
     pub(super) fn stop_reason(&self, record: &JobRecord) -> Result<Option<ProblemError>, Refusal> {
-        let cancelled = self.parts.records.get(&record.cancellation_key())?;
+        let cancelled = self.problems.records.get(&record.cancellation_key())?;
         let has_expired = times::now().0 - record.created_at.0 > MAX_HOURS * 3_600_000;
         let expired =
             || ProblemError::ImportLost(format!("it did not end within {MAX_HOURS} hours"));
@@ -233,7 +233,7 @@ impl Service {
     /// Like [`Service::job_records`]. Blocks.
     pub(super) fn read_job_records(&self, owner: Option<&str>) -> Result<Vec<JobRecord>, Refusal> {
         let prefix = owner.map_or_else(|| IMPORT_JOBS.all(), |it| IMPORT_JOBS.below([&it]));
-        let mut all = self.parts.records.all(&prefix)?;
+        let mut all = self.problems.records.all(&prefix)?;
         all.sort_by_cached_key(|(_, record)| Reverse(record.id.clone()));
         all.into_iter()
             .map(|(_, record)| self.with_stop_reason(record))
@@ -243,7 +243,7 @@ impl Service {
     async fn job_record(self: &Arc<Self>, caller: &Caller, id: &str) -> Result<JobRecord, Refusal> {
         self.may_upload(caller)?;
         let key = IMPORT_JOBS.key([&caller.tenant.owner(), &format!("{id:.64}")]);
-        let found = match self.parts.records.get(&key)? {
+        let found = match self.problems.records.get(&key)? {
             Some(record) => Some(self.with_stop_reason(record)?),
             None if caller.is_operator() => self
                 .job_records(None)

@@ -60,7 +60,7 @@ pub(super) fn owner_of(problem: &ProblemId) -> &str {
 impl Service {
     /// Whether this process or a known member of its cluster has sandboxes.
     pub(crate) fn has_judgehost(&self) -> bool {
-        let availability = &self.parts.availability;
+        let availability = &self.problems.availability;
         let mut found = availability.pools.is_some();
         if let Some(members) = &availability.members {
             members.each(|member| found |= member.role == MemberRole::Judgehost);
@@ -115,12 +115,12 @@ impl Service {
     /// Checks that a single server has the converter. Judgehosts do not announce internal
     /// languages, and pass on the jobs that they cannot run.
     fn check_installed(&self, converter: Converter) -> Result<(), ConverterError> {
-        let (name, availability) = (converter.name(), &self.parts.availability);
+        let (name, availability) = (converter.name(), &self.problems.availability);
         let (Some(pools), None) = (&availability.pools, &availability.members) else {
             return Ok(());
         };
         let mut toolchains = pools.all().iter().map(|pool| pool.toolchains());
-        let language = self.parts.catalogue.get(name);
+        let language = self.problems.catalogue.get(name);
         let why = if !language.is_some_and(|it| toolchains.any(|one| one.has_programs_of(it))) {
             "it is not installed where the sandboxes can use it"
         } else if pools.unavailable(name).is_some() {

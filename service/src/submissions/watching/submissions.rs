@@ -113,7 +113,7 @@ impl Watch {
         let (seq, audience) = (followed.number(one)?, visibility.audience);
         frame.encoded(audience, |_| {
             if let Event::Amended(amendment) = &one.event {
-                let store = &service.parts.store;
+                let store = &service.submissions.store;
                 let amended = store.amended(amendment).ok()??;
                 let judgement = amended.summary.judgement;
                 let report = store.judgement_with(judgement, Fetch::Nothing).ok()??;
@@ -142,7 +142,7 @@ impl Watch {
         let audience = Some(visibility.audience).filter(|it| *it != Audience::Public)?;
         frame.encoded(audience, |frame| {
             let line =
-                lists::line_for(&self.service.parts.store, visibility, found.clone()).ok()?;
+                lists::line_for(&self.service.submissions.store, visibility, found.clone()).ok()?;
             Some(feed::envelope("submission_changed", frame.seq, times::now(), line).into())
         })
     }

@@ -1,0 +1,28 @@
+//! The components and the state for the data of users. Other features cannot reach them.
+
+use std::sync::Arc;
+
+use actors::contests::Registry;
+use actors::problems::ProblemLibrary;
+use store::Store;
+use store::records::Records;
+
+use crate::Parts;
+
+pub(crate) struct UserParts {
+    pub(super) store: Store,
+    pub(super) library: ProblemLibrary,
+    pub(super) registry: Arc<Registry>,
+    pub(super) records: Records,
+}
+
+impl UserParts {
+    pub(crate) fn new(parts: &Parts) -> Self {
+        Self {
+            store: parts.store.clone(),
+            library: parts.problems.clone(),
+            registry: Arc::clone(&parts.contests),
+            records: parts.records.clone(),
+        }
+    }
+}

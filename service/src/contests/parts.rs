@@ -1,0 +1,48 @@
+//! The components and the state for contests. Other features cannot reach them.
+
+use std::sync::Arc;
+
+use actors::contests::Registry;
+use actors::problems::ProblemLibrary;
+use actors::scoreboard::Boards;
+use judging::drafts::Bounds;
+use sandboxes::languages::Catalogue;
+use store::Store;
+use store::event_log::EventLog;
+use store::records::Records;
+
+use super::Turns;
+use super::contest_api::Projections;
+use crate::Parts;
+
+pub(crate) struct ContestParts {
+    pub(super) store: Store,
+    pub(super) log: Arc<dyn EventLog>,
+    pub(super) boards: Arc<Boards>,
+    pub(super) library: ProblemLibrary,
+    pub(super) catalogue: Catalogue,
+    pub(super) registry: Arc<Registry>,
+    pub(super) is_judging: bool,
+    pub(super) usual: Bounds,
+    pub(super) records: Records,
+    pub(super) turns: Turns,
+    pub(super) projections: Projections,
+}
+
+impl ContestParts {
+    pub(crate) fn new(parts: &Parts) -> Self {
+        Self {
+            store: parts.store.clone(),
+            log: Arc::clone(&parts.log),
+            boards: Arc::clone(&parts.boards),
+            library: parts.problems.clone(),
+            catalogue: parts.catalogue.clone(),
+            registry: Arc::clone(&parts.contests),
+            is_judging: parts.is_judging,
+            usual: parts.usual,
+            records: parts.records.clone(),
+            turns: Turns::default(),
+            projections: Projections::default(),
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! The components and the state for the jury's work. Other features cannot reach them.
+
+use std::sync::Arc;
+
+use actors::admission::Reception;
+use actors::problems::ProblemLibrary;
+use actors::scoreboard::Boards;
+use sandboxes::languages::Catalogue;
+use store::Store;
+use store::event_log::EventLog;
+use store::records::Records;
+use tokio::sync::Mutex;
+
+use crate::{LanguageAvailability, Parts};
+
+pub(crate) struct JuryParts {
+    pub(super) reception: Arc<Reception>,
+    pub(super) store: Store,
+    pub(super) log: Arc<dyn EventLog>,
+    pub(super) boards: Arc<Boards>,
+    pub(super) library: ProblemLibrary,
+    pub(super) catalogue: Catalogue,
+    pub(super) availability: Arc<LanguageAvailability>,
+    pub(super) records: Records,
+    /// Makes the changes to rejudgings and decisions at this gateway take turns.
+    pub(super) amending: Mutex<()>,
+}
+
+impl JuryParts {
+    pub(crate) fn new(parts: &Parts) -> Self {
+        Self {
+            reception: Arc::clone(&parts.reception),
+            store: parts.store.clone(),
+            log: Arc::clone(&parts.log),
+            boards: Arc::clone(&parts.boards),
+            library: parts.problems.clone(),
+            catalogue: parts.catalogue.clone(),
+            availability: Arc::clone(&parts.availability),
+            records: parts.records.clone(),
+            amending: Mutex::default(),
+        }
+    }
+}

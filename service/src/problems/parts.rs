@@ -1,0 +1,48 @@
+//! The components and the state for problems. Other features cannot reach them.
+
+use std::sync::{Arc, Weak};
+
+use actors::contests::Registry;
+use actors::problems::ProblemLibrary;
+use judging::snippets::MaxLimits;
+use sandboxes::languages::Catalogue;
+use store::Store;
+use store::records::Records;
+
+use super::statements::Conversions;
+use super::{Imports, Uploading};
+use crate::{LanguageAvailability, Parts, Service};
+
+pub(crate) struct ProblemParts {
+    pub(super) public_problems: bool,
+    pub(super) problem_quota: u64,
+    pub(super) imports: Arc<Imports>,
+    pub(super) store: Store,
+    pub(super) library: ProblemLibrary,
+    pub(super) catalogue: Catalogue,
+    pub(super) registry: Arc<Registry>,
+    pub(super) availability: Arc<LanguageAvailability>,
+    pub(super) ceilings: MaxLimits,
+    pub(super) records: Records,
+    pub(super) conversions: Conversions,
+    pub(super) uploading: Uploading,
+}
+
+impl ProblemParts {
+    pub(crate) fn new(parts: &Parts, service: &Weak<Service>) -> Self {
+        Self {
+            public_problems: parts.public_problems,
+            problem_quota: parts.problem_quota,
+            imports: Arc::clone(&parts.imports),
+            store: parts.store.clone(),
+            library: parts.problems.clone(),
+            catalogue: parts.catalogue.clone(),
+            registry: Arc::clone(&parts.contests),
+            availability: Arc::clone(&parts.availability),
+            ceilings: parts.ceilings,
+            records: parts.records.clone(),
+            conversions: Conversions::new(service),
+            uploading: Uploading::default(),
+        }
+    }
+}

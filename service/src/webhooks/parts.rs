@@ -1,0 +1,28 @@
+//! The components and the state for webhooks. Other features cannot reach them.
+
+use std::sync::Arc;
+
+use store::Store;
+use store::event_log::EventLog;
+use store::records::Records;
+
+use super::Webhooks;
+use crate::Parts;
+
+pub(crate) struct WebhookParts {
+    pub(super) store: Store,
+    pub(super) log: Arc<dyn EventLog>,
+    pub(super) records: Records,
+    pub(super) settings: Arc<Webhooks>,
+}
+
+impl WebhookParts {
+    pub(crate) fn new(parts: &Parts) -> Self {
+        Self {
+            store: parts.store.clone(),
+            log: Arc::clone(&parts.log),
+            records: parts.records.clone(),
+            settings: Arc::clone(&parts.webhooks),
+        }
+    }
+}
