@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 use crate::runs::{Open, bash, has, merged};
 
@@ -41,6 +42,7 @@ fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
 /// `OUTAGE_SECONDS` sets the length of the outage. `deploy/test --full` sets it to 60.
 #[test]
 fn after_an_outage_each_event_arrives_in_order() {
+    panic_after_start("webhooks");
     let outage =
         Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
     let (open, faults) = (

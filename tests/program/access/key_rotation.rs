@@ -9,6 +9,7 @@ use super::issuer::{entry, key_set, public_key, response, signed, site_with};
 use super::tokens::text;
 use crate::common::people::Caller;
 use crate::common::receiver::{FAILS, HANGS, Receiver};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 
 fn role(site: &Site, key: u8) -> String {
@@ -37,6 +38,7 @@ fn a_new_key_works_at_once_and_unknown_keys_cause_few_fetches() {
 
 #[test]
 fn a_failing_provider_is_reported_and_its_last_keys_stay_in_use() {
+    panic_after_start("jwks");
     let provider = Receiver::down();
     let site = site_with(&entry(&provider, "jwks_refresh = '1s'"));
     let early = Caller::bearer(&signed(1, &json!({}))).get(site.url(), "whoami");

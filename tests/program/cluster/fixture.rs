@@ -21,6 +21,7 @@ use cluster::topology::Topology;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::common::packages::{self, Package};
+use crate::common::tasks;
 use broker::Broker;
 use client::Acknowledged;
 use load::Submitted;
@@ -126,6 +127,11 @@ impl Fixture {
 
     /// Starts a member.
     pub(crate) fn start(&self, start: Start) -> Member {
+        if let Some(names) = tasks::take_planned() {
+            let member = self.start(start.set("debug.faults=true"));
+            tasks::panic_each(member.url(), names);
+            return member;
+        }
         if start.role != "gateway" {
             crate::common::languages::recall(&start.data, &start.arguments);
         }

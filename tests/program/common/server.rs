@@ -7,7 +7,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use super::process::{Process, StartFailure, command, did_not_start};
-use super::{backends, languages};
+use super::{backends, languages, tasks};
 
 /// The built program.
 pub(crate) const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
@@ -60,12 +60,19 @@ impl Server {
 
     /// Starts a server and waits until it listens. Returns its exit status and log if it exits
     /// first.
-    pub(crate) fn try_start(options: Options) -> Result<Self, StartFailure> {
+    pub(crate) fn try_start(mut options: Options) -> Result<Self, StartFailure> {
+        let panics = tasks::take_planned();
+        options
+            .set
+            .extend(panics.map(|_| "debug.faults=true".to_owned()));
         let dir = tempfile::tempdir().unwrap();
         if !options.tests_languages {
             languages::recall(&options.data(dir.path()), &options.set);
         }
         let process = spawn(dir.path(), &options)?;
+        if let Some(names) = panics {
+            tasks::panic_each(process.url(), names);
+        }
         Ok(Self {
             process,
             options,

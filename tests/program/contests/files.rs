@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::{Arena, RIGHT, in_minutes};
 use crate::common::people::Caller;
+use crate::common::tasks::panic_after_start;
 
 fn text(start_minutes: i64) -> String {
     format!(
@@ -25,6 +26,7 @@ impl Arena {
 
 #[test]
 fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
+    panic_after_start("contest-files");
     let (mut arena, text) = (Arena::open(), text(-250));
     arena.restart_with(&text);
     let id = arena.judged(&arena.otters, "otters", RIGHT);

@@ -11,6 +11,7 @@ use crate::common::people::{Caller, gavel};
 use crate::common::random::Random;
 use crate::common::receiver::{OK, Receiver};
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect, text};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 
 /// Starts a server with a contest. Also returns the key of its organiser.
@@ -65,6 +66,7 @@ fn three_submissions(url: &str, jury: &Jury) -> [String; 3] {
 
 #[test]
 fn the_preview_is_what_applying_does() {
+    panic_after_start("rejudgings");
     let (mut site, jury, _) = contest(&[]);
     let (url, team) = (site.url(), site.who("user add a/ada --team otters"));
     let ids = three_submissions(url, &jury);

@@ -14,6 +14,7 @@ use crate::common::environments::{env, module_folder};
 use crate::common::http::{get, post};
 use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
+use crate::common::tasks::panic_after_start;
 
 const PRINT: &str = "import answer; print(answer.VALUE)";
 
@@ -53,6 +54,7 @@ fn judge0(server: &Server, id: u32, source: &str) -> Value {
 
 #[test]
 fn an_environment_is_added_replaced_and_removed_while_the_server_runs() {
+    panic_after_start("environments");
     let (mut server, dir) = (start("python3"), module_folder(1));
     let data = server.data();
     let gavel = |line| env(dir.path(), &data, line).unwrap();

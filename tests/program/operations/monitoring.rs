@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::common::http::{get, post};
 use crate::common::server::{GAVEL, Options, Server};
+use crate::common::tasks::panic_after_start;
 
 fn scrape(server: &Server) -> String {
     get(server.url(), "/metrics").text
@@ -39,6 +40,7 @@ fn metric_names(text: &str) -> BTreeSet<&str> {
 
 #[test]
 fn the_canary_passes_and_the_alerts_and_dashboard_use_existing_metrics() {
+    panic_after_start("canary");
     let options = Options::default().with("canary.interval=1s");
     // The canary keeps to the operator's limits for runs.
     let server = Server::start(options.with("runs.max_time=9s"));

@@ -17,7 +17,12 @@ use crate::common::server::{GAVEL, Options, Server};
 use crate::submissions::answers::{judged, judged_within};
 
 fn serve(dir: &Path) -> Server {
+    serve_with(dir, "python3,c,cpp,bash")
+}
+
+fn serve_with(dir: &Path, languages: &str) -> Server {
     Server::start(Options {
+        set: vec![format!("languages.only={languages}")],
         problems: vec![dir.to_owned()],
         ..Options::default()
     })
@@ -73,7 +78,7 @@ fn the_same_source_is_compiled_for_each_signature() {
     let dir = tempfile::tempdir().unwrap();
     identity(dir.path(), "long", "long", &["9007199254740993"]);
     identity(dir.path(), "text", "string", &["\"a\""]);
-    let server = serve(dir.path());
+    let server = serve_with(dir.path(), "javascript");
     for (problem, cached) in [("long", false), ("text", false), ("long", true)] {
         let done = judge(&server, problem, "js", "const sameValue = (it) => it;");
         assert_eq!(done["verdict"], "AC", "{done:#}");

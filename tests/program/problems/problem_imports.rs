@@ -12,6 +12,7 @@ use crate::common::owners::uploader;
 use crate::common::packages::zipped;
 use crate::common::people::{Caller, gavel};
 use crate::common::server::{Options, Server};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 
 /// A build that outlasts its test.
@@ -66,6 +67,7 @@ fn a_job_survives_its_client_and_a_kill() {
 
 #[test]
 fn a_job_is_private_and_gives_way_to_later_changes() {
+    panic_after_start("imports");
     let site = Site::open(&["access.problem_quota=1MiB"]).closed();
     let (url, [key, other]) = (
         site.url(),

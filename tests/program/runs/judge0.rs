@@ -43,7 +43,7 @@ fn waited(open: &Open, body: &Value) -> Value {
 
 #[test]
 fn each_status_is_reached() {
-    let open = Open::with(&[]);
+    let open = Open::with(&["languages.only=c,python3,bash,java"]);
     let listed = open.get("/judge0/statuses");
     for [body, id, description, more] in rows(STATUSES) {
         let status = json!({"id": id, "description": description});

@@ -7,6 +7,7 @@ use rustix::process::Signal;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// Clears the alarm even if the test fails, because other tests share the broker.
@@ -85,6 +86,7 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
 
 #[test]
 fn row_16_a_memory_alarm_is_said_and_no_verdict_is_lost() {
+    panic_after_start("broker-watch");
     let _row = row(
         16,
         "memory alarm: 503 at once, verdicts wait in the outbox, pulling stops",

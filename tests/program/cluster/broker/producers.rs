@@ -12,6 +12,7 @@ use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::feed::Feed;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// A client that submits through the broker.
@@ -122,6 +123,7 @@ fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone
 
 #[test]
 fn a_producer_hears_its_verdict_although_its_job_was_lost() {
+    panic_after_start("lost-jobs");
     let fixture = Fixture::new();
     let start = fixture.member("gateway", "g1");
     let gateway = fixture.start(start.set("debug.sweep_after=2s"));

@@ -6,6 +6,7 @@ use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The `rabbitmqctl` arguments that list each queue's name, type and arguments.
@@ -138,6 +139,7 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
 
 #[test]
 fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
+    panic_after_start("unconfirmed-jobs");
     let _row = row(
         15,
         "one of the queues of a job refuses it: stored in the others, one verdict",

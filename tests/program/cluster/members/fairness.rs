@@ -10,6 +10,7 @@ use crate::cluster::fixture::client::{Acknowledged, Program, Reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// How long the flood lasts.
@@ -139,6 +140,7 @@ fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) 
 /// gets no jobs until its turn.
 #[test]
 fn row_29_what_is_over_a_share_waits_for_its_turn() {
+    panic_after_start("deferred-jobs");
     let _row = row(
         29,
         "one tenant has more than its share accepted: its surplus waits, the others do not, and all is judged",

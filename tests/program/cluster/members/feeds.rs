@@ -11,6 +11,7 @@ use crate::cluster::fixture::wire::AmqpClient;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client};
 use crate::common::people::{Caller, admin, try_admin};
 use crate::common::random::Random;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// Creates the accounts, and returns a key for each of the tenants `a` and `b`. The tests' broker
@@ -111,6 +112,7 @@ fn a_feed_is_complete_after_kills_of_gateways_and_the_broker() {
 
 #[test]
 fn a_feed_has_history_runs_and_messages_and_stays_with_its_tenant() {
+    panic_after_start("feeds");
     let fixture = Fixture::new();
     let (gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
     let (wire, url, data) = (fixture.wire(), gateway.url(), &gateway.start.data);

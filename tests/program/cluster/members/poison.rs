@@ -8,6 +8,7 @@ use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, verdict};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The timeout for seven judgehost crashes and restarts.
@@ -15,6 +16,7 @@ const SEVEN_DEATHS: Duration = Duration::from_secs(240);
 
 #[test]
 fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
+    panic_after_start("dead-letters");
     let _row = row(
         11,
         "poison that kills judgehosts: judge error, 0 innocents among the dead",

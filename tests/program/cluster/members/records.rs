@@ -10,6 +10,7 @@ use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::delete;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The digest of no records.
@@ -78,6 +79,7 @@ fn future_record(fixture: &Fixture, routing_key: &str, key: &str, revision: u64)
 
 #[test]
 fn row_30_records_survive_a_lost_stream() {
+    panic_after_start("stream-repair");
     let _row = row(
         30,
         "gateways write records at once and the stream is deleted: all end with the same",

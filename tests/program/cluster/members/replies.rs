@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client, verdict};
 use crate::common::http::post;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// Returns the tests' user name at the broker.
@@ -175,6 +176,7 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
 
 #[test]
 fn a_run_gets_its_output_and_the_final_reply_has_the_warnings() {
+    panic_after_start("answering intake leader live stream");
     let fixture = Fixture::new();
     let (_gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
     let (wire, queue) = (fixture.wire(), queue_name(&fixture));

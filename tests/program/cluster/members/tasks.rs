@@ -8,8 +8,9 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{get, post};
 use crate::common::people::Caller;
 use crate::common::receiver::{OK, Receiver};
-use crate::common::tasks::panic_each;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
+use crate::common::workspaces::{TerminalClient, make};
 
 #[test]
 fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
@@ -35,4 +36,17 @@ fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
         get(gateway.url(), "/api/v1/system").json()["cluster"]["leads"],
         false
     );
+}
+
+#[test]
+fn a_member_judges_builds_and_hosts_workspaces_after_its_tasks_panicked() {
+    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    panic_after_start("jobs builds tunnels");
+    let _host = fixture.start(fixture.member("serve", "s1").set("workspaces.host=true"));
+    let gateway = fixture.gateway("g1");
+    fixture.all_agree(&[&gateway], &[fixture.submit(&Program::right("one"))]);
+    let job = anyone.start_import(gateway.url(), "built", &["0"]);
+    anyone.await_import(gateway.url(), &job, "status", "succeeded");
+    gateway.logs("a workspace host connected", WAIT_TIMEOUT);
+    TerminalClient::at(gateway.url(), &make(gateway.url(), &json!({}))).sees("$");
 }

@@ -15,6 +15,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::functions::identity;
 use crate::common::http::{delete, post_bytes};
 use crate::common::packages::{Package, zipped};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 const PROBLEMS: &str = "/api/v1/problems";
@@ -79,6 +80,7 @@ fn judged(gateway: &Member, problem: &'static str, mark: &str) -> String {
 
 #[test]
 fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
+    panic_after_start("packages");
     let fixture = Fixture::new();
     let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let both = [&first, &second];

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::replica::Replica;
 use super::{Client, contest, feed_path};
 use crate::common::people::{Caller, admin};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 use crate::contests::{ALMOST, Arena, RIGHT, WRONG, in_minutes};
 
@@ -87,6 +88,7 @@ fn decide(arena: &Arena, mut decision: Value) -> String {
 
 #[test]
 fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
+    panic_after_start("event-feeds");
     let mut arena = contest(&json!({"startTime": in_minutes(60)}));
     let mut followers = Follower::all(&arena);
     let [public, team, staff] = followers.each_ref().map(|it| it.client.clone());

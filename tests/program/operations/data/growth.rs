@@ -7,6 +7,7 @@ use serde_json::json;
 use super::{Site, says};
 use crate::common::people::{Caller, admin, try_admin};
 use crate::common::server::{Options, Server};
+use crate::common::tasks::panic_after_start;
 
 #[test]
 fn compaction_changes_no_response_wherever_it_is_killed() {
@@ -53,6 +54,7 @@ fn compaction_changes_no_response_wherever_it_is_killed() {
 
 #[test]
 fn old_versions_are_deleted_unless_a_submission_was_judged_with_them() {
+    panic_after_start("maintenance");
     let options = Options::default()
         .with("languages.only=bash")
         .with("http.quotas=false");

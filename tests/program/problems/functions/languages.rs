@@ -145,13 +145,7 @@ impl Fixture {
     }
 
     fn native(language: &'static str) -> Self {
-        Self::new(language, |dir| {
-            let options = Options {
-                problems: vec![dir.to_owned()],
-                ..Options::default()
-            };
-            Server::start(options.with(&format!("languages.only={language}")))
-        })
+        Self::new(language, |dir| super::serve_with(dir, language))
     }
 
     /// Judges the starter code with `body` in the function and `more` after it.

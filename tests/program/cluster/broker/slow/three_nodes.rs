@@ -7,6 +7,7 @@ use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The pause between a client's submissions.
@@ -100,6 +101,7 @@ fn row_03_nodes_are_upgraded_one_by_one_under_load() {
 
 #[test]
 fn row_04_a_minority_that_is_cut_off_decides_nothing() {
+    panic_after_start("partition-watch");
     let _row = row(4, "one node cut off from the others, and healed");
     let three = three();
     let load = Load::start(&three.fixture.directory, PAUSE);
