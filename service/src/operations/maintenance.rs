@@ -82,7 +82,7 @@ impl Service {
     }
 
     async fn prune_version(&self, problem: ProblemId, version: ContentHash) -> Result<(), Refusal> {
-        let _turn = self.upload_turn(self.owner_of(&problem)).await?;
+        let _turn = self.problems_turn(self.owner_of(&problem)).await?;
         let library = self.operations.library.clone();
         // The version may have been uploaded again since the pass began.
         let versions = library.inventory()?.borrow().versions(&problem);

@@ -72,11 +72,6 @@ pub struct UploadedView {
 }
 
 impl Service {
-    /// Waits until no other change to the problems of `owner` is under way.
-    pub(crate) async fn upload_turn(&self, owner: &str) -> Result<Turn, Refusal> {
-        self.problems.uploading.turn(owner).await
-    }
-
     /// Builds and reads a new version. Other changes to the owner's problems wait until the result
     /// is stored or dropped.
     pub async fn stage_version(
