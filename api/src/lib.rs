@@ -24,3 +24,7 @@ mod tunnels;
 mod v1;
 mod web_ui;
 mod ws;
+
+pub use self::v1::access::signing_in::Identity;
+pub use self::v1::workspaces::WorkspaceList;
+pub use self::v1::workspaces::jobs::OneJob;

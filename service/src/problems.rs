@@ -22,7 +22,9 @@ mod visibility;
 pub(crate) use bundles::{Bundle, BundledProblem};
 pub use error::ProblemError;
 pub use foreign::{Contents, ConvertedProblem, ForeignProblem, refuse_fps};
-pub use imports::{ImportJob, ImportList, ImportRunner, ImportView, Imports};
+pub use imports::{
+    ImportJob, ImportList, ImportRunner, ImportStatus, ImportView, Imports, JobError,
+};
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;

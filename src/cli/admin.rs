@@ -5,8 +5,8 @@ mod archive_file;
 mod archive_object;
 mod backup;
 mod check;
+pub(super) mod client;
 mod compact;
-pub(super) mod desk;
 mod invalid;
 mod lists;
 mod ownership;
@@ -19,7 +19,9 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 
-use self::desk::{AdminClient, ServerOptions};
+// `lists` imports the module under this name.
+use self::client as desk;
+use self::client::{AdminClient, ServerOptions};
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::{NewRights, NewUser};
 use gavel_service::access::admin_requests::AdminRequest;
@@ -236,7 +238,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 
 fn give(place: &ServerOptions, request: AdminRequest) -> anyhow::Result<ExitCode> {
     let answer = AdminClient::new(place)?.ask(request.clone())?;
-    show::answer(&request, &answer, place);
+    show::answer(&request, &answer, place)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -10,11 +10,14 @@ mod slips;
 use std::process::ExitCode;
 
 use anyhow::Context;
+use gavel_service::contests::views::ContestView;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use self::fields::{ContestFields, TeamFields};
 use super::problem::escaped;
 use super::submit::ServerArgs;
+use crate::client::api::parse;
 
 const CONTESTS: &str = "/api/v1/contests";
 
@@ -150,12 +153,17 @@ impl Connection {
         self.server.api()?.ask(method, path, body, &[])?.read()
     }
 
-    /// Prints a response as JSON, or else with `show`.
-    fn print(&self, response: &Value, show: impl FnOnce(&Value)) {
+    /// Prints a response unchanged as JSON, or else parses it for `show`.
+    fn print<T: DeserializeOwned>(
+        &self,
+        response: &Value,
+        show: impl FnOnce(&T),
+    ) -> anyhow::Result<()> {
         match self.json {
             true => anstream::println!("{response}"),
-            false => show(response),
+            false => show(&parse(response)?),
         }
+        Ok(())
     }
 }
 
@@ -168,21 +176,24 @@ impl Target {
         self.connection.ask(method, &self.path(rest), body)
     }
 
+    fn view(&self) -> anyhow::Result<ContestView> {
+        parse(&self.ask("GET", "", None)?)
+    }
+
     /// Sends a request and prints its response.
-    fn run(
+    fn run<T: DeserializeOwned>(
         &self,
         (method, rest): (&str, &str),
         body: Option<&Value>,
-        show: impl FnOnce(&Value),
+        show: impl FnOnce(&T),
     ) -> anyhow::Result<()> {
-        self.connection.print(&self.ask(method, rest, body)?, show);
-        Ok(())
+        self.connection.print(&self.ask(method, rest, body)?, show)
     }
 }
 
 impl NewContest {
     fn body(&self) -> anyhow::Result<Value> {
-        let mut body = self.fields.body(|| Ok(Value::Null))?;
+        let mut body = self.fields.body(|| Ok(Vec::new()))?;
         fields::add(
             &mut body,
             [("id", json!(self.id)), ("tenant", json!(self.tenant))],
@@ -198,15 +209,15 @@ impl NewContest {
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args {
         Args::List(connection) => {
-            connection.print(&connection.ask("GET", CONTESTS, None)?, show::list);
+            connection.print(&connection.ask("GET", CONTESTS, None)?, show::list)?;
         }
         Args::Show(target) => target.run(("GET", ""), None, show::contest)?,
         Args::Create { new, connection } => {
             let contest = connection.ask("POST", CONTESTS, Some(&new.body()?))?;
-            connection.print(&contest, show::created);
+            connection.print(&contest, show::created)?;
         }
         Args::Edit { target, fields } => {
-            let body = fields.body(|| target.ask("GET", "", None))?;
+            let body = fields.body(|| Ok(target.view()?.problems))?;
             anyhow::ensure!(body != json!({}), "name a setting to change; see --help");
             target.run(("PATCH", ""), Some(&body), show::state)?;
         }
@@ -225,7 +236,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Args::Export(args) => args.run()?,
         Args::Check(target) => {
             let check = target.ask("GET", "/check", None)?;
-            target.connection.print(&check, show::check);
+            target.connection.print(&check, show::check)?;
             return Ok(ExitCode::from(u8::from(check["errors"] != 0)));
         }
         Args::Message(args) => args.run()?,
@@ -276,8 +287,7 @@ impl Team {
         } else if fields.no_logo {
             contest = target.ask("DELETE", &logo_path, None)?;
         }
-        let show = |contest: &Value| show::team(contest, &fields.team);
-        target.connection.print(&contest, show);
-        Ok(())
+        let show = |contest: &ContestView| show::team(contest, &fields.team);
+        target.connection.print(&contest, show)
     }
 }

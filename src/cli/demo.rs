@@ -8,9 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
+use contests::Phase;
+use gavel_api::Identity;
 use gavel_config::units::{Span, parse_span};
 use gavel_service::contests::standings::StandingsView;
+use gavel_service::contests::views::ContestList;
 use gavel_service::views::times;
+use gavel_service::{Role, Scope};
 use judging::ids::{ProblemId, Timestamp};
 use judging::times::format_time;
 use serde_json::{Value, json};
@@ -121,21 +125,21 @@ impl Demo<'_> {
     /// Switches to the contest of an earlier run, or to a new one, whose start is returned. Only an
     /// operator can create its history, so others play `demo`.
     fn find_or_create(&mut self, demo: &StandingsView) -> anyhow::Result<Option<Timestamp>> {
-        let caller: Value = self.api.get("/api/v1/whoami")?.unwrap_or_default();
-        let may_judge = caller["scopes"]
-            .as_array()
-            .is_some_and(|it| it.contains(&json!("judge")));
-        if caller["role"] != "operator" || !may_judge {
+        let caller: Option<Identity> = self.api.get("/api/v1/whoami")?;
+        let may_create =
+            |it: &Identity| it.rights.role == Role::Operator && it.scopes.contains(&Scope::Judge);
+        let Some(caller) = caller.filter(may_create) else {
             anstream::eprintln!("note: the larger contest needs an operator, so this plays {DEMO}");
             return Ok(None);
-        }
-        let list: Value = self.api.get(CONTESTS)?.unwrap_or_default();
-        let mut all = list["contests"].as_array().into_iter().flatten();
-        let tenant = caller["tenant"]
-            .as_str()
+        };
+        let list: Option<ContestList> = self.api.get(CONTESTS)?;
+        let mut all = list.iter().flat_map(|it| &it.contests);
+        let tenant = caller
+            .tenant
+            .as_deref()
             .unwrap_or(judging::tenants::OPERATOR);
         let earlier = all.find(|it| {
-            it["name"] == history::NAME && it["tenant"] == tenant && it["phase"] == "running"
+            it.name == history::NAME && it.tenant == tenant && it.phase == Phase::Running
         });
         let start = Timestamp(times::now().0 - history::ELAPSED.as_millis() as i64);
         let contest = match earlier {
@@ -151,8 +155,7 @@ impl Demo<'_> {
                 made.context("failed to create a contest; --contest demo plays the existing one")?
             }
         };
-        let id = contest["id"].as_str().context("the contest has no id")?;
-        (self.contest, self.is_own) = (id.to_owned(), true);
+        (self.contest, self.is_own) = (contest.id, true);
         Ok(earlier.is_none().then_some(start))
     }
 

@@ -19,7 +19,7 @@ use comfy_table::Table;
 use sandboxes::environments::{Environment, EnvironmentStore, Recipe};
 use serde_json::json;
 
-use super::admin::desk::ServerOptions;
+use super::admin::client::ServerOptions;
 use super::table;
 
 /// How long a change waits for running servers to apply it.

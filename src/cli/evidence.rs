@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use comfy_table::{Cell, Table};
-use gavel_service::jury::views::evidence::{Excerpt, TestcaseEvidence};
+use gavel_service::jury::views::evidence::{Excerpt, RerunView, TestcaseEvidence};
 use gavel_service::submission_id;
-use gavel_service::submissions::views::shapes::RunView;
+use gavel_service::submissions::views::shapes::{RunView, Status};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::submit::ServerArgs;
 use super::table::{self, plain};
-use crate::client::api::Api;
+use crate::client::api::{Api, parse};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How many lines of a file are printed. `--json` has the rest.
@@ -88,7 +88,7 @@ fn ask(api: &Api, method: &str, path: &str) -> anyhow::Result<Value> {
 /// Starts a rerun and waits for its results.
 fn rerun(api: &Api, path: &str) -> anyhow::Result<Value> {
     let mut state = ask(api, "POST", path)?;
-    while state["status"] != "done" {
+    while parse::<RerunView>(&state)?.status != Status::Done {
         std::thread::sleep(POLL_INTERVAL);
         state = ask(api, "GET", path)?;
     }

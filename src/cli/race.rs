@@ -5,6 +5,7 @@ mod panes;
 
 use std::process::ExitCode;
 
+use gavel_api::OneJob;
 use gavel_config::units::{Span, parse_span};
 use gavel_service::workspaces::views::JobView;
 use serde_json::{Value, json};
@@ -47,11 +48,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let made: Value = api.ask("POST", "/api/jobs", Some(&body), &[])?.read()?;
     let id = made["jobId"].as_str().unwrap_or_default();
     let read = || {
-        anyhow::Ok(serde_json::from_value::<JobView>(
-            api.ask("GET", &format!("/api/jobs/{id}"), None, &[])?
-                .read::<Value>()?["job"]
-                .take(),
-        )?)
+        let response = api.ask("GET", &format!("/api/jobs/{id}"), None, &[])?;
+        anyhow::Ok(response.read::<OneJob>()?.job)
     };
     anstream::println!("{}/jobs/{id}", args.server.url.trim_end_matches('/'));
     terminal::run_session(&api, &json!({"jobId": id}), &mut Panes::new(&api, read()?)?)?;

@@ -6,10 +6,11 @@ use std::process::ExitCode;
 use anstream::println;
 use anyhow::{Context, ensure};
 use comfy_table::Table;
+use gavel_api::Identity;
 use gavel_service::access::user_data::{
     ErasureView, ProgressPage, ProgressTotals, UserProgressView,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use url::form_urlencoded::byte_serialize;
 
 use super::submit::ServerArgs;
@@ -128,10 +129,9 @@ impl Place {
         let name = match name {
             Some(name) => name,
             None => {
-                let me: Value = api.ask("GET", "/api/v1/whoami", None, &[])?.read()?;
-                let name = me["user"].as_str().filter(|it| !it.is_empty());
+                let me: Identity = api.ask("GET", "/api/v1/whoami", None, &[])?.read()?;
+                let name = me.user.filter(|it| !it.is_empty());
                 name.context("you are not signed in; see GAVEL_KEY and --key-file")?
-                    .to_owned()
             }
         };
         let progress: UserProgressView = api

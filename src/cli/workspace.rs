@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::{Context, bail};
+use gavel_api::WorkspaceList;
 use gavel_config::units::{Span, parse_span};
 use gavel_service::workspaces::views::WorkspaceView;
 use serde_json::{Value, json};
@@ -177,9 +178,8 @@ impl One {
 }
 
 fn list(api: &Api) -> anyhow::Result<Vec<WorkspaceView>> {
-    Ok(serde_json::from_value(
-        api.ask("GET", ALL, None, &[])?.read::<Value>()?["workspaces"].take(),
-    )?)
+    let list: WorkspaceList = api.ask("GET", ALL, None, &[])?.read()?;
+    Ok(list.workspaces)
 }
 
 /// Returns the workspace's state, `throttled`, or the reason why it ended.

@@ -97,7 +97,7 @@ impl ApiResponse {
         if self.status >= 300 {
             bail!("{}", self.refusal());
         }
-        serde_json::from_value(self.body).context("failed to parse the server's response")
+        parse(&self.body)
     }
 
     /// Formats the message and code of an error response.
@@ -119,6 +119,14 @@ impl ApiResponse {
             _ => format!("no reason given (status {})", self.status),
         }
     }
+}
+
+/// Parses a response that the caller keeps, so that `--json` can print it unchanged.
+///
+/// # Errors
+/// When the response has an unexpected format.
+pub(crate) fn parse<T: DeserializeOwned>(response: &Value) -> anyhow::Result<T> {
+    T::deserialize(response).context("failed to parse the server's response")
 }
 
 impl Api {

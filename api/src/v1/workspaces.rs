@@ -79,9 +79,9 @@ pub(crate) struct ChangedFiles {
     files: Vec<WorkspaceFile>,
 }
 
-#[derive(Serialize, ToSchema)]
-pub(crate) struct WorkspaceList {
-    workspaces: Vec<WorkspaceView>,
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct WorkspaceList {
+    pub workspaces: Vec<WorkspaceView>,
 }
 
 #[derive(Serialize, ToSchema)]

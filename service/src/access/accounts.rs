@@ -65,19 +65,19 @@ pub struct NewRights {
 }
 
 /// An account.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct UserView {
     pub(super) tenant: String,
     name: String,
     /// The login name: the account's name, or `TENANT/NAME` if an older account has the same name.
     /// The long form always works.
-    login: String,
+    pub login: String,
     #[serde(flatten)]
     rights: Rights,
     created_at: String,
     /// Whether its credentials are refused.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     disabled: bool,
     /// When it last signed in, to within ten minutes.
@@ -85,7 +85,7 @@ pub struct UserView {
     signed_in_at: Option<String>,
     /// The newly generated password. It is shown only once.
     #[serde(skip_serializing_if = "Option::is_none")]
-    password: Option<Secret>,
+    pub password: Option<Secret>,
 }
 
 impl Account {

@@ -36,7 +36,7 @@ pub enum Passwords {
 }
 
 /// What an import does to an account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AccountState {
     Created,
@@ -47,23 +47,23 @@ pub enum AccountState {
 }
 
 /// An account of an import, with all that its password slip needs.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ImportedAccount {
-    login: String,
-    role: Role,
-    state: AccountState,
+    pub login: String,
+    pub role: Role,
+    pub state: AccountState,
     /// The new password. It is shown only once.
     #[serde(skip_serializing_if = "Option::is_none")]
-    password: Option<Secret>,
+    pub password: Option<Secret>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    team: Option<String>,
+    pub team: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    team_name: Option<String>,
+    pub team_name: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    organization: Option<String>,
+    pub organization: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    location: Option<String>,
+    pub location: Option<String>,
 }
 
 /// An account as it will be.

@@ -82,21 +82,21 @@ pub struct NewKey {
 }
 
 /// An API key.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyView {
-    id: String,
-    pub(super) tenant: String,
+    pub id: String,
+    pub tenant: String,
     /// The key's name, or its account's name.
     name: String,
-    role: Role,
+    pub role: Role,
     scopes: Vec<Scope>,
     limits: KeyLimits,
     created_at: String,
     expires_at: Option<String>,
     /// The newly generated token. It is shown only once.
     #[serde(skip_serializing_if = "Option::is_none")]
-    token: Option<Secret>,
+    pub token: Option<Secret>,
 }
 
 impl Key {

@@ -31,13 +31,13 @@ pub struct RetentionPeriods {
     /// How long runs and submissions outside of contests are kept: 30d, forever or default
     #[arg(long, value_name = "PERIOD")]
     #[schema(example = "30d")]
-    practice: Option<String>,
+    pub practice: Option<String>,
     /// How long contest submissions are kept
     #[arg(long, value_name = "PERIOD")]
-    contests: Option<String>,
+    pub contests: Option<String>,
     /// How long outputs larger than 4 kB are kept
     #[arg(long, value_name = "PERIOD")]
-    outputs: Option<String>,
+    pub outputs: Option<String>,
 }
 
 /// The retention periods, and the state of this server's cleanup.
@@ -73,25 +73,25 @@ pub struct DryRunBody {
 }
 
 /// What a cleanup would delete now.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 pub struct DryRunView {
     /// Only the tenants that would lose something.
-    tenants: Vec<ExpiredCounts>,
+    pub tenants: Vec<ExpiredCounts>,
     /// Whether counting stopped after 200,000 submissions. More may then be deleted.
-    incomplete: bool,
+    pub incomplete: bool,
 }
 
 /// What one tenant would lose.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 pub struct ExpiredCounts {
     /// Null for data that belongs to no tenant.
-    tenant: Option<String>,
+    pub tenant: Option<String>,
     /// Runs, and submissions outside of contests.
-    practice: usize,
+    pub practice: usize,
     /// Contest submissions.
-    contests: usize,
+    pub contests: usize,
     /// Large outputs of submissions that stay.
-    outputs: usize,
+    pub outputs: usize,
 }
 
 /// A request of `gavel admin retention`.

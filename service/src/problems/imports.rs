@@ -14,4 +14,4 @@ mod status;
 
 pub use files::{ImportJob, Imports};
 pub use running::ImportRunner;
-pub use status::{ImportList, ImportView};
+pub use status::{ImportList, ImportView, JobError, Status as ImportStatus};

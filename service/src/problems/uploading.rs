@@ -54,7 +54,7 @@ pub struct UploadedView {
     pub(super) name: String,
     /// The tenant that owns the problem.
     owner: String,
-    visibility: Visibility,
+    pub visibility: Visibility,
     /// The content hash, which identifies this version.
     pub hash: String,
     /// `legacy`, `legacy-icpc`, `2025-09`.
@@ -62,13 +62,13 @@ pub struct UploadedView {
     /// The format that it was converted from: `polygon`, `cms`, `tps`, `dmoj` or `hydro`.
     #[serde(skip_serializing_if = "Option::is_none")]
     source_format: Option<String>,
-    testcases: usize,
+    pub testcases: usize,
     samples: usize,
     /// The number of jury submissions in the package.
     submissions: usize,
     /// Whether this version is new.
     pub created: bool,
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 impl Service {

@@ -8,7 +8,7 @@ use store::bucket;
 use store::bucket::{Bucket, ObjectWriter};
 
 use super::archive_file::{dated_name, is_dated};
-use super::desk::ServerOptions;
+use super::client::ServerOptions;
 
 /// The parts of an archive are much larger than sources and outputs.
 const TIMEOUT_FACTOR: u32 = 10;

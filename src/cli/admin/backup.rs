@@ -17,7 +17,7 @@ use serde_json::json;
 use super::archive_file::{ArchiveFile, prune};
 use super::archive_object::{self, Location};
 use super::check::DAMAGE_FOUND;
-use super::desk::ServerOptions;
+use super::client::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
 

@@ -14,7 +14,7 @@ use serde_json::json;
 use store::{Losses, StoppedStore, StoreError};
 
 use super::archive_object;
-use super::desk::ServerOptions;
+use super::client::ServerOptions;
 use super::ownership::give_to_owner;
 use super::progress::ProgressDisplay;
 

@@ -9,7 +9,7 @@ use store::{Compacted, StoppedStore, Store, StoreConfig};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 
-use super::desk::{ServerOptions, ensure_owner};
+use super::client::{ServerOptions, ensure_owner};
 use super::progress::ProgressDisplay;
 
 /// Compacts the store of a running or a stopped server.

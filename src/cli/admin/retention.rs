@@ -1,60 +1,68 @@
 //! Output of `gavel admin retention`.
 
 use anstream::println;
-use serde_json::{Value, json};
+use comfy_table::Table;
+use serde_json::Value;
 
-use super::show::{table, text};
-use gavel_service::access::retention::RetentionRequest;
+use super::show::text;
+use crate::client::api::parse;
+use gavel_service::access::retention::{
+    DryRunView, RetentionPeriods, RetentionRequest, RetentionView,
+};
 
-const COLUMNS: [&str; 4] = ["tenant", "practice", "contests", "outputs"];
-
-pub(super) fn show(request: &RetentionRequest, answer: &Value) {
+pub(super) fn show(request: &RetentionRequest, answer: &Value) -> anyhow::Result<()> {
     match request {
-        RetentionRequest::DryRun(_) => dry_run(answer),
-        _ => periods(answer),
+        RetentionRequest::DryRun(_) => dry_run(&parse(answer)?),
+        _ => periods(&parse(answer)?),
     }
+    Ok(())
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-fn periods(answer: &Value) {
-    let row = |tenant: &Value, periods: &Value| {
-        let mut row = json!({"tenant": tenant});
-        for column in &COLUMNS[1..] {
-            row[column] = periods[column].as_str().unwrap_or("default").into();
-        }
-        row
+fn periods(view: &RetentionView) {
+    let cells = |it: &RetentionPeriods| {
+        [&it.practice, &it.contests, &it.outputs]
+            .map(|period| period.as_ref().map_or("default".to_owned(), text))
     };
-    let mut rows = vec![row(&json!("(default)"), &answer["defaults"])];
-    rows.extend(items(&answer["tenants"]).map(|it| row(&it["tenant"], &it["periods"])));
-    table(&rows.into(), &COLUMNS);
-    for user in items(&answer["unfinishedErasures"]) {
+    let mut rows = vec![("(default)", cells(&view.defaults))];
+    rows.extend(
+        view.tenants
+            .iter()
+            .map(|it| (&*it.tenant, cells(&it.periods))),
+    );
+    table(rows);
+    for user in &view.unfinished_erasures {
         println!("The erasure of {} is not finished.", text(user));
     }
-    for reason in items(&answer["holds"]) {
+    for reason in &view.holds {
         println!("Deletion is on hold because {}.", text(reason));
     }
-    if items(&answer["holds"]).next().is_some() {
+    if !view.holds.is_empty() {
         println!(
             "Correct that, or run gavel admin retention dry-run and then gavel admin retention confirm."
         );
     }
 }
 
-fn dry_run(answer: &Value) {
-    let mut rows = Vec::from_iter(items(&answer["tenants"]).cloned());
-    for row in rows.iter_mut().filter(|it| it["tenant"].is_null()) {
-        row["tenant"] = "(none)".into();
-    }
-    if rows.is_empty() {
+fn dry_run(view: &DryRunView) {
+    if view.tenants.is_empty() {
         println!("Found nothing that would be deleted.");
     } else {
         println!("This many submissions and large outputs would be deleted:");
-        table(&rows.into(), &COLUMNS);
+        table(view.tenants.iter().map(|it| {
+            let counts = [&it.practice, &it.contests, &it.outputs].map(text);
+            (it.tenant.as_deref().unwrap_or("(none)"), counts)
+        }));
     }
-    if answer["incomplete"] == true {
+    if view.incomplete {
         println!("Counting stopped early, so more may be deleted.");
     }
+}
+
+fn table<'a>(rows: impl IntoIterator<Item = (&'a str, [String; 3])>) {
+    let mut table = Table::new();
+    table.set_header(["tenant", "practice", "contests", "outputs"]);
+    for (tenant, [practice, contests, outputs]) in rows {
+        table.add_row([text(&tenant), practice, contests, outputs]);
+    }
+    println!("{table}");
 }

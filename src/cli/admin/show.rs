@@ -3,16 +3,26 @@
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
-use super::desk::ServerOptions;
+use super::client::ServerOptions;
 use crate::cli::table::plain;
+use crate::client::api::parse;
+use gavel_service::access::Secret;
+use gavel_service::access::accounts::UserView;
 use gavel_service::access::admin_requests::AdminRequest;
+use gavel_service::access::keys::KeyView;
 
 /// Prints the response to a request.
-pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptions) {
+pub(super) fn answer(
+    request: &AdminRequest,
+    answer: &Value,
+    place: &ServerOptions,
+) -> anyhow::Result<()> {
     if place.json {
-        return println!("{answer}");
+        println!("{answer}");
+        return Ok(());
     }
     match request {
         AdminRequest::Tenants | AdminRequest::AddTenant(_) | AdminRequest::SetTenant(_) => {
@@ -26,15 +36,16 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptio
             answer,
             &["id", "tenant", "name", "role", "scopes", "expiresAt"],
         ),
-        AdminRequest::AddUser(_) | AdminRequest::SetPassword(..) => login(answer),
+        AdminRequest::AddUser(_) | AdminRequest::SetPassword(..) => login(&parse(answer)?),
         AdminRequest::Init(..) => {
-            login(answer);
+            login(&parse(answer)?);
             next_steps(place);
         }
         AdminRequest::AddKey(_) => {
-            let [id, role, tenant] = ["id", "role", "tenant"].map(|field| text(&answer[field]));
+            let key: KeyView = parse(answer)?;
+            let (id, role, tenant) = (text(&key.id), text(&key.role), text(&key.tenant));
             eprintln!("key {id}: {role} of tenant {tenant}; its token cannot be shown again");
-            if let Some(token) = answer["token"].as_str() {
+            if let Some(Secret(token)) = key.token {
                 println!("{token}");
             }
         }
@@ -44,7 +55,7 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptio
         AdminRequest::RemoveTenant(name) | AdminRequest::RemoveUser(name) => {
             println!("{name} is removed")
         }
-        AdminRequest::Retention(request) => super::retention::show(request, answer),
+        AdminRequest::Retention(request) => super::retention::show(request, answer)?,
         AdminRequest::RevokeKey(id) => println!("{id} is revoked"),
         AdminRequest::Feeds | AdminRequest::AddFeed(_) => table(
             answer,
@@ -55,11 +66,12 @@ pub(super) fn answer(request: &AdminRequest, answer: &Value, place: &ServerOptio
         AdminRequest::SetDisabled(login, false) => println!("{login} is enabled"),
         AdminRequest::CheckUser(_) | AdminRequest::UnknownTeams(_) => {}
     }
+    Ok(())
 }
 
 /// Formats a field for a table cell.
-pub(super) fn text(value: &Value) -> String {
-    match value {
+pub(super) fn text(value: &impl Serialize) -> String {
+    match &json!(value) {
         Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(" "),
         Value::Bool(true) => "yes".to_owned(),
         Value::Number(number) => number.to_string(),
@@ -67,9 +79,9 @@ pub(super) fn text(value: &Value) -> String {
     }
 }
 
-fn login(account: &Value) {
-    println!("name:     {}", text(&account["login"]));
-    if let Some(password) = account["password"].as_str() {
+fn login(account: &UserView) {
+    println!("name:     {}", text(&account.login));
+    if let Some(Secret(password)) = &account.password {
         println!("password: {password}");
     }
 }
@@ -90,7 +102,7 @@ Authentication is now required. Next steps:
     );
 }
 
-pub(super) fn table(answer: &Value, columns: &[&str]) {
+fn table(answer: &Value, columns: &[&str]) {
     let mut table = Table::new();
     table.set_header(columns);
     for row in answer

@@ -4,11 +4,11 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
+use contests::ContestProblem;
 use contests::logos::Logo;
 use serde_json::{Map, Value, json};
 
 use super::Target;
-use super::show::items;
 
 /// The settings of a contest.
 #[derive(clap::Args)]
@@ -106,11 +106,11 @@ pub(crate) struct TeamFields {
 }
 
 impl ContestFields {
-    /// Builds the request. `current` fetches the contest, whose problems keep their colours and
+    /// Builds the request. `current` fetches the contest's problems, which keep their colours and
     /// points. They keep their labels too, unless they move.
     pub(super) fn body(
         &self,
-        current: impl FnOnce() -> anyhow::Result<Value>,
+        current: impl FnOnce() -> anyhow::Result<Vec<ContestProblem>>,
     ) -> anyhow::Result<Value> {
         let mut body = match &self.file {
             Some(file) => serde_json::from_str::<Map<_, _>>(&read(file)?)
@@ -121,11 +121,11 @@ impl ContestFields {
         if let Some(ids) = listed(&self.problems) {
             let current = current()?;
             let entry = |(index, id): (usize, &String)| {
-                let mut known = items(&current["problems"]).iter().enumerate();
-                match known.find(|(_, it)| it["id"] == **id) {
-                    Some((at, known)) if at == index => known.clone(),
+                let mut known = current.iter().enumerate();
+                match known.find(|(_, it)| it.id.as_str() == id) {
+                    Some((at, known)) if at == index => json!(known),
                     Some((_, it)) => {
-                        json!({"id": id, "rgb": it["rgb"], "color": it["color"], "points": it["points"]})
+                        json!({"id": id, "rgb": it.rgb, "color": it.color, "points": it.points})
                     }
                     None => json!({"id": id}),
                 }

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::slips::SlipsFile;
 use super::{Connection, Target, show};
 use crate::cli::problem::query;
+use crate::client::api::parse;
 
 /// The directories of an archived contest that are large, and that no import reads.
 const UNUSED: [&str; 5] = [
@@ -124,8 +125,8 @@ impl Options {
         let report: Value = api
             .upload(&path, "application/octet-stream", file)?
             .read()?;
-        let written = slips.map(|it| it.write(&report, &connection.server.url));
-        connection.print(&report, show::imported);
+        let written = slips.map(|it| it.write(&parse(&report)?, &connection.server.url));
+        connection.print(&report, show::imported)?;
         let advice = "the passwords are not saved; repeat the import with --passwords unused";
         if let Some(path) = written.transpose().context(advice)?.flatten() {
             anstream::eprintln!("the new passwords are in {}", path.display());

@@ -1,10 +1,12 @@
 //! The subcommands of `gavel contest` for clarifications, balloons and the audit log.
 
 use anstream::{eprintln, println};
-use serde_json::{Value, json};
+use gavel_service::contests::{Balloons, ClarificationView, Clarifications};
+use gavel_service::operations::audit::AuditPage;
+use serde_json::json;
 
 use super::Target;
-use super::show::{items, table, text};
+use super::show::{table, text};
 use crate::cli::problem::{escaped, query};
 
 /// The subcommands.
@@ -78,16 +80,13 @@ impl Args {
             }
             Self::Clarifications { target, unanswered } => {
                 let mut list = target.ask("GET", "/clarifications", None)?;
+                // Filters the JSON itself, so that `--json` prints the entries unchanged.
                 if let Some(all) = list["clarifications"].as_array_mut() {
                     all.retain(|it| !unanswered || it["answer"].is_null());
                 }
-                let show = |list: &Value| {
-                    items(&list["clarifications"])
-                        .iter()
-                        .for_each(clarification)
-                };
-                target.connection.print(&list, show);
-                Ok(())
+                target.connection.print(&list, |list: &Clarifications| {
+                    list.clarifications.iter().for_each(clarification);
+                })
             }
             Self::Answer {
                 target,
@@ -122,51 +121,60 @@ impl Args {
 
 /// `problem` is an id or a label.
 fn deliver_balloon(target: &Target, team: &str, problem: &str) -> anyhow::Result<()> {
-    let contest = target.ask("GET", "", None)?;
-    let labelled = items(&contest["problems"])
-        .iter()
-        .find(|it| it["label"] == problem);
-    let id = labelled.and_then(|it| it["id"].as_str()).unwrap_or(problem);
+    let problems = target.view()?.problems;
+    let labelled = problems.iter().find(|it| it.label == problem);
+    let id = labelled.map_or(problem, |it| it.id.as_str());
     let rest = format!("/balloons/{}/{}", escaped(team), escaped(id));
     target.ask("POST", &rest, None).map(drop)
 }
 
 /// Indents the texts, so that a question cannot imitate an answer or another entry.
-fn clarification(one: &Value) {
-    let mut heading = vec![text(&one["id"]), text(&one["at"])];
-    for name in ["team", "problem", "category"] {
-        heading.extend(
-            one.get(name)
-                .map(|it| format!("{name} {}", text(it).replace('\n', " "))),
-        );
+fn clarification(one: &ClarificationView) {
+    let mut heading = vec![text(&one.id), text(&one.at)];
+    for (name, value) in [
+        ("team", &one.team),
+        ("problem", &one.problem),
+        ("category", &one.category),
+    ] {
+        if let Some(value) = value {
+            heading.push(format!("{name} {}", text(value).replace('\n', " ")));
+        }
     }
-    heading.extend((one["public"] == true).then(|| "public".to_owned()));
-    heading.extend(one["answer"].is_null().then(|| "unanswered".to_owned()));
+    heading.extend(one.public.then(|| "public".to_owned()));
+    heading.extend(one.answer.is_none().then(|| "unanswered".to_owned()));
     println!("{}", heading.join("  "));
-    for (field, mark) in [("question", "Q"), ("answer", "A")] {
-        text(&one[field])
+    for (message, mark) in [(&one.question, "Q"), (&one.answer, "A")] {
+        text(message)
             .lines()
             .for_each(|line| println!("  {mark}: {line}"));
     }
 }
 
-fn balloons(list: &Value) {
-    let columns = [
-        "minute",
-        "team",
-        "teamName",
-        "location",
-        "label",
-        "color",
-        "firstToSolve",
-        "deliveredAt",
-    ];
-    table(items(&list["balloons"]), &columns);
+fn balloons(list: &Balloons) {
+    table(&list.balloons, |it| {
+        [
+            ("minute", text(&it.minute)),
+            ("team", text(&it.team)),
+            ("teamName", text(&it.team_name)),
+            ("location", text(&it.location)),
+            ("label", text(&it.label)),
+            ("color", text(&it.color)),
+            ("firstToSolve", text(&it.first_to_solve)),
+            ("deliveredAt", text(&it.delivered_at)),
+        ]
+    });
 }
 
-fn audit(page: &Value) {
-    table(items(&page["entries"]), &["at", "user", "action", "detail"]);
-    if let Some(next) = page.get("next") {
+fn audit(page: &AuditPage) {
+    table(&page.entries, |it| {
+        [
+            ("at", text(&it.at)),
+            ("user", text(&it.user)),
+            ("action", text(&it.action)),
+            ("detail", text(&it.detail)),
+        ]
+    });
+    if let Some(next) = &page.next {
         eprintln!("for older entries, add --before {}", text(next));
     }
 }

@@ -3,60 +3,91 @@
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
-use serde_json::Value;
+use contests::{Phase, Team, TeamStatus};
+use gavel_service::access::importing::AccountState;
+use gavel_service::contests::ImportReport;
+use gavel_service::contests::views::{ContestList, ContestView};
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::cli::table::{fitted, plain};
 
-const TEAM: [&str; 6] = ["id", "name", "organization", "groups", "location", "status"];
-
-pub(super) fn list(list: &Value) {
-    let columns = ["id", "name", "tenant", "phase", "startTime", "endTime"];
-    table(items(&list["contests"]), &columns);
-    for broken in items(&list["broken"]) {
-        eprintln!(
-            "broken: {}: {}",
-            text(&broken["file"]),
-            text(&broken["message"])
-        );
+pub(super) fn list(list: &ContestList) {
+    table(&list.contests, |it| {
+        [
+            ("id", text(&it.id)),
+            ("name", text(&it.name)),
+            ("tenant", text(&it.tenant)),
+            ("phase", text(&it.phase)),
+            ("startTime", text(&it.start_time)),
+            ("endTime", text(&it.end_time)),
+        ]
+    });
+    for broken in &list.broken {
+        eprintln!("broken: {}: {}", text(&broken.file), text(&broken.message));
     }
-    for warning in items(&list["warnings"]) {
+    for warning in &list.warnings {
         eprintln!(
             "warning: {}: {}",
-            text(&warning["contest"]),
-            text(&warning["message"])
+            text(&warning.contest),
+            text(&warning.message)
         );
     }
 }
 
-pub(super) fn created(contest: &Value) {
+pub(super) fn created(contest: &ContestView) {
     eprintln!("{}", summary(contest));
-    println!("{}", text(&contest["id"]));
+    println!("{}", text(&contest.id));
 }
 
-pub(super) fn state(contest: &Value) {
+pub(super) fn state(contest: &ContestView) {
     println!("{}", summary(contest));
 }
 
-pub(super) fn contest(contest: &Value) {
+pub(super) fn contest(contest: &ContestView) {
     state(contest);
-    let fields = "name formalName tenant public role scoring penaltyMinutes feedback languages \
-        openRegistration";
-    for name in fields
-        .split(' ')
-        .filter(|it| !text(&contest[it]).is_empty())
-    {
-        println!("{:<18}{}", format!("{name}:"), text(&contest[name]));
+    let fields = [
+        ("name", text(&contest.name)),
+        ("formalName", text(&contest.formal_name)),
+        ("tenant", text(&contest.tenant)),
+        ("public", text(&contest.public)),
+        ("role", text(&contest.role)),
+        ("scoring", text(&contest.scoring)),
+        ("penaltyMinutes", text(&contest.penalty_minutes)),
+        ("feedback", text(&contest.feedback)),
+        ("languages", text(&contest.languages)),
+        ("openRegistration", text(&contest.open_registration)),
+    ];
+    for (name, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
+        println!("{:<18}{value}", format!("{name}:"));
     }
-    table(
-        items(&contest["problems"]),
-        &["label", "id", "color", "rgb", "points"],
-    );
-    table(items(&contest["teams"]), &TEAM);
+    table(&contest.problems, |it| {
+        [
+            ("label", text(&it.label)),
+            ("id", text(&it.id)),
+            ("color", text(&it.color)),
+            ("rgb", text(&it.rgb)),
+            ("points", text(&it.points)),
+        ]
+    });
+    table(&contest.teams, team_row);
 }
 
-pub(super) fn team(contest: &Value, id: &str) {
-    let team = items(&contest["teams"]).iter().find(|it| it["id"] == id);
-    table(team.map_or(&[], std::slice::from_ref), &TEAM);
+pub(super) fn team(contest: &ContestView, id: &str) {
+    let team = contest.teams.iter().find(|it| it.id.as_str() == id);
+    table(team, team_row);
+}
+
+fn team_row(team: &Team) -> [(&'static str, String); 6] {
+    let unusual_status = Some(team.status).filter(|it| *it != TeamStatus::Ranked);
+    [
+        ("id", text(&team.id)),
+        ("name", text(&team.name)),
+        ("organization", text(&team.organization)),
+        ("groups", text(&team.groups)),
+        ("location", text(&team.location)),
+        ("status", text(&unusual_status)),
+    ]
 }
 
 pub(super) fn check(check: &Value) {
@@ -87,100 +118,116 @@ pub(super) fn check(check: &Value) {
     );
 }
 
-pub(super) fn imported(report: &Value) {
-    for warning in items(&report["warnings"]) {
+pub(super) fn imported(report: &ImportReport) {
+    for warning in &report.warnings {
         eprintln!("warning: {}", text(warning));
     }
-    let is_dry = report["dryRun"] == true;
-    if is_dry {
-        table(items(&report["problems"]), &["label", "id", "state"]);
-        table(items(&report["teams"]), &["id", "name", "state"]);
-        table(
-            items(&report["accounts"]),
-            &["login", "role", "team", "state"],
-        );
-    }
-    let [name, start, end] = ["name", "startTime", "endTime"].map(|it| text(&report[it]));
-    eprintln!("{name}: {start} to {end}");
-    for part in ["problems", "teams", "accounts"] {
-        let states = [
-            "created",
-            "updated",
-            "reset",
-            "unchanged",
-            "kept",
-            "missing",
-        ];
-        let counts = states.into_iter().filter_map(|state| {
-            let all = items(&report[part])
-                .iter()
-                .filter(|it| it["state"] == state);
-            Some(format!(
-                "{} {state}",
-                Some(all.count()).filter(|it| *it > 0)?
-            ))
+    if report.dry_run {
+        table(&report.problems, |it| {
+            [
+                ("label", text(&it.label)),
+                ("id", text(&it.id)),
+                ("state", text(&it.state)),
+            ]
         });
-        if !items(&report[part]).is_empty() {
-            eprintln!("{part}: {}", Vec::from_iter(counts).join(", "));
-        }
+        table(&report.teams, |it| {
+            [
+                ("id", text(&it.id)),
+                ("name", text(&it.name)),
+                ("state", text(&it.state)),
+            ]
+        });
+        table(&report.accounts, |it| {
+            [
+                ("login", text(&it.login)),
+                ("role", text(&it.role)),
+                ("team", text(&it.team)),
+                ("state", text(&it.state)),
+            ]
+        });
     }
-    if items(&report["accounts"])
+    let [name, start, end] = [&report.name, &report.start_time, &report.end_time].map(text);
+    eprintln!("{name}: {start} to {end}");
+    state_counts("problems", report.problems.iter().map(|it| text(&it.state)));
+    state_counts("teams", report.teams.iter().map(|it| text(&it.state)));
+    state_counts("accounts", report.accounts.iter().map(|it| text(&it.state)));
+    if report
+        .accounts
         .iter()
-        .any(|it| it["state"] == "kept")
+        .any(|it| it.state == AccountState::Kept)
     {
         eprintln!("if the passwords of kept accounts are lost, add --passwords unused");
     }
-    match is_dry {
+    match report.dry_run {
         true => eprintln!("this was a dry run, so nothing was changed"),
-        false => println!("{}", text(&report["contest"])),
+        false => println!("{}", text(&report.contest)),
+    }
+}
+
+/// Prints how many entries of one part of an import are in each state.
+fn state_counts(part: &str, states: impl Iterator<Item = String>) {
+    let states = Vec::from_iter(states);
+    let order = [
+        "created",
+        "updated",
+        "reset",
+        "unchanged",
+        "kept",
+        "missing",
+    ];
+    let counts = order.into_iter().filter_map(|state| {
+        let count = states.iter().filter(|it| *it == state).count();
+        (count > 0).then(|| format!("{count} {state}"))
+    });
+    if !states.is_empty() {
+        eprintln!("{part}: {}", Vec::from_iter(counts).join(", "));
     }
 }
 
 /// Describes the phase and the times in one line.
-fn summary(contest: &Value) -> String {
-    let field = |name: &str| text(&contest[name]);
-    let phase = match &*field("phase") {
-        "before" => "has not started".to_owned(),
-        phase => format!("is {phase}"),
+fn summary(contest: &ContestView) -> String {
+    let phase = match contest.phase {
+        Phase::Before => "has not started".to_owned(),
+        phase => format!("is {}", text(&phase)),
     };
-    let mut parts = vec![
-        format!("{} {phase}", field("id")),
-        format!("{} to {}", field("startTime"), field("endTime")),
-    ];
-    for (name, what) in [
-        ("pausedAt", "paused since"),
-        ("freezeTime", "freeze at"),
-        ("thawTime", "thaw at"),
-        ("finalisedAt", "final since"),
+    let [id, start, end] = [&contest.id, &contest.start_time, &contest.end_time].map(text);
+    let mut parts = vec![format!("{id} {phase}"), format!("{start} to {end}")];
+    for (time, what) in [
+        (&contest.paused_at, "paused since"),
+        (&contest.freeze_time, "freeze at"),
+        (&contest.thaw_time, "thaw at"),
+        (&contest.finalised_at, "final since"),
     ] {
-        parts.extend(contest.get(name).map(|it| format!("{what} {}", text(it))));
+        parts.extend(time.as_ref().map(|it| format!("{what} {}", text(it))));
     }
     parts.join("; ")
 }
 
-/// Prints the columns that are not empty, unless there is no row.
-pub(super) fn table(rows: &[Value], columns: &[&str]) {
-    let is_used = |column: &&&str| rows.iter().any(|row| !text(&row[**column]).is_empty());
-    let (columns, mut table) = (
-        Vec::from_iter(columns.iter().filter(is_used)),
-        fitted(Table::new()),
-    );
-    table.set_header(&columns);
-    for row in rows {
-        table.add_row(columns.iter().map(|column| text(&row[**column])));
+/// Prints the columns that are not empty, unless there is no row. `cells` returns the heading and
+/// the text of each cell of a row.
+pub(super) fn table<T, const N: usize>(
+    rows: impl IntoIterator<Item = T>,
+    cells: impl Fn(T) -> [(&'static str, String); N],
+) {
+    let rows = Vec::from_iter(rows.into_iter().map(cells));
+    let Some(first) = rows.first() else { return };
+    let is_used = |column: &usize| rows.iter().any(|row| !row[*column].1.is_empty());
+    let columns = Vec::from_iter((0..N).filter(is_used));
+    let mut table = fitted(Table::new());
+    table.set_header(columns.iter().map(|column| first[*column].0));
+    for row in &rows {
+        table.add_row(columns.iter().map(|column| &row[*column].1));
     }
-    if !rows.is_empty() {
-        println!("{table}");
-    }
+    println!("{table}");
 }
 
-pub(super) fn items(list: &Value) -> &[Value] {
+fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Formats a field without the control characters that its author could have put in it.
-pub(super) fn text(value: &Value) -> String {
-    match value {
+pub(super) fn text(value: &impl Serialize) -> String {
+    match &json!(value) {
         Value::String(text) => plain(text).to_string(),
         Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(", "),
         Value::Bool(flag) => if *flag { "yes" } else { "no" }.to_owned(),

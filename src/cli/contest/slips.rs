@@ -8,19 +8,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use contests::sheets::as_text;
-use serde_json::Value;
+use gavel_service::access::importing::ImportedAccount;
+use gavel_service::contests::ImportReport;
 use tempfile::NamedTempFile;
 
-use super::show::items;
+use super::show::text;
 
-const COLUMNS: [(&str, &str); 7] = [
-    ("login", "login"),
-    ("password", "password"),
-    ("role", "role"),
-    ("team_id", "team"),
-    ("team_name", "teamName"),
-    ("organization", "organization"),
-    ("location", "location"),
+const COLUMNS: [&str; 7] = [
+    "login",
+    "password",
+    "role",
+    "team_id",
+    "team_name",
+    "organization",
+    "location",
 ];
 
 const STYLE: &str = "@page { margin: 12mm }
@@ -61,9 +62,13 @@ impl SlipsFile {
     }
 
     /// Writes the accounts that have a new password. Returns the path, unless there are none.
-    pub(super) fn write(mut self, report: &Value, url: &str) -> anyhow::Result<Option<PathBuf>> {
-        let accounts = items(&report["accounts"]).iter();
-        let accounts = Vec::from_iter(accounts.filter(|it| it["password"].is_string()));
+    pub(super) fn write(
+        mut self,
+        report: &ImportReport,
+        url: &str,
+    ) -> anyhow::Result<Option<PathBuf>> {
+        let accounts = report.accounts.iter();
+        let accounts = Vec::from_iter(accounts.filter(|it| it.password.is_some()));
         if accounts.is_empty() {
             return Ok(None);
         }
@@ -85,26 +90,36 @@ fn extension(path: &Path) -> String {
     extension.to_string_lossy().to_lowercase()
 }
 
-fn csv(accounts: &[&Value]) -> anyhow::Result<Vec<u8>> {
+fn password(account: &ImportedAccount) -> &str {
+    account.password.as_ref().map_or("", |it| &it.0)
+}
+
+fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
     // Without the byte-order mark, Excel does not read the file as UTF-8.
     let mut out = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
-    out.write_record(COLUMNS.map(|(heading, _)| heading))?;
+    out.write_record(COLUMNS)?;
     for account in accounts {
-        let cell = |field: &str| as_text(account[field].as_str().unwrap_or_default()).into_owned();
-        out.write_record(COLUMNS.map(|(_, field)| cell(field)))?;
+        let cells = [
+            account.login.as_str(),
+            password(account),
+            &text(&account.role),
+            account.team.as_deref().unwrap_or_default(),
+            account.team_name.as_deref().unwrap_or_default(),
+            account.organization.as_deref().unwrap_or_default(),
+            account.location.as_deref().unwrap_or_default(),
+        ];
+        out.write_record(cells.map(|it| as_text(it).into_owned()))?;
     }
     Ok(out.into_inner()?)
 }
 
-fn html(accounts: &[&Value], report: &Value, url: &str) -> String {
-    let (contest, url) = (escaped(&report["name"]), escaped(&url.into()));
+fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> String {
+    let (contest, url) = (escaped(&report.name), escaped(url));
     let slips = accounts.iter().map(|account| {
-        let [login, password] = ["login", "password"].map(|it| escaped(&account[it]));
-        let title = escaped(account.get("teamName").unwrap_or(&account["role"]));
-        let place = ["organization", "location"]
-            .into_iter()
-            .filter_map(|it| account.get(it));
-        let place = Vec::from_iter(place.map(escaped)).join(" · ");
+        let (login, password) = (escaped(&account.login), escaped(password(account)));
+        let title = escaped(account.team_name.as_ref().unwrap_or(&text(&account.role)));
+        let place = account.organization.iter().chain(&account.location);
+        let place = Vec::from_iter(place.map(|it| escaped(it))).join(" · ");
         format!(
             "<section><p>{contest}</p><h2 dir=\"auto\">{title}</h2><p>{place}</p><dl>\
              <dt>Address</dt><dd>{url}</dd><dt>Name</dt><dd>{login}</dd>\
@@ -119,8 +134,7 @@ fn html(accounts: &[&Value], report: &Value, url: &str) -> String {
 }
 
 /// Returns a text for the content of an element.
-fn escaped(text: &Value) -> String {
-    let text = text.as_str().unwrap_or_default();
+fn escaped(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")

@@ -3,14 +3,15 @@
 use std::time::{Duration, Instant};
 
 use anstream::{eprintln, println};
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use comfy_table::Table;
+use gavel_service::problems::{ImportList, ImportStatus, ImportView, JobError};
 use serde_json::{Value, json};
 
 use super::escaped;
 use super::show::{self, items, text};
 use crate::cli::submit::ServerArgs;
-use crate::client::api::Api;
+use crate::client::api::{Api, parse};
 
 const IMPORTS: &str = "/api/v1/problem-imports";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -34,7 +35,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
     let api = args.server.api()?;
     match &args.cancel {
         Some(job) => cancel(&api, job),
-        None => super::get(&api, IMPORTS).map(|all| list(&all, args.json)),
+        None => list(&super::get(&api, IMPORTS)?, args.json),
     }
 }
 
@@ -49,15 +50,17 @@ pub(super) fn finish(
         return finish_collection(api, all.take(), waits, json);
     }
     if response.get("status").is_none() {
-        show::uploaded(&response, json);
+        show::uploaded(&response, json)?;
     } else if waits {
         let job = follow(api, response)?;
-        let version = job.get("result").with_context(|| reason(&job["error"]))?;
-        show::uploaded(version, json);
+        let Some(version) = job.get("result") else {
+            bail!(reason(&parse(&job["error"])?));
+        };
+        show::uploaded(version, json)?;
     } else if json {
         println!("{response}");
     } else {
-        println!("{}", started(&response));
+        println!("{}", started(&parse(&response)?));
     }
     Ok(())
 }
@@ -79,13 +82,17 @@ fn finish_collection(api: &Api, all: Value, waits: bool, json: bool) -> anyhow::
         let all = json!({"stored": stored, "building": building, "refused": refused});
         println!("{}", json!({"collection": all}));
     } else {
-        stored.iter().for_each(|it| show::uploaded(it, false));
-        building.iter().for_each(|it| println!("{}", started(it)));
+        for version in &stored {
+            show::uploaded(version, false)?;
+        }
+        for job in &building {
+            println!("{}", started(&parse(job)?));
+        }
         for problem in &refused {
             eprintln!(
                 "{} was not imported: {}",
                 text(&problem["id"]),
-                reason(problem)
+                reason(&parse(problem)?)
             );
         }
     }
@@ -98,17 +105,19 @@ fn finish_collection(api: &Api, all: Value, waits: bool, json: bool) -> anyhow::
     Ok(())
 }
 
-/// Prints the progress of a job in tenths, and returns the job when it has ended.
-fn follow(api: &Api, mut job: Value) -> anyhow::Result<Value> {
+/// Prints the progress of a job in tenths, and returns its JSON when it has ended.
+fn follow(api: &Api, mut body: Value) -> anyhow::Result<Value> {
+    let mut job: ImportView = parse(&body)?;
     eprintln!("{}", started(&job));
-    let path = format!("{IMPORTS}/{}", escaped(&text(&job["id"])));
+    let path = format!("{IMPORTS}/{}", escaped(&text(&job.id)));
     let (mut answered, mut shown) = (Instant::now(), 0);
-    while job["status"] == "queued" || job["status"] == "running" {
+    while matches!(job.status, ImportStatus::Queued | ImportStatus::Running) {
         std::thread::sleep(POLL_INTERVAL);
         match api.ask("GET", &path, None, &[]) {
             // Another gateway may not know the job yet.
             Ok(response) if !matches!(response.status, 404 | 429 | 500..) => {
-                (job, answered) = (response.read()?, Instant::now());
+                body = response.read()?;
+                (job, answered) = (parse(&body)?, Instant::now());
             }
             _ if answered.elapsed() < OUTAGE_TIMEOUT => {}
             failed => {
@@ -116,49 +125,51 @@ fn follow(api: &Api, mut job: Value) -> anyhow::Result<Value> {
                 bail!("{error:#}; the job may continue, see `gavel problem imports`");
             }
         }
-        let [done, total] = ["done", "total"].map(|it| job[it].as_u64().unwrap_or(0));
+        let (done, total) = (job.done, job.total);
         let tenths = done.saturating_mul(10) / total.max(1);
         if std::mem::replace(&mut shown, tenths) != tenths {
-            eprintln!("{}: {done} of {total} tests", text(&job["problem"]));
+            eprintln!("{}: {done} of {total} tests", text(&job.problem));
         }
     }
-    Ok(job)
+    Ok(body)
 }
 
-fn list(list: &Value, json: bool) {
+fn list(response: &Value, json: bool) -> anyhow::Result<()> {
     if json {
-        return println!("{list}");
+        println!("{response}");
+        return Ok(());
     }
     let mut table = Table::new();
     table.set_header(["job", "problem", "started", "status", "tests", "detail"]);
-    for job in items(&list["imports"]) {
-        let cells = ["id", "problem", "createdAt", "status"].map(|it| text(&job[it]));
-        let detail = job.get("error").map_or_else(|| text(&job["step"]), reason);
-        let tests = format!("{} of {}", job["done"], job["total"]);
-        table.add_row(cells.into_iter().chain([tests, detail]));
+    for job in parse::<ImportList>(response)?.imports {
+        let cells = [&job.id, &job.problem, &job.created_at].map(text);
+        let detail = job.error.as_ref().map_or_else(|| text(&job.step), reason);
+        let tests = format!("{} of {}", job.done, job.total);
+        table.add_row(cells.into_iter().chain([text(&job.status), tests, detail]));
     }
     println!("{table}");
+    Ok(())
 }
 
 fn cancel(api: &Api, job: &str) -> anyhow::Result<()> {
     let path = format!("{IMPORTS}/{}/cancel", escaped(job));
-    let job: Value = api.ask("POST", &path, Some(&json!({})), &[])?.read()?;
+    let job: ImportView = api.ask("POST", &path, Some(&json!({})), &[])?.read()?;
     println!(
         "the import of {} is {}",
-        text(&job["problem"]),
-        text(&job["status"])
+        text(&job.problem),
+        text(&job.status)
     );
     Ok(())
 }
 
-fn started(job: &Value) -> String {
+fn started(job: &ImportView) -> String {
     format!(
         "{}: job {} is building the tests",
-        text(&job["problem"]),
-        text(&job["id"])
+        text(&job.problem),
+        text(&job.id)
     )
 }
 
-fn reason(error: &Value) -> String {
-    format!("{} ({})", text(&error["message"]), text(&error["code"]))
+fn reason(error: &JobError) -> String {
+    format!("{} ({})", text(&error.message), text(&error.code))
 }

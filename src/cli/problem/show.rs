@@ -2,9 +2,12 @@
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
-use serde_json::Value;
+use gavel_service::problems::UploadedView;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::cli::table::plain;
+use crate::client::api::parse;
 
 pub(super) fn list(list: &Value, json: bool) {
     if json {
@@ -57,28 +60,27 @@ pub(super) fn problem(problem: &Value, json: bool) {
             text(&version["uploadedAt"])
         );
     }
-    warnings(problem);
+    warnings(items(&problem["warnings"]));
 }
 
-pub(super) fn uploaded(version: &Value, json: bool) {
+pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {
     if json {
-        return println!("{version}");
+        println!("{response}");
+        return Ok(());
     }
-    let [id, testcases, visibility, hash] =
-        ["id", "testcases", "visibility", "hash"].map(|it| text(&version[it]));
-    let what = if version["created"] == true {
-        "new"
-    } else {
-        "existing"
-    };
+    let version: UploadedView = parse(response)?;
+    let (id, hash) = (text(&version.id), text(&version.hash));
+    let (testcases, visibility) = (version.testcases, text(&version.visibility));
+    let what = if version.created { "new" } else { "existing" };
     println!(
         "{id}: {what} version {hash:.12} is in use; testcases: {testcases}; visibility: {visibility}"
     );
-    warnings(version);
+    warnings(&version.warnings);
+    Ok(())
 }
 
-fn warnings(of: &Value) {
-    for warning in items(&of["warnings"]) {
+fn warnings(all: &[impl Serialize]) {
+    for warning in all {
         eprintln!("warning: {}", text(warning));
     }
 }
@@ -88,8 +90,8 @@ pub(super) fn items(list: &Value) -> &[Value] {
 }
 
 /// Formats a field without the control characters that a problem's author could have put in it.
-pub(super) fn text(value: &Value) -> String {
-    match value {
+pub(super) fn text(value: &impl Serialize) -> String {
+    match &json!(value) {
         Value::String(text) => plain(text).to_string(),
         Value::Null => String::new(),
         other => other.to_string(),

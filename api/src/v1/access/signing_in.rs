@@ -42,22 +42,22 @@ pub(crate) struct PasswordChange {
 }
 
 /// The caller's identity and permissions.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Identity {
+pub struct Identity {
     /// Whether the server has no accounts, so that every caller is an operator.
     open: bool,
-    tenant: Option<String>,
-    user: Option<String>,
+    pub tenant: Option<String>,
+    pub user: Option<String>,
     #[serde(flatten)]
-    rights: Rights,
-    scopes: Vec<Scope>,
+    pub rights: Rights,
+    pub scopes: Vec<Scope>,
     /// The caller's IP address as the server sees it.
     address: Option<String>,
     /// When the session, API key or JWT expires.
     expires_at: Option<String>,
     /// Warnings about unknown fields in the request body.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
 

@@ -36,9 +36,9 @@ struct JobCreated {
     message: &'static str,
 }
 
-#[derive(Serialize, ToSchema)]
-pub(crate) struct OneJob {
-    job: JobView,
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct OneJob {
+    pub job: JobView,
 }
 
 #[derive(Serialize, ToSchema)]

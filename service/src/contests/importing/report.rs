@@ -1,6 +1,6 @@
 //! The response to an import.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::PreparedImport;
@@ -10,46 +10,46 @@ use crate::access::importing::ImportedAccount;
 use crate::views::times::iso;
 
 /// What an import did, or would do.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ImportReport {
     /// Whether nothing was changed.
-    dry_run: bool,
+    pub dry_run: bool,
     /// The id of the contest. Absent in the dry run of a new one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    contest: Option<String>,
-    name: String,
+    pub contest: Option<String>,
+    pub name: String,
     /// Whether the contest is new.
     created: bool,
-    start_time: String,
-    end_time: String,
-    problems: Vec<ImportedProblem>,
-    teams: Vec<ImportedTeam>,
+    pub start_time: String,
+    pub end_time: String,
+    pub problems: Vec<ImportedProblem>,
+    pub teams: Vec<ImportedTeam>,
     /// The number of different logos.
     logos: usize,
-    accounts: Vec<ImportedAccount>,
-    pub(super) warnings: Vec<String>,
+    pub accounts: Vec<ImportedAccount>,
+    pub warnings: Vec<String>,
 }
 
-#[derive(Serialize, ToSchema)]
-struct ImportedProblem {
-    id: String,
-    label: String,
-    state: State,
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ImportedProblem {
+    pub id: String,
+    pub label: String,
+    pub state: State,
 }
 
-#[derive(Serialize, ToSchema)]
-struct ImportedTeam {
-    id: String,
-    name: String,
-    state: State,
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ImportedTeam {
+    pub id: String,
+    pub name: String,
+    pub state: State,
 }
 
 /// What an import does to a problem or a team.
-#[derive(Clone, Copy, Serialize, ToSchema)]
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[schema(as = ImportState)]
-pub(super) enum State {
+pub enum State {
     Created,
     Updated,
     Unchanged,

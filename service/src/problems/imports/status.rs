@@ -31,7 +31,7 @@ const MAX_WARNINGS: usize = 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[schema(as = ProblemImportStatus)]
-pub(super) enum Status {
+pub enum Status {
     Queued,
     Running,
     Succeeded,
@@ -42,9 +42,9 @@ pub(super) enum Status {
 /// Why a job stored no problem.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[schema(as = ProblemImportError)]
-pub(super) struct JobError {
-    code: String,
-    message: String,
+pub struct JobError {
+    pub code: String,
+    pub message: String,
 }
 
 /// The record of a job. Only its gateway writes it.
@@ -66,39 +66,39 @@ pub(super) struct JobRecord {
 }
 
 /// A job that builds the tests of an uploaded problem.
-#[derive(Clone, Serialize, ToSchema)]
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(as = ProblemImport)]
 pub struct ImportView {
     pub id: String,
     /// The id of the problem.
-    problem: String,
+    pub problem: String,
     /// The tenant that owns the problem.
     owner: String,
     /// `polygon`, `cms`, `tps`, `dmoj` or `hydro`.
     source_format: String,
-    created_at: String,
-    status: Status,
+    pub created_at: String,
+    pub status: Status,
     /// The number of complete tests.
-    done: usize,
+    pub done: usize,
     /// The number of tests to build.
-    total: usize,
+    pub total: usize,
     /// Describes the latest step.
-    step: String,
+    pub step: String,
     /// The stored version, if the job succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     result: Option<UploadedView>,
     /// The reason, if the job failed or was cancelled.
     #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<JobError>,
+    pub error: Option<JobError>,
 }
 
 /// Import jobs.
-#[derive(Serialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 #[schema(as = ProblemImports)]
 pub struct ImportList {
     /// The open jobs and up to 200 ended ones, newest first.
-    imports: Vec<ImportView>,
+    pub imports: Vec<ImportView>,
 }
 
 impl JobRecord {
