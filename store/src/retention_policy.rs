@@ -2,6 +2,7 @@
 
 mod reading;
 
+use judging::records::RETENTION;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
