@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use gavel_service::contests::ExportFile;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Target;
 
@@ -32,9 +32,9 @@ impl Args {
         connection.server.api()?.save(&path, &output)?;
         let shown = output.display().to_string();
         if shown != "-" {
-            connection.print(&json!({"file": shown}), |_| {
+            connection.print(&json!({"file": shown}), |_: &Value| {
                 anstream::println!("wrote {shown}")
-            });
+            })?;
         }
         Ok(())
     }
