@@ -18,10 +18,6 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context;
-
-// `lists` imports the module under this name.
-use self::client as desk;
-use self::client::{AdminClient, ServerOptions};
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::{NewRights, NewUser};
 use gavel_service::access::admin_requests::AdminRequest;
@@ -29,6 +25,8 @@ use gavel_service::access::feeds::NewFeed;
 use gavel_service::access::keys::NewKey;
 use gavel_service::access::retention::RetentionRequest;
 use gavel_service::access::tenants::TenantView;
+
+use self::client::{AdminClient, ServerOptions};
 
 /// Arguments of `gavel admin`.
 #[derive(clap::Args)]

@@ -49,12 +49,16 @@ async fn unreadable_penalty_is_an_error_for_its_contest_only() {
         "effect": {"type": "penalty", "team": "otters", "minutes": 5},
         "made": {"by": "jury", "at": 1, "reason": "late"},
     });
+    let any = judging::records::RecordType::new(DECISION, "{key}");
     records
-        .set(DECISION, "penalty/good/1", &penalty)
+        .set(&any.key([&"penalty/good/1"]), &penalty)
         .await
         .unwrap();
-    records.delete(DECISION, "penalty/good/2").await.unwrap();
-    records.set(DECISION, "penalty/bad/1", &7).await.unwrap();
+    records.delete(&any.key([&"penalty/good/2"])).await.unwrap();
+    records
+        .set(&any.key([&"penalty/bad/1"]), &7.into())
+        .await
+        .unwrap();
     let penalties = |contest: &str| store.decisions(PENALTIES, &contest.into());
     assert!(penalties("damaged").unwrap_err().is_of_a_record());
     assert!(penalties("bad").unwrap_err().is_of_a_record());

@@ -91,7 +91,7 @@ async fn a_self_test_that_the_backend_broke_is_done_again() {
     while !is_on(&world) {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert!(began.elapsed() >= PAUSE.0);
+    assert!(began.elapsed() >= Duration::from_secs(5));
 }
 
 #[actix::test]

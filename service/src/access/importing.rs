@@ -15,7 +15,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use super::accounts::{Account, blank, check_password, generated_password};
-use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS};
+use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS, SESSIONS};
 use super::{Access, Secret};
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -285,7 +285,11 @@ impl Access {
                 Passwords::Keep => false,
                 // Older versions recorded only sessions.
                 Passwords::Unused => {
-                    self.signed_in_at(account)?.is_none() && self.sessions_of(account)?.is_empty()
+                    self.signed_in_at(account)?.is_none()
+                        && self
+                            .records
+                            .all(&SESSIONS.below([&account.key()]))?
+                            .is_empty()
                 }
                 Passwords::All => true,
             };

@@ -142,7 +142,7 @@ impl Service {
         if query.frozen && !is_table {
             return Err(Refusal::invalid(format!("{name} has no frozen form")));
         }
-        let permit = self.uploading.export_permit(caller.tenant.owner())?;
+        let permit = self.export_permit(caller.tenant.owner())?;
         if !is_table {
             let (records, subject) = (&self.contests.records, Subject::Contest(id));
             audit::note(records, caller, subject, "export", name).await;

@@ -9,7 +9,7 @@ use judging::ids::ProblemId;
 use judging::packages::{Format, ProblemPackage};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
 use utoipa::ToSchema;
 
 use super::listing::title;
@@ -72,6 +72,11 @@ pub struct UploadedView {
 }
 
 impl Service {
+    /// Takes one of the places that a tenant has for concurrent exports.
+    pub(crate) fn export_permit(&self, tenant: &str) -> Result<OwnedSemaphorePermit, ProblemError> {
+        self.problems.uploading.export_permit(tenant)
+    }
+
     /// Builds and reads a new version. Other changes to the owner's problems wait until the result
     /// is stored or dropped.
     pub async fn stage_version(

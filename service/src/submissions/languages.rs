@@ -58,7 +58,7 @@ impl Service {
             pools,
             members,
             routing,
-        } = &self.submissions.availability;
+        } = &*self.submissions.availability;
         if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
             return None;
         }
@@ -166,7 +166,7 @@ impl Service {
 
     /// Fails if a language is known to work nowhere.
     pub fn check_available(&self, language: &LanguageId) -> Result<(), DraftError> {
-        let LanguageAvailability { pools, members, .. } = &self.submissions.availability;
+        let LanguageAvailability { pools, members, .. } = &*self.submissions.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self
             .submissions

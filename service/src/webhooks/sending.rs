@@ -109,7 +109,7 @@ impl Service {
             callback,
             public_url,
             ..
-        } = &self.webhooks.settings;
+        } = &*self.webhooks.settings;
         let audience = match webhook.form {
             Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
             Form::Owner => Audience::Owner,

@@ -17,7 +17,7 @@ use gavel_service::access::Secret;
 use gavel_service::access::accounts::NewUser;
 use gavel_service::access::admin_requests::AdminRequest;
 
-use super::desk::{AdminClient, ServerOptions};
+use super::client::{AdminClient, ServerOptions};
 use super::show::text;
 use crate::cli::table::plain;
 
@@ -33,16 +33,16 @@ pub(super) fn import(
     for warning in &list.warnings {
         anstream::eprintln!("warning: {warning}");
     }
-    let mut desk = AdminClient::new(place)?;
-    desk.ask(AdminRequest::Tenants)?;
-    let users = checked(&mut desk, list.accounts, tenant)?;
-    warn_about_teams(&mut desk, &users);
+    let mut client = AdminClient::new(place)?;
+    client.ask(AdminRequest::Tenants)?;
+    let users = checked(&mut client, list.accounts, tenant)?;
+    warn_about_teams(&mut client, &users);
     let mut out = csv::Writer::from_writer(std::io::stdout());
     if !place.json {
         out.write_record(PRINTED)?;
     }
     for user in users {
-        let made = desk.ask(AdminRequest::AddUser(user))?;
+        let made = client.ask(AdminRequest::AddUser(user))?;
         if place.json {
             anstream::println!("{made}");
         } else {
@@ -54,7 +54,7 @@ pub(super) fn import(
 }
 
 fn checked(
-    desk: &mut AdminClient,
+    client: &mut AdminClient,
     accounts: Vec<Account>,
     tenant: Option<&str>,
 ) -> anyhow::Result<Vec<NewUser>> {
@@ -68,7 +68,7 @@ fn checked(
             continue;
         }
         let sound = user(account, tenant).and_then(|user| {
-            let key = desk.ask(AdminRequest::CheckUser(user.clone()))?;
+            let key = client.ask(AdminRequest::CheckUser(user.clone()))?;
             ensure!(keys.insert(key), "{} is listed twice", user.name);
             Ok(user)
         });
@@ -91,7 +91,7 @@ fn checked(
 }
 
 /// Names the accounts whose team is in no contest. Only a running server of this version knows.
-fn warn_about_teams(desk: &mut AdminClient, users: &[NewUser]) {
+fn warn_about_teams(client: &mut AdminClient, users: &[NewUser]) {
     let place = |user: &NewUser| {
         let in_name = user.name.split_once('/').map(|(tenant, _)| tenant);
         let tenant = in_name
@@ -101,7 +101,7 @@ fn warn_about_teams(desk: &mut AdminClient, users: &[NewUser]) {
     };
     // One request has a limited size.
     for users in users.chunks(1000) {
-        let unknown = desk.ask(AdminRequest::UnknownTeams(
+        let unknown = client.ask(AdminRequest::UnknownTeams(
             users.iter().filter_map(place).collect(),
         ));
         let unknown = serde_json::from_value(unknown.unwrap_or_default());
