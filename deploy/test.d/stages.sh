@@ -112,6 +112,8 @@ tests_integration() {
   run_tests
 }
 
+tests_toolchains() { run_tests; }
+
 tests_languages() { run_tests; }
 
 tests_backends() {

@@ -8,6 +8,7 @@ declare -A TIERS=(
     judging integration program page broker cluster"
   [shard-docker]="docker hostile"
   [shard-qemu]="microvm cgroup-v2"
+  [shard-toolchains]="toolchains"
   [shard-languages]="languages"
   [shard-builders]="builders backends"
   [shard-packages]="generated importers packages fuzz"
