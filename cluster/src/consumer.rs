@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use judging::events::Sequenced;
-use judging::records::{DELIVERY, TypedKey};
+use judging::records::TypedKey;
 use store::StoreError;
 use store::event_log::{LogError, follow};
 use store::records::{RecordError, Records};

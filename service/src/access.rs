@@ -36,7 +36,6 @@ use actors::admission::{AddressLimiter, LimitStatus};
 use cluster::topology::Topology;
 use gavel_config::model::Config;
 use judging::ids::Timestamp;
-use judging::records::SITE;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use store::records::Records;

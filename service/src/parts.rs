@@ -14,17 +14,15 @@ use store::event_log::EventLog;
 
 use crate::access::Access;
 use crate::access::parts::UserParts;
-use crate::contests::contest_api::Projections;
 use crate::contests::parts::ContestParts;
 use crate::jury::parts::JuryParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
-use crate::problems::statements;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::parts::WebhookParts;
 use crate::workspaces::parts::WorkspaceParts;
-use crate::{LanguageAvailability, Stop, contests, problems, webhooks, workspaces};
+use crate::{LanguageAvailability, Stop, problems, webhooks, workspaces};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {

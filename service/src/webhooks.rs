@@ -21,7 +21,6 @@ use gavel_config::model::Config;
 use gavel_config::runs;
 use judging::drafts::{self, Fields};
 use judging::ids::Timestamp;
-use judging::records::WEBHOOK;
 use judging::webhooks::{Form, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

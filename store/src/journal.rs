@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION};
 use parking_lot::Mutex;
 
 /// A reader that is further behind loads everything.

@@ -8,16 +8,14 @@
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::ContentHash;
-use judging::records::{
-    AUDIT, DELIVERY, ERASURE, IMPORT, KINDS, Property, RUN_FILE, RecordSet, SIGN_IN, WORKSPACE,
-};
+use judging::records::{ERASURE, KINDS, Property, RecordSet};
 use tokio::sync::watch;
 
 use crate::codec::{CodecError, decode, decode_among};
 use crate::database::read;
 use crate::event_log::LogError;
 use crate::fold::Batch;
-use crate::journal::{self, RecordKey};
+use crate::journal::RecordKey;
 use crate::layouts::{RecordRow, add_to_digest};
 use crate::requests::Replication;
 use crate::tables::Table;

@@ -1,10 +1,6 @@
 //! Submissions and reports for the tests of this crate.
 
-#![expect(
-    missing_docs,
-    clippy::unwrap_used,
-    reason = "only tests use this module"
-)]
+#![expect(missing_docs, reason = "only tests use this module")]
 
 use std::time::Duration;
 

@@ -18,10 +18,9 @@ use judging::events::{Event, Sequenced};
 use judging::records::{DELIVERY, FEED, RecordType, TypedKey};
 use lapin::options::QueueDeleteOptions;
 use serde::{Deserialize, Serialize};
-use store::event_log::{EventLog, follow};
+use store::event_log::EventLog;
 use store::records::{RecordError, Records};
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::sender::BACKOFF;

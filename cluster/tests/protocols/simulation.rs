@@ -160,14 +160,14 @@ mod sensitivity {
     }
 
     /// Documents a known limitation. A power cut can remove a verdict from the stream after some
-    /// clients saw it, and the repair can restore it behind another verdict for the same judgement. A
-    /// replica that had read neither then takes the other one. This requires two runs of one judgement
-    /// with different verdicts, or two contents with one id, and only consensus among the gateways
-    /// could resolve it. Real replicas then adopt the first verdict in the repaired stream, whereas the
-    /// modelled ones keep their own.
+    /// clients saw it, and the repair can restore it behind another verdict for the same judgement.
+    /// A replica that had read neither then takes the other one. This requires two runs of one
+    /// judgement with different verdicts, or two contents with one id, and only consensus among the
+    /// gateways could resolve it. Real replicas then adopt the first verdict in the repaired
+    /// stream, whereas the modelled ones keep their own.
     ///
-    /// The test reports how often this happens under constant power cuts. If it no longer happens, make
-    /// it a rule.
+    /// The test reports how often this happens under constant power cuts. If it no longer happens,
+    /// make it a rule.
     #[test]
     fn a_power_cut_between_unlike_verdicts_is_beyond_the_rules() {
         let profile = Profile {

@@ -3,19 +3,18 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
-use cluster::gateway::{Announcement, LiveParts, Members, News, announce_and_listen};
+use cluster::gateway::Members;
 use cluster::publisher::Publisher;
 use cluster::topology::Topology;
 use cluster::transfer::{self, Transfer, TransferConfig};
 use gavel_config::model::Config;
 use parking_lot::Mutex;
+use supervision::Supervision;
 use supervision::clock::Clock;
-use supervision::{Supervision, tasks};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 

@@ -23,10 +23,9 @@ use sandboxes::languages::Catalogue;
 use store::event_log::EventLog;
 use store::records::Records;
 use store::{Store, StoreConfig, StoreError};
-use supervision::tasks;
 use workspaces::directory::Directory;
 
-use super::judging::{self, Judging, SubsystemBuilder};
+use super::judging::{Judging, SubsystemBuilder};
 use super::{live, pools, settings};
 use crate::amqp::{ClusterLink, Gateway};
 

@@ -4,14 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::Arbiter;
-use anyhow::Context;
 use gavel_config::machine::Machine;
 use gavel_config::model::Config;
-use supervision::tasks;
 use workspaces::config::HostConfig;
 use workspaces::host::Host;
 use workspaces::registries::Registries;
-use workspaces::tunnel;
 
 use super::{System, name};
 

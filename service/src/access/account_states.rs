@@ -5,9 +5,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use judging::ids::Timestamp;
-use judging::records::{ACCOUNT, DISABLED, SESSION, SIGN_IN};
 use parking_lot::Mutex;
-use serde::de::IgnoredAny;
 
 use super::accounts::{Account, UserView, check_password};
 use super::records::{ACCOUNTS, DISABLED_AT, SESSIONS, SIGNED_IN_AT};

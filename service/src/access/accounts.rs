@@ -4,7 +4,6 @@
 //! records, so a change at one gateway cannot undo a different change or a removal at another.
 
 use judging::ids::Timestamp;
-use judging::records::{ACCOUNT, DISABLED, PASSWORD, RIGHTS, SITE};
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};

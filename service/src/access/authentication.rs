@@ -5,12 +5,10 @@ use std::time::Duration;
 
 use actors::admission::Rule;
 use judging::ids::{TenantId, UserId};
-use judging::records::{KEY, PRODUCER};
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 
 use super::Access;
 use super::accounts::Account;
-use super::keys::Key;
 use super::records::{API_KEYS, PRODUCERS};
 use super::secrets::{Hash, Secret};
 use super::tokens::Bearer;

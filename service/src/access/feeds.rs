@@ -7,7 +7,6 @@
 use std::time::Duration;
 
 use cluster::outbound::{FEEDS, Feed};
-use judging::records::FEED;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -9,9 +9,7 @@ use std::collections::{HashMap, HashSet};
 use contests::Teams;
 use contests::imports::{AccountKind, ListedAccount, Notes};
 use judging::ids::ContestId;
-use judging::records::{ACCOUNT, PASSWORD, RIGHTS};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use utoipa::ToSchema;
 
 use super::accounts::{Account, blank, check_password, generated_password};

@@ -4,7 +4,6 @@
 use actors::admission::{BucketLimits, QuotaLimits, Rule};
 use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
-use judging::records::KEY;
 use judging::times::parse_time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -3,9 +3,7 @@
 use std::ops::Range;
 
 use judging::ids::Timestamp;
-use judging::records::{DISABLED, SESSION, SIGN_IN, TENANT};
 use judging::tenants::OPERATOR;
-use serde::de::IgnoredAny;
 
 use super::Access;
 use super::accounts::{Account, UserView};

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use actors::janitor;
 use gavel_config::model::Config;
 use gavel_config::workspaces::Workspaces;
-use judging::records::RETENTION;
 use judging::tenants::OPERATOR;
 use judging::units::Span;
 use serde::{Deserialize, Serialize};

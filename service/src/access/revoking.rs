@@ -1,6 +1,6 @@
 //! Invalidates stored credentials when a recovery cannot show that they are current.
 
-use judging::records::{ACCOUNT, KEY, PASSWORD, Property, RecordSet, SESSION};
+use judging::records::{Property, RecordSet};
 use serde_json::Value;
 
 /// A placeholder hash that no password matches.

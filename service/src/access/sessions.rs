@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use judging::ids::Timestamp;
-use judging::records::SESSION;
 use serde::{Deserialize, Serialize};
 use url::form_urlencoded;
 

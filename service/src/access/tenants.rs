@@ -1,7 +1,6 @@
 //! Manages tenants and their broker users.
 
 use judging::ids::Timestamp;
-use judging::records::{PRODUCER, SITE, TENANT};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
+use gavel_config::issuers;
 use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -23,7 +24,6 @@ use self::remote_keys::{RETRY_INTERVAL, RemoteKeys};
 use crate::renewed::{ReloadError, Reloadable};
 use crate::views::times;
 use crate::{Refusal, Rights};
-use gavel_config::issuers;
 
 /// The maximum length of a token. One with 200 group ids has about 11 KiB.
 const MAX_TOKEN_BYTES: usize = 64 << 10;
@@ -73,7 +73,7 @@ impl super::Access {
     /// Fetches the keys of the issuers that have a URL, for as long as it runs.
     pub async fn fetch_issuer_keys(self: Arc<Self>) {
         let remote = self.issuers.0.iter().flat_map(|it| &it.remote);
-        futures_util::future::join_all(remote.map(RemoteKeys::run)).await;
+        join_all(remote.map(RemoteKeys::run)).await;
     }
 }
 

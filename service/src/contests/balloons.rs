@@ -7,7 +7,6 @@ use std::collections::HashMap;
 
 use actors::scoreboard::View;
 use judging::ids::{ContestId, TeamId, Timestamp};
-use judging::records::BALLOON;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -10,7 +10,7 @@ use actors::scoreboard::View;
 use contests::{Contest, Phase, check_text};
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
-use judging::records::{CLARIFICATION, RecordType};
+use judging::records::RecordType;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

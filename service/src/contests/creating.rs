@@ -9,9 +9,8 @@ use contests::decisions::{PAUSES, PENALTIES};
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
 use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
 use judging::ids::ContestId;
-use judging::records::{BALLOON, CLARIFICATION, CONTEST, DECISION, LOGO, Write};
+use judging::records::Write;
 use judging::tenants::OPERATOR;
-use serde::de::IgnoredAny;
 use store::records::{RecordError, Records};
 
 use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES};

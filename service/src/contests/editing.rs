@@ -10,7 +10,6 @@ use contests::{Contest, ContestBody, Phase, TeamBody};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, TeamId};
-use judging::records::CONTEST;
 use judging::tenants::OPERATOR;
 use tokio::sync::{Mutex, MutexGuard, Semaphore};
 

@@ -5,7 +5,6 @@ use contests::{Contest, JURY_TEAM, Phase, Team};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::ProblemId;
-use judging::records::CONTEST;
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR;
 

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use judging::ids::ContestId;
-use judging::records::CONTEST;
 
 use super::records::FILE_READ_AT;
 use crate::views::times;

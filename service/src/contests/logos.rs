@@ -9,7 +9,6 @@ use actors::scoreboard::View;
 use contests::logos::{Logo, MAX_LOGOS};
 use contests::{Contest, Team};
 use judging::ids::{ContestId, TeamId};
-use judging::records::LOGO;
 
 use super::Precondition;
 use super::editing::Editing;

@@ -1,7 +1,7 @@
 //! Webhook events that could not be delivered. Each tenant has a ring buffer of records, because
 //! record keys are never removed.
 
-use judging::records::{DELIVERY, TypedKey};
+use judging::records::TypedKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

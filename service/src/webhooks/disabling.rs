@@ -3,7 +3,6 @@
 //! **Invariant**: the state is a separate record, so writing it cannot restore a deleted webhook.
 
 use judging::ids::Timestamp;
-use judging::records::WEBHOOK;
 
 use super::records::WEBHOOK_DISABLED_AT;
 use super::{WebhookView, managed_tenant};

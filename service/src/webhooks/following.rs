@@ -2,23 +2,19 @@
 //!
 //! **Invariant**: the cursor never passes an event that is neither delivered nor a dead letter.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use cluster::consumer::{Consumer, Step};
 use cluster::cursor::{Cursor, receiver_name};
 use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
 use judging::ids::SubmissionId;
-use judging::records::{DELIVERY, WEBHOOK};
 use judging::submissions::Submission;
 use judging::webhooks::Stage;
-use store::event_log::follow;
 use store::{StoreError, SubmissionView as Stored};
 use tokio::sync::{Semaphore, oneshot};
-use tokio::task::JoinSet;
 
 use super::delivering::{Delivery, Sender};
 use super::records::{IN_USE_SINCE, WEBHOOK_CURSOR};

@@ -224,8 +224,8 @@ mod on_microvm {
 
     #[test]
     fn microvm_judges_as_the_native_backend() {
-        // Compiling in an emulated machine is slow, so the short run uses the Python submissions and
-        // one in C.
+        // Compiling in an emulated machine is slow, so the short run uses the Python submissions
+        // and one in C.
         let mut chosen = submissions();
         chosen.retain(|(_, path)| {
             is_full() || language(path) == Some("python3") || path.ends_with("accepted/hello.c")

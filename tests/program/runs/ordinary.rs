@@ -116,7 +116,8 @@ mod rare_languages {
                 "library.cs",
                 "mcs -r:System.Numerics $0 && mono library.exe",
             ),
-            // The host has no type definitions for Node.js, but the compiler still writes its output.
+            // The host has no type definitions for Node.js, but the compiler still writes its
+            // output.
             (
                 "typescript",
                 "library.ts",

@@ -6,6 +6,7 @@ use super::app_failures::{page, start};
 use super::{WorkspaceFixture, shell};
 use crate::common::http::{ask, delete, get};
 use crate::common::server::GAVEL;
+use crate::common::tasks::panic_after_start;
 use crate::common::workspaces::{ALL, make, visit, when};
 
 const HIDDEN: [&str; 6] = [
@@ -26,6 +27,7 @@ fn check_absent(app: &Value, paths: &[&str]) {
 
 #[test]
 fn a_site_has_deep_links_and_no_hidden_files() {
+    panic_after_start("apps workspace-updates");
     let own = "serve = ['python3', '/tmp/gavel/serve.py']\nfiles = ['serve.py']\nport = 3000";
     let yard = WorkspaceFixture::with(&[("profiles/own.toml", own)], &[]);
     shell(

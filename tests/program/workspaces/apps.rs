@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::{WorkspaceFixture, groups, shell};
 use crate::common::http::{ask, delete, get, post};
-use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, make, visit, when};
 
@@ -20,7 +19,6 @@ h.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Mirror).serve_forever()"#;
 
 #[test]
 fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
-    panic_after_start("apps workspace-updates workspace-records");
     let profile =
         include_str!("../../../workspaces/profiles/static-site.toml").replace("spares = 1", "");
     let yard = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);

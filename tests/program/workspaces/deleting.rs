@@ -7,6 +7,7 @@ use serde_json::json;
 use super::{SHELL, WorkspaceFixture};
 use crate::common::http::{delete, get, post};
 use crate::common::people::admin;
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
 use crate::common::workspaces::ALL;
 
@@ -21,6 +22,7 @@ fn remains(fixture: &WorkspaceFixture, id: &str) -> [bool; 2] {
 
 #[test]
 fn an_erasure_ends_a_workspace_and_deletes_its_recording() {
+    panic_after_start("workspace-records");
     let fixture = WorkspaceFixture::with(&[("profiles/sh.toml", SHELL)], &[]);
     let id = fixture.shell("sh").id;
     assert_eq!(remains(&fixture, &id), [true; 2]);

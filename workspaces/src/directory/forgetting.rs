@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::Timestamp;
-use judging::records::WORKSPACE;
 use store::records::RecordError;
 use supervision::clock::wall_now;
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use judging::records::WORKSPACE;
 use store::records::RecordError;
 use uuid::Uuid;
 

@@ -169,7 +169,6 @@ impl Core {
     }
 
     /// Prints a trace line if `GAVEL_SIMULATION_TRACE=1` is set, for replaying a single seed.
-    #[expect(clippy::print_stdout, reason = "the test prints a trace on request")]
     pub(crate) fn trace(&self, what: impl FnOnce() -> String) {
         if self.traced {
             println!("{:>8} {}", self.now, what());

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
-use judging::records::ERASURE;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use utoipa::ToSchema;

@@ -1,7 +1,6 @@
 //! Exports and erases the questions that one user has asked.
 
 use judging::ids::ContestId;
-use judging::records::CLARIFICATION;
 use serde_json::{Value, json};
 
 use super::{Clarification, Message};

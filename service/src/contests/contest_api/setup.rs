@@ -9,7 +9,6 @@ use contests::{Contest, Phase, Scoring, Team, contest_api};
 use judging::audiences::Audience::{self, Owner, Public, Staff};
 use judging::ids::{TenantId, Timestamp};
 use judging::packages::ProblemPackage;
-use judging::records::LOGO;
 use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use serde_json::{Value, json};

@@ -5,9 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs::File;
 
 use contests::contest_api::identifier;
-use contests::logos::Logo;
 use contests::{Contest, Scoring};
-use judging::records::LOGO;
 use judging::times::format_reltime;
 use serde_json::{Value, json};
 

@@ -3,7 +3,6 @@
 use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature};
 use contests::{Contest, Scoring};
 use judging::ids::{ContestId, TeamId};
-use judging::records::DECISION;
 
 use super::key_reused;
 use crate::contests::check_provisional;

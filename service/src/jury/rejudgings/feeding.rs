@@ -9,14 +9,13 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::decisions::{ContestDecision, PAUSES};
+use contests::decisions::PAUSES;
 use futures_util::future::try_join_all;
 use judging::amendments::{Original, copy_id};
 use judging::events::Event;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::packages::ProblemPackage;
-use judging::records::{DECISION, REJUDGING};
 use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::{Instant, sleep};
 

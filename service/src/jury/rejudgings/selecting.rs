@@ -7,7 +7,6 @@ use judging::audiences::Audience;
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, TeamId, Timestamp};
-use judging::records::REJUDGING;
 use judging::times::parse_time;
 use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};

@@ -2,9 +2,8 @@
 
 use std::collections::HashSet;
 
-use judging::amendments::discarded_key;
 use judging::ids::{ContentHash, ContestId};
-use judging::records::{REJUDGING, TypedKey};
+use judging::records::TypedKey;
 
 use super::previewing::Fate;
 use super::stored::{

@@ -1,7 +1,7 @@
 //! The records of a rejudging. Each is written once, except `open` and `paused`. The head is
 //! written last, so a rejudging exists completely or not at all.
 
-use judging::amendments::{copy_id, discarded_key};
+use judging::amendments::copy_id;
 use judging::ids::{
     ContentHash, ContestId, JudgementId, ProblemId, SubmissionId, Timestamp, UserId,
 };
@@ -202,9 +202,6 @@ mod tests {
             MEMBER_LISTS.below([&"a"]).text,
             amendments::members_prefix("a")
         );
-        assert_eq!(
-            DISCARD_MARKS.key([&"a"]).text,
-            amendments::discarded_key("a")
-        );
+        assert_eq!(DISCARD_MARKS.key([&"a"]).text, discarded_key("a"));
     }
 }

@@ -12,7 +12,6 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::definitions::Editor;
 use judging::packages::{self, Leniency};
-use judging::records::IMPORT;
 
 use super::ImportJob;
 use super::status::JobRecord;

@@ -7,7 +7,6 @@ use cluster::transfer::builds::{BuildQueue, BuildSpec, Progress};
 use judging::definitions::ProblemBody;
 use judging::ids::ContentHash;
 use judging::packages;
-use judging::records::IMPORT;
 use judging::tenants::OPERATOR;
 use serde_json::{Value, json};
 

@@ -9,7 +9,6 @@ use crate::common::http::{get, post};
 use crate::common::people::Caller;
 use crate::common::receiver::{OK, Receiver};
 use crate::common::tasks::panic_after_start;
-use crate::common::waiting::within;
 use crate::common::workspaces::{TerminalClient, make};
 
 #[test]

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{check, judge};
 use crate::common::backends;
 use crate::common::functions::{identity, package};
-use crate::common::server::{Options, Server};
+use crate::common::server::Server;
 
 /// Solutions of `tagWords(words, numbers, isTagged)`. It returns the words, each followed by `é` if
 /// `isTagged` is set, and then each number minus one in decimal. Every body is on one line.
