@@ -203,7 +203,17 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
         tokio::time::sleep(config.shutdown.notice.0).await;
     }
     listeners.stop(system.stop(config.shutdown.drain.0)).await;
+    release(system.into_inner()).await;
     Ok(code)
+}
+
+/// Waits until the HTTP workers have dropped the system. If one of them held it last, the process
+/// could end before the sandbox backends have removed their cgroups and directories.
+async fn release(system: Arc<System>) {
+    let began = std::time::Instant::now();
+    while Arc::strong_count(&system) > 1 && began.elapsed() < Duration::from_secs(1) {
+        tokio::time::sleep(Duration::from_millis(2)).await;
+    }
 }
 
 /// Prints a one-line summary of the installed languages. The log has a line for each.

@@ -8,6 +8,7 @@ use std::sync::{OnceLock, mpsc};
 use std::time::Duration;
 
 use actix::prelude::*;
+use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use tokio::sync::watch;
 
@@ -119,6 +120,7 @@ impl TaskGroup {
 
 struct Task {
     work: Work,
+    /// Dropped after `work`, so that a stopped group holds nothing.
     stopped: watch::Receiver<bool>,
     starting: Option<mpsc::SyncSender<()>>,
     /// An actor is restarted only while it has an address.
@@ -130,10 +132,16 @@ impl Actor for Task {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         let _starting = self.starting.take();
-        ctx.spawn((self.work)().into_actor(self));
-        let mut stopped = self.stopped.clone();
-        let stopped = async move { drop(stopped.wait_for(|stopped| *stopped).await) };
-        ctx.spawn(stopped.into_actor(self).map(|(), _, ctx| ctx.stop()));
+        let (work, mut stopped) = ((self.work)(), self.stopped.clone());
+        let run = async move {
+            tokio::select! {
+                () = work.then(|()| std::future::pending()) => {}
+                _ = stopped.wait_for(|stopped| *stopped) => {}
+            }
+        };
+        ctx.spawn(ActorFutureExt::map(run.into_actor(self), |(), _, ctx| {
+            ctx.stop()
+        }));
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::pool::Pools;
+use actors::toolchains::Toolchains;
 use sandboxes::environments::{EnvironmentStore, Index};
 use sandboxes::languages::Catalogue;
 
@@ -23,7 +23,8 @@ const MAX_PRELOAD_BYTES: u64 = 512 << 20;
 pub(super) struct Follower {
     store: EnvironmentStore,
     catalogue: Catalogue,
-    pools: Option<Pools>,
+    /// Those of each pool. Holding the pools would keep a shutdown from cleaning up their backends.
+    toolchains: Vec<Toolchains>,
     index: Index,
     /// The locks on builds, each with the last time that the index named it.
     held: BTreeMap<String, (io::Result<File>, Instant)>,
@@ -45,7 +46,11 @@ pub(super) fn open(
     let mut follower = Follower {
         store: store.clone(),
         catalogue: catalogue.clone(),
-        pools: judging.map(|it| it.pools.clone()),
+        toolchains: judging
+            .iter()
+            .flat_map(|it| it.pools.all())
+            .map(|pool| pool.toolchains().clone())
+            .collect(),
         index: store.read()?,
         held: BTreeMap::new(),
         is_failing: false,
@@ -97,8 +102,8 @@ impl Follower {
         // The pools must know a language before a submission in it can be accepted.
         self.catalogue
             .set_environments(&self.index.environments, |languages| {
-                for pool in self.pools.iter().flat_map(Pools::all) {
-                    pool.toolchains().update(languages);
+                for toolchains in &self.toolchains {
+                    toolchains.update(languages);
                 }
             });
     }
