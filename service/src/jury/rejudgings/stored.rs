@@ -202,6 +202,9 @@ mod tests {
             MEMBER_LISTS.below([&"a"]).text,
             amendments::members_prefix("a")
         );
-        assert_eq!(DISCARD_MARKS.key([&"a"]).text, discarded_key("a"));
+        assert_eq!(
+            DISCARD_MARKS.key([&"a"]).text,
+            amendments::discarded_key("a")
+        );
     }
 }
