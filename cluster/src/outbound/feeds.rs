@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use actors::in_full;
 use backon::{BackoffBuilder, ExponentialBuilder};
-use futures_util::StreamExt;
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
 use judging::records::{DELIVERY, FEED, RecordType, TypedKey};

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use cluster::consumer::{Consumer, Step};
 use cluster::cursor::{Cursor, receiver_name};
-use futures_util::StreamExt;
 use judging::events::{Event, Sequenced};
 use judging::ids::SubmissionId;
 use judging::submissions::Submission;
