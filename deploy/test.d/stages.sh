@@ -112,7 +112,10 @@ tests_integration() {
   run_tests
 }
 
-tests_toolchains() { run_tests; }
+tests_toolchains() {
+  testdata/generate
+  run_tests
+}
 
 tests_languages() { run_tests; }
 
@@ -123,6 +126,11 @@ tests_backends() {
 
 # The microVM backend, on the images that deploy/microvm/build creates.
 tests_microvm() {
+  as_root deploy/microvm/build
+  run_tests
+}
+
+tests_microvm-servers() {
   testdata/generate
   as_root deploy/microvm/build
   run_tests

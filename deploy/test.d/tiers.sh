@@ -7,7 +7,8 @@ declare -A TIERS=(
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints
     judging integration program page broker cluster"
   [shard-docker]="docker hostile"
-  [shard-qemu]="microvm cgroup-v2"
+  [shard-qemu-1]="microvm cgroup-v2"
+  [shard-qemu-2]="microvm-servers"
   [shard-toolchains]="toolchains"
   [shard-languages]="languages"
   [shard-builders]="builders backends"
@@ -15,9 +16,9 @@ declare -A TIERS=(
   [shard-jury]="jury-solutions"
   [shard-services]="services api benches doctests"
   [shard-matrix-1]="matrix-1 sensitivity"
-  [shard-matrix-2]="matrix-2"
+  [shard-matrix-2]="matrix-2 chaos"
   [shard-matrix-3]="matrix-3"
-  [shard-chaos]="chaos slow-failures"
+  [shard-matrix-4]="slow-failures"
   [shard-release]="upgrade install"
 )
 

@@ -19,7 +19,7 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
 CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos services upgrade"
-NEXTEST="$CLUSTERS judging integration program microvm docker toolchains languages backends builders importers jury-solutions"
+NEXTEST="$CLUSTERS judging integration program microvm microvm-servers docker toolchains languages backends builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
   [root]="$NEXTEST hostile page api packages benches broker cgroup-v2 install"
@@ -35,8 +35,8 @@ declare -A NEEDED_BY=(
   [browser]=page
   [builders]=builders
   [services]=services
-  [images]="microvm docker hostile install"
-  [qemu]="microvm cgroup-v2 install"
+  [images]="microvm microvm-servers docker hostile install"
+  [qemu]="microvm microvm-servers cgroup-v2 install"
   [docker]="docker hostile install"
   [broker]="$CLUSTERS broker benches"
 )
