@@ -25,7 +25,7 @@ const SOURCES: &[&str] = &[
     "actors/src/admission/shedding.rs",
     "actors/src/admission/token_bucket.rs",
     "actors/src/breaker.rs",
-    "actors/src/janitor.rs",
+    "store/src/retention_policy.rs",
 ];
 
 /// The marker before each table, such as `<!-- keys: http -->`.

@@ -49,7 +49,7 @@ impl Default for Options {
 pub struct Converted {
     /// The format that the problem had.
     pub format: SourceFormat,
-    /// What must be run before [`finish`].
+    /// What must be run before [`crate::finish`].
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,

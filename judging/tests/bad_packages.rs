@@ -200,7 +200,8 @@ fn each_is_refused_with_the_file_and_the_rule() {
 #[test]
 fn every_package_is_in_a_table() {
     let judged =
-        fs::read_to_string(bad_packages().join("../../tests/program/bad_packages.rs")).unwrap();
+        fs::read_to_string(bad_packages().join("../../tests/program/problems/bad_packages.rs"))
+            .unwrap();
     for entry in fs::read_dir(bad_packages()).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         let here = REFUSED.iter().any(|(known, ..)| *known == name);

@@ -1,4 +1,4 @@
-//! Compaction of a store that is in use. `tests/program/data/growth.rs` has the crashes.
+//! Compaction of a store that is in use. The tests of the whole program have the crashes.
 
 use std::cell::Cell;
 

@@ -59,7 +59,7 @@ fn run_script(name: &str, teams: usize, problems: usize, count: usize) -> Value 
     let seed = std::env::var("BOARD_SEED").unwrap_or_else(|_| "1".to_owned());
     eprintln!("BOARD_SEED={seed}");
     let (_dir, server) = start(teams, problems, &Value::Null);
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program/scoreboards");
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program/contests/scoreboards");
     let output = Command::new("node")
         .args(["--experimental-websocket", "--no-warnings"])
         .arg(scripts.join(name))

@@ -59,7 +59,7 @@ export async function judged(id) {
 /**
  * Waits until a client's standings equal those from HTTP with no submission pending. `seq` may
  * differ, because it also counts events that change no row.
- * @param {import("../../../deploy/examples/scoreboard_client.mjs").BoardTopic} topic
+ * @param {import("../../../../deploy/examples/scoreboard_client.mjs").BoardTopic} topic
  * @param {() => object | undefined} standings
  */
 export async function equalsHttp(topic, standings) {

@@ -4,10 +4,10 @@
 //
 //   node drops.mjs SEED TEAMS PROBLEMS ROUNDS
 import assert from "node:assert/strict";
-import { GavelFeed } from "../../../deploy/examples/scoreboard_client.mjs";
+import { GavelFeed } from "../../../../deploy/examples/scoreboard_client.mjs";
 import { connect, equalsHttp, judged, seeded, submit, until } from "./contest.mjs";
 
-/** @typedef {import("../../../deploy/examples/scoreboard_client.mjs").BoardTopic} BoardTopic */
+/** @typedef {import("../../../../deploy/examples/scoreboard_client.mjs").BoardTopic} BoardTopic */
 
 const [seed, teams, problems, rounds] = process.argv.slice(2).map(Number);
 const DROP_SHARE = 0.12;

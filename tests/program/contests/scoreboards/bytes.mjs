@@ -3,7 +3,7 @@
 //
 //   node bytes.mjs SEED TEAMS PROBLEMS SUBMISSIONS
 import assert from "node:assert/strict";
-import { GavelFeed } from "../../../deploy/examples/scoreboard_client.mjs";
+import { GavelFeed } from "../../../../deploy/examples/scoreboard_client.mjs";
 import { connect, equalsHttp, judged, seeded, submit } from "./contest.mjs";
 
 const [seed, teams, problems, submissions] = process.argv.slice(2).map(Number);
