@@ -223,9 +223,11 @@ fn the_manual_names_files_that_exist() {
         .filter_map(|path| Some(path.split_once('/')?.0))
         .collect();
     let is_there = |path: &str| {
-        let from_the_root = path
-            .split_once('/')
-            .is_some_and(|(first, _)| top.contains(first));
+        // Data directories and backups have `store` and `contests` too.
+        let from_the_root = path.split_once('/').is_some_and(|(first, rest)| {
+            top.contains(first)
+                && (rest.starts_with("src") || !["store", "contests"].contains(&first))
+        });
         if from_the_root && root().join(path).exists() {
             return true;
         }

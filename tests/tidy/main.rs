@@ -217,7 +217,7 @@ fn no_word_needs_a_legend() {
     let vague = ["keeper", "stub", "lane", "undertaker"];
     no_line("the field's words", |source, line| {
         // In tasks of CMS and TPS, a stub is a file of that name.
-        let mut importers = ["formats/cms", "formats/tps", "formats/olympiad"].iter();
+        let mut importers = ["formats/src/cms", "formats/src/tps", "formats/src/olympiad"].iter();
         let has_stubs = importers.any(|path| source.path.contains(path));
         let words = line.split(|letter: char| !letter.is_alphabetic());
         let mut words = words.filter(|word| !(has_stubs && word.starts_with("stub")));
