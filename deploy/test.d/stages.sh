@@ -179,6 +179,8 @@ tests_program() {
   run_tests --test-threads $(($(nproc) + 1))
 }
 
+tests_services() { run_tests; }
+
 tests_builders() { run_tests; }
 
 tests_importers() { run_tests; }
@@ -215,7 +217,7 @@ tests_matrix-1() { run_cluster_tests; }
 tests_matrix-2() { run_cluster_tests; }
 tests_matrix-3() { run_cluster_tests; }
 tests_slow-failures() { run_cluster_tests; }
-tests_services() { run_cluster_tests; }
+tests_cluster-s3() { run_cluster_tests; }
 
 # Members, broker nodes and connections fail at random moments while clients submit. Nothing may be
 # lost or judged twice. By default one seed runs for two minutes on the newest RabbitMQ.

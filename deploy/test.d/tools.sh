@@ -18,8 +18,8 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
   pypy3 python3numpy pytest ruby rust sqlite typescript)
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
-CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos services upgrade"
-NEXTEST="$CLUSTERS judging integration program microvm microvm-servers docker toolchains languages backends builders importers jury-solutions"
+CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
+NEXTEST="$CLUSTERS judging integration program services microvm microvm-servers docker toolchains languages backends builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
   [root]="$NEXTEST hostile page api packages benches broker cgroup-v2 install"
@@ -34,7 +34,7 @@ declare -A NEEDED_BY=(
   [web]="page-lints page api program broker install"
   [browser]=page
   [builders]=builders
-  [services]=services
+  [services]="services cluster-s3"
   [images]="microvm microvm-servers docker hostile install"
   [qemu]="microvm microvm-servers cgroup-v2 install"
   [docker]="docker hostile install"

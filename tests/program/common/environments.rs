@@ -11,6 +11,7 @@ use super::server::GAVEL;
 /// Runs `gavel env LINE` in `dir`. Returns its standard output, or its standard error if it fails.
 pub(crate) fn env(dir: &Path, data: &Path, line: &str) -> Result<String, String> {
     let mut command = Command::new(GAVEL);
+    super::process::remove_gavel_variables(&mut command);
     command.arg("env").args(line.split(' '));
     let done = command
         .arg("--data")

@@ -23,11 +23,15 @@ pub(crate) fn command(program: &Path, role: &str, data: &Path) -> Command {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", "umask 077; exec \"$0\" \"$@\""]);
     command.arg(program).args([role, "--data"]).arg(data);
-    // The program rejects the tests' own variables, and a developer's settings must not apply.
+    remove_gavel_variables(&mut command);
+    command
+}
+
+/// The program rejects the tests' own variables, and a developer's settings must not apply.
+pub(crate) fn remove_gavel_variables(command: &mut Command) {
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("GAVEL_")) {
         command.env_remove(name);
     }
-    command
 }
 
 pub(crate) fn did_not_start<T>((status, log): StartFailure) -> T {

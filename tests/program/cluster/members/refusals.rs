@@ -110,7 +110,7 @@ fn settings(fixture: &Fixture) -> Vec<(String, String)> {
     vec![
         ("GAVEL_HTTP_MAX_SOURCE".into(), "64KiB".into()),
         ("GAVEL_LANGUAGES_DIR".into(), languages),
-        ("GAVEL_LANGUAGES_ONLY".into(), String::new()),
+        ("GAVEL_LANGUAGES_ONLY".into(), "absent,bash,python3".into()),
     ]
 }
 
