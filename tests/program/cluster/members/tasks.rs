@@ -15,14 +15,18 @@ use crate::common::workspaces::{TerminalClient, make};
 fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
     let (fixture, receiver) = (Fixture::new(), Receiver::with(OK));
     let _host = fixture.judgehost("j1");
-    // This client wins the election, and never reads the stream.
-    let client = fixture.wire();
-    let _leader = client.occupy(&fixture.topology.leader());
-    let gateway = fixture.start(
+    let mut gateway = fixture.start(
         fixture
             .member("gateway", "g1")
             .set("webhooks.allow=127.0.0.1"),
     );
+    gateway.ready();
+    gateway.logs("leads", WAIT_TIMEOUT);
+    // This client wins the next election, and never reads the stream.
+    let client = fixture.wire();
+    let _leader = client.occupy(&fixture.topology.leader());
+    gateway.kill();
+    gateway.start_again();
     gateway.ready();
     let webhook = json!({"url": receiver.url()});
     assert_eq!(
