@@ -5,7 +5,7 @@ RUST_NEEDED=1.95
 # Maximum time to wait for another apt process, such as a parallel script or the daily update.
 APT_LOCK_TIMEOUT_S=600
 # What building Gavel and judging C, C++ and Python need. Sandboxes see only the system's programs.
-BASE_PACKAGES=(cc=gcc /usr/include/stdlib.h=libc6-dev /usr/bin/g++=g++ /usr/bin/python3=python3)
+BASE_PACKAGES=(cc=gcc /usr/include/stdlib.h=libc6-dev '/usr/bin/g++=g++' /usr/bin/python3=python3)
 
 # deploy/run and deploy/test build alike, so that the second one reuses what the first has compiled.
 CARGO_FLAGS=(--locked --no-default-features --features gavel/development)
