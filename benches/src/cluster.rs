@@ -11,6 +11,7 @@ mod judgehosts;
 mod latency;
 mod noop_host;
 mod producer;
+mod reads;
 mod replay;
 mod throughput;
 mod urgency;
@@ -20,7 +21,14 @@ use anyhow::bail;
 use super::figures::Output;
 use fixture::Fixture;
 
-const PARTS: [&str; 5] = ["latency", "throughput", "urgency", "judgehosts", "replay"];
+const PARTS: [&str; 6] = [
+    "latency",
+    "throughput",
+    "reads",
+    "urgency",
+    "judgehosts",
+    "replay",
+];
 
 /// Runs the parts in sequence on the broker that `output` names.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
@@ -51,6 +59,7 @@ async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
         match part {
             "latency" => latency::measure(fixture, output).await?,
             "throughput" => throughput::measure(fixture, output).await?,
+            "reads" => reads::measure(output).await?,
             "urgency" => urgency::measure(fixture, output).await?,
             "judgehosts" => judgehosts::measure(fixture, output).await?,
             _ => replay::measure(fixture, output).await?,

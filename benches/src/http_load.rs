@@ -180,7 +180,12 @@ fn parse(bytes: &[u8]) -> anyhow::Result<Option<(u16, Vec<u8>)>> {
 
 /// Builds a GET.
 pub(super) fn get(path: &str) -> Vec<u8> {
-    format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").into_bytes()
+    get_with(path, "")
+}
+
+/// Builds a GET with extra header lines.
+pub(super) fn get_with(path: &str, lines: &str) -> Vec<u8> {
+    format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{lines}\r\n").into_bytes()
 }
 
 /// Runs clients to completion on the current thread.

@@ -360,10 +360,11 @@ PYTHON
 # The three ways to install, each in a clean system.
 check_install() { as_root deploy/install-check; }
 
-# The first release, built from history, in one cluster with the current version.
+# The first and the previous release, built from history, each in one cluster with the current version.
 tests_upgrade() {
   GAVEL_TEST_RELEASED=$(deploy/released)
-  export GAVEL_TEST_RELEASED
+  GAVEL_TEST_PREVIOUS=$(deploy/released 0e0a293)
+  export GAVEL_TEST_RELEASED GAVEL_TEST_PREVIOUS
   run_cluster_tests
 }
 

@@ -15,8 +15,8 @@ pub(crate) struct Args {
     /// Runs for a tenth of the usual time; the results are only approximate
     #[arg(long)]
     quick: bool,
-    /// Runs one part: latency, throughput, urgency, judgehosts or replay for `cluster`; a language
-    /// for `first`; a case for `warm`; the number of submissions for `growth`
+    /// Runs one part: latency, throughput, reads, urgency, judgehosts or replay for `cluster`; a
+    /// language for `first`; a case for `warm`; the number of submissions for `growth`
     #[arg(long)]
     part: Option<String>,
     /// The broker for `cluster`: amqp://user:password@host:5672/

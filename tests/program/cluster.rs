@@ -8,4 +8,6 @@
 mod broker;
 mod chaos;
 mod fixture;
+mod guides;
+mod linearizability;
 mod members;

@@ -75,7 +75,7 @@ impl Fixture {
     /// Starts a gateway process that serves HTTP on a free port.
     pub(super) async fn gateway(&self, name: &str) -> anyhow::Result<Server> {
         let problems = self.dir.path().join("problems");
-        let (data, url) = (self.dir(name)?, self.url.clone());
+        let (data, url) = (self.dir(&format!("{name}/data"))?, self.url.clone());
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {

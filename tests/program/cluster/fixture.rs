@@ -7,8 +7,10 @@
 
 pub(crate) mod broker;
 pub(crate) mod client;
+pub(crate) mod clock;
 pub(crate) mod load;
 pub(crate) mod member;
+pub(crate) mod proxy;
 pub(crate) mod replica;
 pub(crate) mod rows;
 pub(crate) mod wire;

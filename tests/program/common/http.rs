@@ -54,9 +54,14 @@ pub(crate) struct Client {
 impl Client {
     /// Talks to the server at `base`.
     pub(crate) fn new(base: &str) -> Self {
+        Self::with_timeout(base, Duration::from_secs(30))
+    }
+
+    /// The same, with this timeout for each request.
+    pub(crate) fn with_timeout(base: &str, timeout: Duration) -> Self {
         let agent = ureq::Agent::config_builder()
             .http_status_as_error(false)
-            .timeout_global(Some(Duration::from_secs(30)))
+            .timeout_global(Some(timeout))
             .proxy(None)
             .build()
             .new_agent();
@@ -96,6 +101,33 @@ impl Client {
         .ok()
     }
 
+    /// Like [`ask`], but returns an error if there is no response.
+    pub(crate) fn ask(
+        &self,
+        line: &str,
+        headers: &[(&str, &str)],
+        body: &Value,
+    ) -> Result<Response, ureq::Error> {
+        let Self { agent, base } = self;
+        let (method, path) = line.split_once(' ').unwrap();
+        let mut request = ureq::http::Request::builder()
+            .method(method)
+            .uri(format!("{base}{path}"));
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        let response = match body {
+            Value::Null => agent.run(request.body(()).unwrap()),
+            body => agent.run(
+                request
+                    .header("content-type", "application/json")
+                    .body(body.to_string())
+                    .unwrap(),
+            ),
+        };
+        answer(response)
+    }
+
     fn send(
         &self,
         path: &str,
@@ -116,24 +148,7 @@ impl Client {
 
 /// Sends a request such as `GET /healthz`, with a JSON body unless `body` is null.
 pub(crate) fn ask(base: &str, line: &str, headers: &[(&str, &str)], body: &Value) -> Response {
-    let (method, path) = line.split_once(' ').unwrap();
-    let mut request = ureq::http::Request::builder()
-        .method(method)
-        .uri(format!("{base}{path}"));
-    for (name, value) in headers {
-        request = request.header(*name, *value);
-    }
-    let agent = Client::new(base).agent;
-    let response = match body {
-        Value::Null => agent.run(request.body(()).unwrap()),
-        body => agent.run(
-            request
-                .header("content-type", "application/json")
-                .body(body.to_string())
-                .unwrap(),
-        ),
-    };
-    answer(response).unwrap()
+    Client::new(base).ask(line, headers, body).unwrap()
 }
 
 /// Deletes `path`.

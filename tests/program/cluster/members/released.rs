@@ -1,4 +1,6 @@
-//! Compatibility with the first released version, which `deploy/test upgrade` builds.
+//! Compatibility with released versions, which `deploy/test upgrade` builds.
+
+mod previous;
 
 use serde_json::json;
 
