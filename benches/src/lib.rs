@@ -1,5 +1,5 @@
 //! The benchmarks of `gavel bench`. Each measures Gavel and a baseline alternately in the same run.
-//! There is one file per benchmark. `command.rs` lists them, and docs/reference/benchmarks.md
+//! There is one file per benchmark. `command.rs` lists them, and docs/internals/benchmarks.md
 //! describes each baseline.
 //!
 //! [`run`] is called by `gavel` itself, and the measured servers are child processes of the same

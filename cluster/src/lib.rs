@@ -1,8 +1,8 @@
 //! Runs the judge on several machines. Events go through a RabbitMQ stream, jobs through quorum
 //! queues, and packages over HTTP.
 //!
-//! docs/guides/cluster.md lists the guarantees, and docs/internals/cluster.md explains how they are
-//! kept. This crate neither judges nor interprets verdicts.
+//! docs/operate/cluster.md lists the guarantees, and docs/internals/cluster.md explains how they
+//! are kept. This crate neither judges nor interprets verdicts.
 
 #![forbid(unsafe_code)]
 

@@ -250,7 +250,7 @@ fn environment_layers(
 }
 
 /// `http.max_sessions` is set by `GAVEL_HTTP_MAX_SESSIONS`.
-pub(crate) fn variable_of(key: &str) -> String {
+pub fn variable_of(key: &str) -> String {
     format!("GAVEL_{}", key.replace('.', "_").to_ascii_uppercase())
 }
 

@@ -15,8 +15,6 @@ pub mod judge0;
 pub mod layers;
 mod lines;
 pub mod machine;
-#[cfg(test)]
-mod manual;
 pub mod model;
 pub mod object_store;
 mod places;

@@ -131,7 +131,7 @@ pub struct Http {
     pub max_connections: usize,
     /// Maximum request body size, except for package uploads.
     pub max_body: Size,
-    /// [Memory shared by concurrent request bodies](rate-limits.md#request-memory).
+    /// [Memory shared by concurrent request bodies](../operate/production.md#request-memory).
     pub body_budget: Size,
     /// Maximum size of an uploaded problem package archive.
     pub max_package: Size,
@@ -150,7 +150,7 @@ pub struct Http {
     pub allowed_origins: Vec<String>,
     /// URL at which browsers reach this server, such as `https://judge.example.org`.
     pub public_url: String,
-    /// Directory with a build of the [web UI](../guides/web-ui.md#build-the-web-ui). Empty: use the
+    /// Directory with a build of the [web UI](../start/install.md#cargo-install). Empty: use the
     /// embedded build.
     pub page: PathBuf,
     /// Same as `access.public_problems`.

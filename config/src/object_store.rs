@@ -13,7 +13,7 @@ use super::units::Span;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ObjectStore {
-    /// URL of the [object store](../guides/object-storage.md) without a bucket, such as
+    /// URL of the [object store](../operate/storage.md#connect) without a bucket, such as
     /// `https://s3.example.org`. Empty: use local files only.
     pub endpoint: String,
     /// Region for which requests are signed.

@@ -50,14 +50,14 @@ pub struct Workspaces {
     /// `PATH`.
     #[serde(deserialize_with = "one_or_many")]
     pub tools: Vec<PathBuf>,
-    /// [Package registries and mirrors](#package-registries) that builds may use, such as `all` or
-    /// `npm=URL`. Empty: none.
+    /// [Package registries and mirrors](../workspaces/workspaces.md#package-registries) that builds
+    /// may use, such as `all` or `npm=URL`. Empty: none.
     #[serde(deserialize_with = "one_or_many")]
     pub registries: Vec<String>,
     /// Non-public hosts that profiles may allow: hostnames, addresses and networks.
     #[serde(deserialize_with = "one_or_many")]
     pub allow: Vec<String>,
-    /// [Secrets that profiles can use but not read](#secrets).
+    /// [Secrets that profiles can use but not read](../workspaces/workspaces.md#secrets).
     pub secrets: Vec<Secret>,
     /// Docker socket, for profiles with an image. Empty: `DOCKER_HOST` or the default socket.
     pub docker: String,

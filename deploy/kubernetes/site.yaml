@@ -17,7 +17,7 @@ kind: Ingress
 metadata:
   name: gavel
   namespace: gavel
-  # For another controller, see the requirements in docs/guides/reverse-proxy.md.
+  # For another controller, see the requirements in docs/operate/production.md.
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 1024m
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"

@@ -1,5 +1,5 @@
 # Prometheus rules for Gavel. They expect all servers of one installation in the job "gavel".
-# docs/guides/monitoring.md says what to do about each alert.
+# docs/operate/monitoring.md says what to do about each alert.
 groups:
   - name: gavel
     rules:

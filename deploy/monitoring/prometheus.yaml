@@ -1,4 +1,4 @@
-# A Prometheus configuration for one Gavel server. See docs/guides/monitoring.md.
+# A Prometheus configuration for one Gavel server. See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 30s

@@ -328,7 +328,7 @@ tests_cgroup-v2() {
 
 # Runs each benchmark briefly in a debug build and checks the format of its output. The longest ones
 # need --full. Real figures need a quiet machine and an optimised build
-# (docs/reference/benchmarks.md).
+# (docs/internals/benchmarks.md).
 check_benches() {
   local testlib=""
   local broker='' name

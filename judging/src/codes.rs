@@ -17,8 +17,8 @@ macro_rules! codes {
             $(#[doc = $description] $variant,)+
         }
 
-        /// The rows, in the order of the variants.
-        const ROWS: &[(&str, u16, &str)] = &[$(($name, $status, $description),)+];
+        /// The name, status and description of each code, in the order of the variants.
+        pub const ROWS: &[(&str, u16, &str)] = &[$(($name, $status, $description),)+];
     };
 }
 
@@ -139,16 +139,6 @@ mod tests {
         let mut seen = HashSet::new();
         for (name, ..) in ROWS {
             assert!(seen.insert(name), "{name} has two rows");
-        }
-    }
-
-    #[test]
-    fn manual_lists_every_code_with_its_status() {
-        let manual = include_str!("../../docs/reference/http-api.md");
-        for (name, status, _) in ROWS {
-            let (start, span) = (format!("| {status} |"), format!("`{name}`"));
-            let lists = |line: &str| line.starts_with(&start) && line.contains(&span);
-            assert!(manual.lines().any(lists), "{status} {name} is not listed");
         }
     }
 }

@@ -1,5 +1,8 @@
-//! `gavel manual`: generates man pages, shell completions and the OpenAPI document, for packagers
-//! and manual installations. The command is hidden because only its output is a public interface.
+//! `gavel manual`: generates man pages, shell completions, the reference of commands and the
+//! OpenAPI document, for packagers and manual installations. The command is hidden because only its
+//! output is a public interface.
+
+mod markdown;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -27,6 +30,7 @@ pub(crate) struct Args {
 /// # Errors
 /// When a file cannot be written.
 pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<ExitCode> {
+    let commands = markdown::render(command.clone());
     let pages = args.directory.join("man/man1");
     make(&pages)?;
     clap_mangen::generate_to(command.clone(), &pages)
@@ -40,6 +44,8 @@ pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<Exi
     }
     let described = args.directory.join("doc/gavel");
     make(&described)?;
+    fs::write(described.join("commands.md"), commands)
+        .context("failed to write the reference of commands")?;
     fs::write(
         described.join("openapi.json"),
         gavel_api::openapi::whole().to_string(),

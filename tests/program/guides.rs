@@ -23,6 +23,8 @@ const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 pub(crate) const LANGUAGES: &str = "python3,bash";
 /// Printed after each `sh` block, to split the output by block.
 const END_OF_BLOCK: &str = "=== end of block ===";
+/// The blocks after this line of a page are not run.
+const END_OF_STEPS: &str = "<!-- end of the tested steps -->";
 /// Ends a guide that hangs.
 const TIMEOUT: &str = "120s";
 
@@ -44,7 +46,8 @@ pub(crate) struct Site {
 
 /// Returns the language and the text of each code block.
 fn blocks(guide: &str) -> Vec<(String, String)> {
-    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs/guides").join(guide)).unwrap();
+    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs").join(guide)).unwrap();
+    let page = page.split(END_OF_STEPS).next().unwrap();
     let blocks = page.split("\n```").skip(1).step_by(2);
     let blocks = blocks.map(|block| block.split_once('\n').unwrap());
     blocks
@@ -170,19 +173,19 @@ impl Site {
     }
 
     pub(crate) fn follow_platform_guide(&self) {
-        let output = self.follow("integrate-a-platform.md");
+        let output = self.follow("integrate/platform.md");
         assert!(output.contains("verified submission.finished"), "{output}");
     }
 
     pub(crate) fn follow_contest_guide(&self) {
-        self.follow("run-a-contest.md");
+        self.follow("contests/run.md");
         let slips = fs::read_to_string(self.dir.path().join("passwords.html")).unwrap();
         assert!(slips.contains("Otters") && slips.contains("Newts"));
     }
 
     pub(crate) fn follow_jury_guide(&self) {
         crate::common::packages::sum(self.dir.path());
-        let output = self.follow_with("jury.md", include_str!("guides/jury.sh"));
+        let output = self.follow_with("contests/jury.md", include_str!("guides/jury.sh"));
         for expected in [
             "--- difference in line 1",
             "secret/02 ... AC",
@@ -197,7 +200,7 @@ impl Site {
     }
 
     pub(crate) fn follow_scoreboard_guide(&self) {
-        let guide = "live-scoreboard.md";
+        let guide = "integrate/live-scoreboard.md";
         let (_, client) = blocks(guide).into_iter().find(|it| it.0 == "js").unwrap();
         fs::write(self.dir.path().join("board.mjs"), self.addressed(&client)).unwrap();
         let output = self.follow_with(guide, include_str!("guides/scoreboard.sh"));
@@ -216,7 +219,7 @@ fn has_parts(line: &str, pattern: &str) -> bool {
 fn the_guide_to_creating_a_problem_works() {
     let (site, server) = start(Options::default());
     let operator = Caller::of(&admin(&server.data(), "init"));
-    site.follow("create-a-problem.md");
+    site.follow("problems/create.md");
     let list = operator.get(server.url(), "submissions?problem=profit");
     assert_eq!(list.json()["submissions"][0]["verdict"], "AC", "{list:?}");
 }
@@ -263,7 +266,7 @@ fn the_commands_for_troubleshooting_work() {
     let cancelled = operator.send(server.url(), &cancel, &Value::Null);
     assert_eq!(cancelled.status, 200, "{cancelled:?}");
     operator.follow(server.url(), &sleeping);
-    site.follow("troubleshooting.md");
+    site.follow("start/troubleshooting.md");
 }
 
 #[test]
@@ -279,5 +282,5 @@ fn the_guide_to_environments_works() {
         timeout: "580s",
         ..Site::new(server.url(), &server.data())
     };
-    site.follow("environments.md");
+    site.follow("operate/environments.md");
 }

@@ -142,7 +142,8 @@ fn anchors_have_the_form_that_github_gives_them() {
 #[test]
 fn prose_is_wrapped_at_100_columns() {
     let mut breaches = Vec::new();
-    for (path, text) in manual() {
+    let is_written = |path: &str| !path.starts_with("docs/reference/");
+    for (path, text) in manual().into_iter().filter(|it| is_written(&it.0)) {
         let wide = prose(&text).filter(|(_, line)| {
             let can_be_wrapped = !line.starts_with('|') && line.trim().contains(' ');
             can_be_wrapped && line.chars().count() > 100
@@ -156,13 +157,13 @@ fn prose_is_wrapped_at_100_columns() {
 fn common_search_terms_lead_to_a_heading() {
     let pages = manual();
     for (term, page) in [
-        ("api-key", "reference/authentication"),
-        ("cors", "reference/http-api"),
-        ("jwt", "reference/authentication"),
-        ("timeout", "reference/http-api"),
-        ("rate-limit", "reference/rate-limits"),
-        ("reverse-proxy", "guides/access"),
-        ("backup", "guides/backups"),
+        ("api-key", "operate/access"),
+        ("cors", "integrate/http"),
+        ("jwt", "operate/access"),
+        ("timeout", "integrate/http"),
+        ("rate-limit", "integrate/http"),
+        ("reverse-proxy", "operate/production"),
+        ("backup", "operate/backups"),
     ] {
         let headings = anchors(&pages[&format!("docs/{page}.md")]);
         assert!(
@@ -281,7 +282,7 @@ fn pages_that_the_code_names_exist() {
 
 #[test]
 fn the_manual_names_every_bundled_package_and_no_other() {
-    const PAGE: &str = "docs/reference/problem-packages.md";
+    const PAGE: &str = "testdata/README.md";
     let text = fs::read_to_string(root().join(PAGE)).expect("the page on packages is there");
     let table = text
         .split("\n## ")

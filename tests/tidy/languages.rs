@@ -1,19 +1,29 @@
 //! The lists of languages that people and scripts read agree with the definitions.
 
 use std::fs;
+use std::sync::Arc;
 
 use sandboxes::languages::{Catalogue, Language};
 
 use super::tree::root;
 
-/// The table of the manual, made from the definitions.
-fn table() -> String {
-    let mut table = "| id | language | files | on Debian |\n|---|---|---|---|\n".to_owned();
-    for language in Catalogue::load()
-        .expect("the definitions are read by every build")
-        .languages()
-        .filter(|language| !language.runs_tests())
-    {
+/// Generates the tables of the reference.
+pub(super) fn sections() -> String {
+    let catalogue = Catalogue::load().expect("the definitions are read by every build");
+    let of_kind = |runs_tests: bool| {
+        table(
+            catalogue
+                .languages()
+                .filter(|it| it.runs_tests() == runs_tests),
+        )
+    };
+    let (languages, frameworks) = (of_kind(false), of_kind(true));
+    format!("\n## Programming languages\n\n{languages}\n## Test frameworks\n\n{frameworks}")
+}
+
+fn table<'a>(languages: impl Iterator<Item = &'a Arc<Language>>) -> String {
+    let mut table = "| Id | Name | Files | Debian packages |\n|---|---|---|---|\n".to_owned();
+    for language in languages {
         let dotted = |extension: &String| format!("`.{extension}`");
         let own = language.extensions.iter().map(dotted);
         let shared = language.shared_extensions.iter();
@@ -34,20 +44,10 @@ fn debian(language: &Language) -> String {
     let elsewhere = language.packages.elsewhere.as_ref();
     let is_optional = elsewhere.is_some_and(|it| it.starts_with("optional"));
     match language.packages.debian.first() {
-        Some(package) => format!("`{package}`"),
+        Some(_) => format!("`{}`", language.packages.debian.join("`, `")),
         None if is_optional => "optional".to_owned(),
         None => "not packaged".to_owned(),
     }
-}
-
-#[test]
-fn the_manual_lists_every_language() {
-    let page = fs::read_to_string(root().join("docs/reference/languages.md")).unwrap();
-    let table = table();
-    assert!(
-        page.contains(&table),
-        "docs/reference/languages.md needs this table of languages:\n{table}"
-    );
 }
 
 /// `deploy/languages` reads the definitions line by line.

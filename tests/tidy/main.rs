@@ -7,6 +7,7 @@ mod documents;
 mod languages;
 mod layers;
 mod metrics;
+mod reference;
 mod retries;
 mod test_script;
 mod tree;

@@ -7,7 +7,6 @@ use std::fs;
 use super::tree::{root, shipped, sources};
 
 const CATALOGUE: &str = "api/src/metrics/catalogue.txt";
-const REFERENCE: &str = "docs/reference/metrics.md";
 
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).expect(path)
@@ -45,10 +44,9 @@ fn the_catalogue_has_exactly_the_metrics_of_the_code() {
     super::report(CATALOGUE, &breaches);
 }
 
-#[test]
-fn the_reference_is_generated_from_the_catalogue() {
-    let page = read(REFERENCE);
-    let mut fresh = page.split("\n## ").next().unwrap_or_default().to_owned();
+/// Generates the tables of the reference.
+pub(super) fn sections() -> String {
+    let mut fresh = String::new();
     for line in read(CATALOGUE).lines() {
         if let Some(heading) = line.strip_prefix("# ") {
             fresh += &format!("\n## {heading}\n\n| Metric | Type | Labels | Meaning |\n");
@@ -58,20 +56,14 @@ fn the_reference_is_generated_from_the_catalogue() {
             fresh += &format!("| `{name}` | {kind} | {labels} | {help} |\n");
         }
     }
-    if std::env::var_os("WRITE_MANUAL").is_some() {
-        fs::write(root().join(REFERENCE), &fresh).expect(REFERENCE);
-    }
-    assert!(
-        read(REFERENCE) == fresh,
-        "{REFERENCE} is out of date; run `WRITE_MANUAL=1 cargo test --workspace --test tidy metrics::`"
-    );
+    fresh
 }
 
 #[test]
 fn every_alert_is_tested_and_documented() {
     let rules = read("deploy/monitoring/alerts.yaml");
     let tests = read("deploy/monitoring/alerts.test.yaml");
-    let guide = read("docs/guides/monitoring.md");
+    let guide = read("docs/operate/monitoring.md");
     let alerts = Vec::from_iter(
         rules
             .lines()

@@ -1,4 +1,4 @@
-/** Measures the web UI results in docs/reference/benchmarks.md. */
+/** Measures the web UI results in docs/internals/benchmarks.md. */
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "./fixtures";
 

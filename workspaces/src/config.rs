@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The name of the secret through which profiles reach `apps.model_url`.
 pub const MODEL_SECRET: &str = "app-model";
 
-/// The settings of a workspace host. `docs/guides/workspaces.md` explains the configuration keys.
+/// The settings of a workspace host. `docs/reference/configuration.md` lists the keys.
 #[derive(Clone)]
 pub struct HostConfig {
     /// The host's name, unique in its cluster.

@@ -1,5 +1,5 @@
 //! Profiles are templates for workspaces, one TOML file each. Their keys are documented in
-//! `docs/guides/workspaces.md#profiles`.
+//! `docs/workspaces/workspaces.md#profiles`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! A deterministic simulation of the cluster in one process: gateways, judgehosts, clients and a
 //! modelled broker, with seeded faults. Every step is checked against the rules in
-//! docs/guides/cluster.md (`check.rs`, `rest.rs`). Decisions are made by the same code as in real
+//! docs/operate/cluster.md (`check.rs`, `rest.rs`). Decisions are made by the same code as in real
 //! processes.
 //!
 //! `GAVEL_SIMULATION_SEED=n` replays one seed, and `GAVEL_SIMULATION_SEEDS=n` runs `n` seeds.

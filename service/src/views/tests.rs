@@ -67,7 +67,7 @@ fn each_field_has_a_line_and_each_line_a_field() {
 /// The manual lists a field for all of its subfields, unless another row overrides that.
 #[test]
 fn the_manual_has_the_table() {
-    let manual = include_str!("../../../docs/reference/http-api.md");
+    let manual = include_str!("../../../docs/integrate/http.md");
     for (audience, name) in Audience::ALL
         .into_iter()
         .zip(["public", "owner", "staff", "jury"])
@@ -81,10 +81,7 @@ fn the_manual_has_the_table() {
             .filter(|(path, first)| *first == audience && !is_implied(path));
         let own: Vec<_> = own.map(|(path, _)| format!("`{path}`")).collect();
         let row = format!("| {name} | {} |", own.join(", "));
-        assert!(
-            manual.contains(&row),
-            "docs/reference/http-api.md lacks\n{row}"
-        );
+        assert!(manual.contains(&row), "docs/integrate/http.md lacks\n{row}");
     }
 }
 

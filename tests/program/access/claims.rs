@@ -136,7 +136,9 @@ fn the_configurations_of_the_guide_fit_their_providers_tokens() {
     let signers = tokens::issuer(dir.path());
     let keys = std::fs::read_to_string(dir.path().join("keys.json")).unwrap();
     let local = format!("jwks_url = '{}'", Receiver::with(response(&keys)).url());
-    let blocks = include_str!("../../../docs/guides/identity-providers.md").split("```");
+    let mut sections = include_str!("../../../docs/operate/access.md").split("\n## ");
+    let section = sections.find(|it| it.starts_with("Identity providers"));
+    let blocks = section.unwrap().split("```");
     let lines = blocks
         .filter_map(|it| it.strip_prefix("toml"))
         .flat_map(str::lines);

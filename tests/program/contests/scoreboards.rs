@@ -1,6 +1,6 @@
 //! Live scoreboards: resuming, ranges, pieces, compression and conditional requests.
 //!
-//! The scripts in `scoreboards/` drive the client of docs/guides/live-scoreboard.md. They need
+//! The scripts in `scoreboards/` drive the client of docs/integrate/live-scoreboard.md. They need
 //! Node.js 20.10 or later. `BOARD_SEED` varies their submissions and their dropped connections.
 
 mod http;
