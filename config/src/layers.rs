@@ -249,7 +249,7 @@ fn environment_layers(
     layers
 }
 
-/// `http.max_sessions` is set by `GAVEL_HTTP_MAX_SESSIONS`.
+/// `http.max_body` is set by `GAVEL_HTTP_MAX_BODY`.
 pub fn variable_of(key: &str) -> String {
     format!("GAVEL_{}", key.replace('.', "_").to_ascii_uppercase())
 }
