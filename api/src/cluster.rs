@@ -7,6 +7,7 @@
 //! blocks on a slow reader.
 
 mod builds;
+mod packages;
 mod snapshots;
 
 use std::io;
@@ -14,20 +15,19 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::body::{BoxBody, EitherBody, MessageBody, SizedStream};
+use actix_web::body::{BoxBody, EitherBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::middleware::{Next, from_fn};
 use actix_web::web::Bytes;
 use actix_web::{App, Error, HttpResponse, HttpServer, web};
-use actors::problems::{ProblemLibrary, UploadError};
+use actors::problems::ProblemLibrary;
 use cluster::stream_log::StreamLog;
 use cluster::transfer::builds::BuildQueue;
-use cluster::transfer::{PackageTar, Secret, wire};
+use cluster::transfer::{Secret, wire};
 use futures_util::Stream;
 use futures_util::stream::try_unfold;
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::ProblemPackage;
 use serde::Serialize;
 use store::Store;
 use tokio::sync::Semaphore;
@@ -115,12 +115,18 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         .route("/problems", web::get().to(problems))
         .route("/workspaces", web::get().to(super::tunnels::open))
         .route("/inventory", web::get().to(inventory))
-        .route("/packages/{hash}", web::get().to(package))
+        .route("/packages/{hash}", web::get().to(packages::package))
+        .route("/packages/{hash}/files", web::post().to(packages::files))
         .route("/artifacts/{hash}", web::get().to(artifact))
         .route("/builds", web::post().to(builds::claim))
         .route("/builds/{token}/files", web::get().to(builds::files))
         .route("/builds/{token}/report", web::post().to(builds::report))
         .route("/builds/{token}/tests", web::post().to(builds::tests))
+        .route("/trials", web::post().to(builds::claim_trial))
+        .route(
+            "/trials/{token}/report",
+            web::post().to(builds::report_trial),
+        )
         .route("/snapshot", web::get().to(snapshots::send))
         .default_service(web::to(nothing_here));
     app.service(routes).default_service(web::to(nothing_here));
@@ -172,46 +178,6 @@ async fn inventory(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiEr
     let inventory = state.problems.inventory().map_err(|_| absent())?;
     let inventory = Arc::clone(&inventory.borrow());
     Ok(HttpResponse::Ok().json(inventory.as_ref()))
-}
-
-/// Streams a package as a tar archive. Judgehosts verify it, because files in a configured
-/// directory can change at any time.
-async fn package(
-    state: web::Data<ClusterState>,
-    hash: web::Path<String>,
-) -> Result<HttpResponse, ApiError> {
-    let hash = parse(&hash)?;
-    let library = state.problems.clone();
-    let packed = web::block(move || pack(&library, hash)).await;
-    let (held, tar) = packed
-        .map_err(|error| ApiError::internal("pack a package", &error))??
-        .ok_or_else(absent)?;
-    let limits = state.problems.limits().get(hash);
-    let mut response = HttpResponse::Ok();
-    response.content_type("application/x-tar");
-    if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
-        response.insert_header((wire::TIME_LIMITS, limits));
-    }
-    let length = tar.length();
-    // Holding the package keeps its files even if this version is deleted during the transfer.
-    let pieces = pieces((held, tar), |(_, tar)| tar.next_piece());
-    Ok(response.body(SizedStream::new(length, pieces)))
-}
-
-type Packed = (Arc<ProblemPackage>, PackageTar);
-
-fn pack(library: &ProblemLibrary, hash: ContentHash) -> Result<Option<Packed>, ApiError> {
-    let package = match library.with_hash(hash) {
-        Ok(Some(package)) => package,
-        Ok(None) => return Ok(None),
-        Err(UploadError::Package(broken)) => {
-            return Err(ApiError::internal("read a package", &broken.message));
-        }
-        Err(error) => return Err(ApiError::internal("find a package", &error)),
-    };
-    let tar = PackageTar::of(&package.root, &package.leniency);
-    let tar = tar.map_err(|error| ApiError::internal("list a package", &error))?;
-    Ok(Some((package, tar)))
 }
 
 /// Returns an artifact. Source and output limits bound its size, so it is verified and sent from

@@ -319,7 +319,9 @@ async fn a_large_package_leaves_in_small_pieces() {
     let package = Arc::new(packages::load(&root).unwrap());
     fixture.state.problems.insert(Arc::clone(&package));
     let path = web::Path::from(package.hash.to_string());
-    let answer = super::package(fixture.state.clone(), path).await.unwrap();
+    let request = TestRequest::get().to_http_request();
+    let answer = super::packages::package(fixture.state.clone(), path, request);
+    let answer = answer.await.unwrap();
     let mut body = Box::pin(answer.into_body());
     let promised = body.as_ref().size();
     let (mut sent, mut largest) = (0, 0);

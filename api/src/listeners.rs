@@ -177,6 +177,9 @@ fn serve_packages(
     let store = system.replica().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
     state.builds = system.service().build_queue();
+    let (members, speak) = (&gateway.link.members, &gateway.link.speak);
+    let trials = &state.builds.trials;
+    trials.enable(Arc::clone(members), Arc::clone(speak));
     state.log = Some(gateway.log.clone());
     state.directory = Some(Arc::clone(system.service().directory()));
     let running = cluster::start(bound.listen()?, web::Data::new(state))?;

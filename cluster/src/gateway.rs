@@ -13,7 +13,7 @@ mod keeping_up;
 mod leader;
 mod live;
 mod members;
-mod package_records;
+pub(crate) mod package_records;
 mod reconciling;
 mod records;
 mod releasing;

@@ -5,22 +5,28 @@
 //! Every route requires the cluster secret. A cached package is either complete or absent, and is
 //! kept while it is pinned.
 
+mod assembly;
+mod bucket;
 pub mod builds;
 mod cache;
 mod client;
 mod config;
+mod download;
 mod entry;
 mod error;
 mod fetch;
 mod gateways;
+mod manifest;
 mod pack;
 mod secret;
 mod unpack;
 pub mod wire;
 
+pub use bucket::PackageBucket;
 pub use client::Transfer;
 pub use config::TransferConfig;
 pub use entry::PinnedPackage;
 pub use error::{Attempt, TransferError, Wanted};
+pub use manifest::{FileStream, ManifestStream};
 pub use pack::PackageTar;
 pub use secret::{Secret, SecretError};

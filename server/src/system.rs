@@ -176,7 +176,7 @@ impl System {
             .then(|| pools::backends(config, &catalogue, &launch));
         let backends = backends.transpose()?;
         let problems = problems(config, &launch)?;
-        let link = link(config, &launch, &clock, &supervision).await?;
+        let link = link(config, &launch, &clock, &supervision, problems.clone()).await?;
 
         let builder = SubsystemBuilder {
             config,
@@ -360,13 +360,14 @@ async fn link(
     launch: &Launch,
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
+    problems: ProblemLibrary,
 ) -> anyhow::Result<Option<Arc<ClusterLink>>> {
     if !config.amqp.is_on() {
         return Ok(None);
     }
     let role = launch.role.name();
     let clock = Arc::clone(clock);
-    let link = ClusterLink::open(config, role, name(config), clock, supervision).await?;
+    let link = ClusterLink::open(config, role, name(config), clock, supervision, problems).await?;
     Ok(Some(Arc::new(link)))
 }
 

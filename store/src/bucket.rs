@@ -11,9 +11,12 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use judging::ids::Timestamp;
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::path::Path;
-use object_store::{BackoffConfig, ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{
+    BackoffConfig, ClientOptions, ListResult, ObjectStore, ObjectStoreExt, RetryConfig,
+};
 use tokio::sync::oneshot;
 
 pub use streams::{ObjectReader, ObjectWriter};
@@ -176,7 +179,10 @@ impl Bucket {
     }
 
     /// Returns the content of each object, or `None` if it or the bucket does not exist.
-    pub(crate) fn get_all(&self, keys: Vec<String>) -> Result<Vec<Option<Vec<u8>>>, BucketError> {
+    ///
+    /// # Errors
+    /// [`BucketError`] if a request fails.
+    pub fn get_all(&self, keys: Vec<String>) -> Result<Vec<Option<Vec<u8>>>, BucketError> {
         self.each(keys, |client, key| async move {
             match client.get(&path(&key)?).await {
                 Ok(found) if found.meta.size > MAX_OBJECT_BYTES => Err(BucketError(format!(
@@ -219,14 +225,35 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if the listing is incomplete.
     pub fn names_in(&self, directory: &str) -> Result<Vec<String>, BucketError> {
-        let (client, directory) = (Arc::clone(&self.client), path(directory)?);
-        let listed =
-            self.wait(async move { Ok(client.list_with_delimiter(Some(&directory)).await?) })?;
-        let names = listed
-            .objects
-            .iter()
-            .filter_map(|it| it.location.filename());
+        let objects = self.objects_in(directory)?.into_iter();
+        Ok(objects.map(|(name, _)| name).collect())
+    }
+
+    /// Like [`Bucket::names_in`], with the time at which each object was last written.
+    ///
+    /// # Errors
+    /// [`BucketError`] if the listing is incomplete.
+    pub fn objects_in(&self, directory: &str) -> Result<Vec<(String, Timestamp)>, BucketError> {
+        let objects = self.list(directory)?.objects.into_iter().filter_map(|it| {
+            let written = Timestamp(it.last_modified.timestamp_millis());
+            Some((it.location.filename()?.to_owned(), written))
+        });
+        Ok(objects.collect())
+    }
+
+    /// Returns the names of the directories directly in a directory.
+    ///
+    /// # Errors
+    /// [`BucketError`] if the listing is incomplete.
+    pub fn directories_in(&self, directory: &str) -> Result<Vec<String>, BucketError> {
+        let paths = self.list(directory)?.common_prefixes;
+        let names = paths.iter().filter_map(Path::filename);
         Ok(names.map(str::to_owned).collect())
+    }
+
+    fn list(&self, directory: &str) -> Result<ListResult, BucketError> {
+        let (client, directory) = (Arc::clone(&self.client), path(directory)?);
+        self.wait(async move { Ok(client.list_with_delimiter(Some(&directory)).await?) })
     }
 
     /// Makes a request for each item, several at a time. The results keep their order.

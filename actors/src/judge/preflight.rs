@@ -10,6 +10,7 @@ use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::{jury, measure};
 use crate::pool::Urgency;
+use crate::problems::ProblemLibrary;
 
 const TIME_LIMIT_ADVICE: &str = "set limits.time_limit in problem.yaml";
 
@@ -40,6 +41,18 @@ pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
     Ok(())
 }
 
+/// Whether [`try_out`] needs a sandbox for this package.
+#[must_use]
+pub fn has_programs_to_try(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
+    needs_limit(library, package) || jury::sources(package).next().is_some()
+}
+
+fn needs_limit(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
+    matches!(package.time_limit, TimeLimit::Infer(_))
+        && !package.kind.submit_answer
+        && library.time_limits(package).is_none()
+}
+
 /// Compiles the package's programs and, if it has no time limit, judges an accepted submission.
 /// Leases a slot when no submission needs one. Returns a warning if this machine cannot complete
 /// the check.
@@ -50,10 +63,7 @@ pub async fn try_out(
     env: &Environment,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
-    let needs_limit = matches!(package.time_limit, TimeLimit::Infer(_))
-        && !package.kind.submit_answer
-        && env.library.time_limits(package).is_none();
-    if !needs_limit && jury::sources(package).next().is_none() {
+    if !has_programs_to_try(&env.library, package) {
         return Ok(None);
     }
     let not_checked =
@@ -83,7 +93,7 @@ pub async fn try_out(
             "the {pool} pool of this machine cannot judge it: {why}"
         )));
     }
-    if !needs_limit {
+    if !needs_limit(&env.library, package) {
         return Ok(None);
     }
     match measure::why_unmeasurable(env, package, &lease).await {

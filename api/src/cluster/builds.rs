@@ -1,9 +1,9 @@
-//! The routes through which judgehosts [build tests](cluster::transfer::builds) for this gateway.
+//! The routes through which judgehosts [build tests and try uploads](cluster::transfer::builds).
 
 use actix_web::body::SizedStream;
 use actix_web::{HttpResponse, web};
 use cluster::transfer::PackageTar;
-use cluster::transfer::builds::{Claim, unpack_tests};
+use cluster::transfer::builds::{Claim, TrialClaim, unpack_tests};
 use futures_util::StreamExt;
 use gavel_service::Refusal;
 use judging::packages::Leniency;
@@ -66,6 +66,23 @@ pub(super) async fn tests(
         .map_err(|error| ApiError::internal("unpack tests", &error))?
         .map_err(|error| ApiError::internal("unpack tests", &error))?;
     Ok(web::Json(state.builds.finish(*token, Ok(dir))))
+}
+
+/// Gives a waiting trial to the judgehost that the body names.
+pub(super) async fn claim_trial(
+    state: web::Data<ClusterState>,
+    body: web::Bytes,
+) -> Result<web::Json<Option<TrialClaim>>, ApiError> {
+    Ok(web::Json(state.builds.trials.claim(parse(&body)?)))
+}
+
+/// Records the result of a trial, and says whether it was still wanted.
+pub(super) async fn report_trial(
+    state: web::Data<ClusterState>,
+    token: web::Path<Uuid>,
+    body: web::Bytes,
+) -> Result<web::Json<bool>, ApiError> {
+    Ok(web::Json(state.builds.trials.report(*token, parse(&body)?)))
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {

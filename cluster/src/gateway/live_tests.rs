@@ -21,6 +21,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         records: None,
         record_buckets: Vec::new(),
         waiting_builds: 0,
+        waiting_trials: 0,
         leads: false,
         broken: Vec::new(),
         slots: 2,

@@ -63,6 +63,9 @@ pub struct Announcement {
     /// Gateways only: the number of imported problems whose tests wait for a judgehost.
     #[serde(default)]
     pub waiting_builds: usize,
+    /// Gateways only: the number of uploads that wait for a judgehost to try them.
+    #[serde(default)]
+    pub waiting_trials: usize,
     /// Gateways only: whether it is the leader.
     #[serde(default)]
     pub leads: bool,

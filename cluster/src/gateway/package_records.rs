@@ -90,7 +90,7 @@ impl Sharing {
     }
 }
 
-fn recorded(records: &Records) -> Result<Inventory, RecordError> {
+pub(crate) fn recorded(records: &Records) -> Result<Inventory, RecordError> {
     let all = records.all(&PACKAGE_VERSIONS.all())?.into_iter();
     Ok(Vec::from_iter(all.map(|(_, entry)| entry)).into())
 }

@@ -1,4 +1,5 @@
-//! Lets judgehosts build the tests of a problem that a gateway imports.
+//! Lets judgehosts build the tests of a problem that a gateway imports, and try the programs of an
+//! upload.
 //!
 //! Tests are too large for messages. The gateway announces that a build is waiting. A judgehost
 //! claims it over HTTP, downloads its files, reports progress, and uploads the tests.
@@ -6,6 +7,7 @@
 //! **Invariant**: the tests of a problem come from one attempt on one machine.
 
 mod queue;
+mod trials;
 mod worker;
 
 use std::path::Path;
@@ -20,6 +22,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
+pub use self::trials::{TRIAL_TIMEOUT, TRIALS, TrialClaim, TrialQueue, TrialReport};
 pub use self::worker::BuildWorker;
 
 /// The name of an unfinished package in the directory of a job or an attempt.

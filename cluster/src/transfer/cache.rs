@@ -8,7 +8,8 @@
 //!
 //! - An entry appears through a single rename after its hash was verified. A later process verifies
 //!   it again before first use, so nothing needs to be synced.
-//! - The total size, including downloads in progress, stays within the limit.
+//! - The total size, including downloads in progress, stays within the limit. A file that entries
+//!   share counts once.
 //! - A pinned entry is never evicted.
 
 use std::collections::HashMap;
@@ -24,7 +25,7 @@ use judging::packages;
 use judging::packages::MeasuredLimits;
 use parking_lot::Mutex;
 
-use super::entry::{self, Entry, PinnedPackage};
+use super::entry::{Entry, Inode, PinnedPackage};
 use super::error::TransferError;
 
 /// A package cache with least-recently-used eviction.
@@ -42,6 +43,8 @@ pub(super) struct Cache {
 #[derive(Debug, Default)]
 struct Index {
     entries: HashMap<ContentHash, Arc<Entry>>,
+    /// The number of entries and downloads that have each file.
+    users: HashMap<Inode, usize>,
     /// Bytes of all entries and of downloads in progress.
     total: u64,
     clock: u64,
@@ -92,8 +95,26 @@ impl Cache {
         Ok(())
     }
 
-    pub(super) fn limit(&self) -> u64 {
-        self.limit
+    /// Refuses a package that cannot fit, before any entry is evicted for it.
+    pub(super) fn check_size(&self, bytes: u64) -> Result<(), TransferError> {
+        if bytes <= self.limit {
+            return Ok(());
+        }
+        Err(TransferError::Full {
+            limit_bytes: self.limit,
+            pinned_bytes: 0,
+            wanted_bytes: bytes,
+        })
+    }
+
+    /// Returns the directories of up to `most` versions of a problem, the last used first. They are
+    /// neither verified nor pinned. Blocks.
+    pub(super) fn versions_of(&self, id: &ProblemId, most: usize) -> Vec<PathBuf> {
+        let used = |it: &Arc<Entry>| (it.used.load(Ordering::Relaxed), it.dir.join("ids"));
+        let mut all = Vec::from_iter(self.index.lock().entries.values().map(used));
+        all.sort_unstable();
+        let named = all.iter().rev().map(|(_, ids)| ids.join(id.as_str()));
+        named.filter(|it| it.exists()).take(most).collect()
     }
 
     pub(super) fn has(&self, hash: ContentHash) -> bool {
@@ -120,9 +141,15 @@ impl Cache {
         }
         tracing::warn!(%hash, ?found, "a package in the cache was damaged; fetching it again");
         let mut index = self.index.lock();
+        // Another download may have replaced it meanwhile.
+        index
+            .entries
+            .get(&hash)
+            .filter(|it| Arc::ptr_eq(it, &entry))?;
         index.remove(hash);
+        let aside = self.move_aside(&entry.dir);
         drop(index);
-        self.discard(&entry.dir);
+        remove(&aside?);
         None
     }
 
@@ -134,6 +161,7 @@ impl Cache {
             cache: self,
             dir,
             bytes: 0,
+            shared: Vec::new(),
         })
     }
 
@@ -184,12 +212,6 @@ impl Cache {
         Ok(())
     }
 
-    fn release(&self, bytes: u64) {
-        let mut index = self.index.lock();
-        index.total = index.total.saturating_sub(bytes);
-        index.show();
-    }
-
     fn aside(&self) -> PathBuf {
         let serial = self.serial.fetch_add(1, Ordering::Relaxed);
         self.root.join("incoming").join(serial.to_string())
@@ -224,16 +246,40 @@ impl Index {
     fn insert(&mut self, entry: Arc<Entry>) {
         self.clock += 1;
         entry.used.store(self.clock, Ordering::Relaxed);
-        self.total = self.total.saturating_add(entry.bytes);
+        self.count(entry.overhead(), &entry.inodes);
         self.entries.insert(entry.hash, entry);
-        self.show();
     }
 
     fn remove(&mut self, hash: ContentHash) -> Option<Arc<Entry>> {
         let entry = self.entries.remove(&hash)?;
-        self.total = self.total.saturating_sub(entry.bytes);
-        self.show();
+        self.release(entry.overhead(), &entry.inodes);
         Some(entry)
+    }
+
+    /// Adds `bytes` to the total, and the files that had no user.
+    fn count(&mut self, bytes: u64, inodes: &[Inode]) {
+        self.total = self.total.saturating_add(bytes);
+        for inode in inodes {
+            let users = self.users.entry(*inode).or_default();
+            *users += 1;
+            if *users == 1 {
+                self.total = self.total.saturating_add(inode.bytes());
+            }
+        }
+        self.show();
+    }
+
+    /// Reverses [`Index::count`].
+    fn release(&mut self, bytes: u64, inodes: &[Inode]) {
+        self.total = self.total.saturating_sub(bytes);
+        for inode in inodes {
+            if let Some(users @ 2..) = self.users.remove(inode) {
+                self.users.insert(*inode, users - 1);
+            } else {
+                self.total = self.total.saturating_sub(inode.bytes());
+            }
+        }
+        self.show();
     }
 
     /// New references are created only under the lock that the caller holds, or by cloning an
@@ -256,6 +302,8 @@ pub(super) struct Reservation<'a> {
     cache: &'a Cache,
     dir: PathBuf,
     bytes: u64,
+    /// The files that were linked instead of written.
+    shared: Vec<Inode>,
 }
 
 impl Reservation<'_> {
@@ -271,22 +319,36 @@ impl Reservation<'_> {
         Ok(())
     }
 
+    /// Counts a file that was linked, unless the cache has it already.
+    pub(super) fn share(&mut self, inode: Inode) {
+        self.cache.index.lock().count(0, &[inode]);
+        self.shared.push(inode);
+    }
+
     /// Turns the package into a cache entry. The caller must have verified its hash.
     pub(super) fn commit(
         mut self,
         hash: ContentHash,
         measured: Option<MeasuredLimits>,
     ) -> Result<Arc<Entry>, TransferError> {
-        entry::describe(&self.dir, self.bytes, measured.clone())?;
+        let inodes =
+            Inode::all_in(&self.files()).map_err(TransferError::disk("list", &self.dir))?;
+        let bytes = self.bytes + self.shared.iter().map(Inode::bytes).sum::<u64>();
+        let dir = self.cache.root.join("packages").join(hash.to_string());
+        let entry = Arc::new(Entry::fetched(hash, dir, bytes, inodes, measured));
+        entry.describe(&self.dir)?;
         let ids = self.dir.join("ids");
         fs::create_dir(&ids).map_err(TransferError::disk("make", &ids))?;
-        let dir = self.cache.root.join("packages").join(hash.to_string());
-        fs::rename(&self.dir, &dir).map_err(TransferError::disk("rename", &self.dir))?;
-        let bytes = std::mem::take(&mut self.bytes);
-        let entry = Arc::new(Entry::fetched(hash, dir, bytes, measured));
         let mut index = self.cache.index.lock();
+        if let Some(downloaded_meanwhile) = index.used(hash) {
+            return Ok(downloaded_meanwhile);
+        }
+        fs::rename(&self.dir, &entry.dir).map_err(TransferError::disk("rename", &self.dir))?;
         // These bytes were counted as a download, and now count as an entry.
-        index.total = index.total.saturating_sub(entry.bytes);
+        index.release(
+            std::mem::take(&mut self.bytes),
+            &std::mem::take(&mut self.shared),
+        );
         index.insert(Arc::clone(&entry));
         Ok(entry)
     }
@@ -294,7 +356,7 @@ impl Reservation<'_> {
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.cache.release(self.bytes);
+        self.cache.index.lock().release(self.bytes, &self.shared);
         if self.dir.exists() {
             remove(&self.dir);
         }

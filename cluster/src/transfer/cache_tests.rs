@@ -12,7 +12,7 @@ struct Fixture {
 }
 
 /// The size of an entry from [`Fixture::add`].
-const BYTES: u64 = 100;
+const BYTES: u64 = 5000;
 
 impl Fixture {
     fn new() -> Self {
@@ -75,8 +75,8 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
     assert!(matches!(
         full,
         TransferError::Full {
-            limit_bytes: 300,
-            pinned_bytes: 300,
+            limit_bytes: 15_000,
+            pinned_bytes: 15_000,
             wanted_bytes: BYTES
         }
     ));

@@ -9,24 +9,26 @@ use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use actors::problems::Inventory;
+use actors::problems::{Inventory, ProblemLibrary};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared as SharedFuture};
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages;
+use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use ureq::Body;
 use ureq::http::Response;
 
+use super::bucket::PackageBucket;
 use super::cache::Cache;
 use super::config::TransferConfig;
+use super::download::{Download, Source};
 use super::entry::{Entry, PinnedPackage, check_id};
 use super::error::{Attempt, TransferError, Wanted};
 use super::fetch::{Failure, Fetch};
 use super::gateways::Gateways;
-use super::unpack::{UnpackError, unpack};
 use super::wire;
 
 /// Maximum concurrent package downloads. One saturates most networks, but a few overlap the cost of
@@ -40,15 +42,18 @@ const MAX_INVENTORY: u64 = 32 << 20;
 /// Fetches from gateways; cheap to clone. Its methods need a tokio runtime.
 #[derive(Clone)]
 pub struct Transfer {
-    shared: Arc<Shared>,
+    pub(super) shared: Arc<Shared>,
 }
 
 type Flight = SharedFuture<BoxFuture<'static, Result<Arc<Entry>, TransferError>>>;
 
-struct Shared {
-    gateways: Gateways,
-    fetch: Fetch,
-    cache: Cache,
+pub(super) struct Shared {
+    pub(super) gateways: Gateways,
+    pub(super) fetch: Fetch,
+    pub(super) cache: Cache,
+    pub(super) library: Option<ProblemLibrary>,
+    pub(super) bucket: Option<PackageBucket>,
+    pub(super) ask_next_after: Duration,
     downloads: Semaphore,
     flights: Mutex<HashMap<ContentHash, Flight>>,
 }
@@ -64,14 +69,17 @@ impl Transfer {
                 cache: Cache::open(&config.cache, config.cache_bytes)?,
                 fetch: Fetch::new(&config),
                 gateways: Gateways::new(config.gateways),
+                library: config.library,
+                bucket: config.bucket,
+                ask_next_after: config.ask_next_after,
                 downloads: Semaphore::new(DOWNLOADS),
                 flights: Mutex::default(),
             }),
         })
     }
 
-    /// Returns a problem's package with this content hash, from the cache or a gateway. It stays on
-    /// disk while the result is held.
+    /// Returns a problem's package with this content hash, from the cache, a gateway or the bucket.
+    /// It stays on disk while the result is held.
     ///
     /// # Errors
     /// Returns a [`TransferError`] and leaves the cache unchanged.
@@ -85,10 +93,55 @@ impl Transfer {
             Some(entry) => entry,
             None => {
                 self.shared.gateways.first().await;
-                self.flight(hash).await?
+                self.flight(id.clone(), hash).await?
             }
         };
         self.shared.cache.pin(entry, id)
+    }
+
+    /// Like [`Transfer::package`], but asks only one gateway and waits for no other download. The
+    /// caller limits the number of concurrent calls.
+    ///
+    /// # Errors
+    /// [`TransferError`].
+    pub async fn package_at(
+        &self,
+        gateway: &str,
+        id: &ProblemId,
+        hash: ContentHash,
+    ) -> Result<PinnedPackage, TransferError> {
+        check_id(id)?;
+        let (shared, id) = (Arc::clone(&self.shared), id.clone());
+        let sources = vec![Source::Gateway(gateway.to_owned())];
+        supervision::blocking(move || {
+            let entry = shared.download(&id, hash).run(sources)?;
+            shared.cache.pin(entry, &id)
+        })
+        .await
+        .unwrap_or(Err(TransferError::Ended))
+    }
+
+    /// Stores an uploaded version in the bucket, sending only the files that are not there yet.
+    /// Returns false if there is no bucket.
+    ///
+    /// # Errors
+    /// [`TransferError`] unless the bucket has the whole version.
+    pub async fn store_in_bucket(
+        &self,
+        package: &Arc<ProblemPackage>,
+    ) -> Result<bool, TransferError> {
+        let (Some(bucket), package) = (self.bucket(), Arc::clone(package)) else {
+            return Ok(false);
+        };
+        supervision::blocking(move || bucket.store(&package).map(|()| true))
+            .await
+            .unwrap_or(Err(TransferError::Ended))
+    }
+
+    /// Returns the bucket for problem versions, if there is one.
+    #[must_use]
+    pub fn bucket(&self) -> Option<PackageBucket> {
+        self.shared.bucket.clone()
     }
 
     /// Fetches the content of an artifact. It is not cached, because judging needs a submission's
@@ -146,7 +199,7 @@ impl Transfer {
     }
 
     /// Returns the running download of a package, or starts one.
-    fn flight(&self, hash: ContentHash) -> Flight {
+    fn flight(&self, id: ProblemId, hash: ContentHash) -> Flight {
         let mut flights = self.shared.flights.lock();
         let flight = flights.entry(hash).or_insert_with(|| {
             let shared = Arc::clone(&self.shared);
@@ -154,7 +207,7 @@ impl Transfer {
             let task = tokio::spawn(async move {
                 let permit = shared.downloads.acquire().await;
                 let own = Arc::clone(&shared);
-                let fetched = supervision::blocking(move || own.package(hash))
+                let fetched = supervision::blocking(move || own.download(&id, hash).anywhere())
                     .await
                     .unwrap_or(Err(TransferError::Ended));
                 drop(permit);
@@ -187,15 +240,10 @@ impl Shared {
                     self.gateways.worked(&gateway);
                     return Ok(found);
                 }
-                Err(Failure::Own(error)) => return Err(error),
-                Err(Failure::NotThere) => "does not have it".to_owned(),
-                Err(Failure::Gateway(failure)) => {
-                    tracing::warn!(gateway, %wanted, failure, "a request to a gateway failed");
-                    self.gateways.failed(&gateway);
-                    unsure = true;
-                    failure
-                }
+                Err(failure) => failure,
             };
+            unsure |= !matches!(failure, Failure::NotThere);
+            let failure = self.note_failure(&gateway, wanted, failure)?;
             attempts.push(Attempt { gateway, failure });
         }
         match unsure {
@@ -204,48 +252,30 @@ impl Shared {
         }
     }
 
-    fn package(&self, hash: ContentHash) -> Result<Arc<Entry>, TransferError> {
-        if let Some(entry) = self.cache.get_checked(hash) {
-            return Ok(entry);
+    /// Records and describes a failed request. Fails if no other gateway could help.
+    pub(super) fn note_failure(
+        &self,
+        gateway: &str,
+        wanted: Wanted,
+        failure: Failure,
+    ) -> Result<String, TransferError> {
+        match failure {
+            Failure::Own(error) => Err(error),
+            Failure::NotThere => Ok("does not have it".to_owned()),
+            Failure::Gateway(failure) => {
+                tracing::warn!(gateway, %wanted, failure, "a request to a gateway failed");
+                self.gateways.failed(gateway);
+                Ok(failure)
+            }
         }
-        self.ask(Wanted::Package(hash), |gateway| {
-            self.package_from(gateway, hash)
-        })
     }
 
-    fn package_from(&self, gateway: &str, hash: ContentHash) -> Result<Arc<Entry>, Failure> {
-        let response = self.fetch.get(gateway, &wire::package(hash))?;
-        let length = number(&response, "content-length").unwrap_or_default();
-        if length > self.cache.limit() {
-            // Fail before evicting entries for a package that cannot fit anyway.
-            return Err(Failure::Own(TransferError::Full {
-                limit_bytes: self.cache.limit(),
-                pinned_bytes: 0,
-                wanted_bytes: length,
-            }));
+    fn download<'a>(&'a self, id: &'a ProblemId, hash: ContentHash) -> Download<'a> {
+        Download {
+            shared: self,
+            id,
+            hash,
         }
-        // Without this header, the time limits are measured locally.
-        let measured = header(&response, wire::TIME_LIMITS);
-        let measured = measured.and_then(|text| serde_json::from_str(text).ok());
-        let mut room = self.cache.reserve()?;
-        let files = room.files();
-        let reader = response.into_body().into_reader();
-        match unpack(reader, &files, |bytes| room.take(bytes)) {
-            Ok(()) => {}
-            Err(UnpackError::NoRoom(error)) => return Err(Failure::Own(error)),
-            Err(UnpackError::Disk { path, source }) => {
-                let error = TransferError::disk("write", &path)(source);
-                return Err(Failure::Own(error));
-            }
-            Err(error) => return Err(Failure::Gateway(error.to_string())),
-        }
-        match packages::content_hash(&files) {
-            Ok(found) if found == hash => {}
-            Ok(found) => return Err(wrong(gateway, Wanted::Package(hash), found)),
-            Err(error) => return Err(Failure::Gateway(format!("sent no package: {error}"))),
-        }
-        metrics::counter!("gavel_packages_fetched_total").increment(1);
-        Ok(room.commit(hash, measured)?)
     }
 
     fn artifact(&self, gateway: &str, hash: ContentHash) -> Result<Vec<u8>, Failure> {
@@ -324,11 +354,11 @@ fn rename(staged: &Path, to: &Path) -> Result<(), TransferError> {
     dir_handle.map_err(TransferError::disk("sync", dir))
 }
 
-fn number(response: &Response<Body>, header: &str) -> Option<u64> {
+pub(super) fn number(response: &Response<Body>, header: &str) -> Option<u64> {
     self::header(response, header)?.parse().ok()
 }
 
-fn header<'a>(response: &'a Response<Body>, name: &str) -> Option<&'a str> {
+pub(super) fn header<'a>(response: &'a Response<Body>, name: &str) -> Option<&'a str> {
     response.headers().get(name)?.to_str().ok()
 }
 
@@ -338,7 +368,7 @@ fn broke_off(error: ureq::Error) -> Failure {
 
 /// Reports a hash mismatch. An operator should investigate, because it indicates a faulty disk on
 /// the gateway or tampering in transit.
-fn wrong(gateway: &str, wanted: Wanted, found: ContentHash) -> Failure {
+pub(super) fn wrong(gateway: &str, wanted: Wanted, found: ContentHash) -> Failure {
     tracing::error!(gateway, %wanted, %found, "a gateway sent something else than it was asked for");
     metrics::counter!("gavel_transfers_wrong_total").increment(1);
     Failure::Gateway(format!("sent something else, with the hash {found}"))

@@ -3,12 +3,14 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use actors::problems::ProblemLibrary;
 use tokio::sync::watch;
 
+use super::bucket::PackageBucket;
 use super::secret::Secret;
 
 /// The settings of a [`super::Transfer`].
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct TransferConfig {
     /// The current gateway URLs, as `http://HOST:PORT`.
     pub gateways: watch::Receiver<Vec<String>>,
@@ -18,6 +20,12 @@ pub struct TransferConfig {
     pub cache: PathBuf,
     /// The maximum size of the cache on disk.
     pub cache_bytes: u64,
+    /// This process's own problems, whose files need no download.
+    pub library: Option<ProblemLibrary>,
+    /// The bucket in which gateways keep a copy of problem versions.
+    pub bucket: Option<PackageBucket>,
+    /// How long a request for a package may go unanswered before the next source is asked too.
+    pub ask_next_after: Duration,
     /// The timeout for connecting.
     pub connect: Duration,
     /// The timeout for each read or write.
@@ -35,6 +43,9 @@ impl TransferConfig {
             secret,
             cache,
             cache_bytes: 20 << 30,
+            library: None,
+            bucket: None,
+            ask_next_after: Duration::from_millis(250),
             connect: Duration::from_secs(2),
             stalled: Duration::from_secs(20),
             whole: Duration::from_secs(1800),

@@ -2,17 +2,19 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::{Duration, SystemTime};
 
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::MeasuredLimits;
+use judging::packages::{self, Leniency, MeasuredLimits, MemberKind};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::error::TransferError;
+use super::unpack::FILE_COST;
 
 const DESCRIPTION: &str = "entry.json";
 /// Minimum interval between updates of the last-use time on disk.
@@ -20,12 +22,41 @@ const TOUCH_EVERY: Duration = Duration::from_secs(60);
 /// Maximum bytes of a problem's name, safely below file system limits.
 const MAX_ID: usize = 200;
 
+/// A file that several entries can share through hard links: its inode number and its disk space.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Inode(u64, u64);
+
+impl Inode {
+    pub(super) fn of(metadata: &fs::Metadata) -> Self {
+        Self(metadata.ino(), metadata.len().saturating_add(FILE_COST))
+    }
+
+    /// Lists the distinct files of the package in `root`. Blocks.
+    pub(super) fn all_in(root: &Path) -> io::Result<Vec<Self>> {
+        let mut all = Vec::new();
+        for member in packages::members(root, &Leniency::kept()).map_err(io::Error::other)? {
+            if let MemberKind::File { real, .. } = member.kind {
+                all.push(Self::of(&fs::metadata(real)?));
+            }
+        }
+        all.sort_unstable();
+        all.dedup();
+        Ok(all)
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.1
+    }
+}
+
 /// A package in the cache. The index holds one reference; every further one pins it.
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) hash: ContentHash,
     pub(super) dir: PathBuf,
-    pub(super) bytes: u64,
+    /// Its disk space, including the files that it shares.
+    bytes: u64,
+    pub(super) inodes: Vec<Inode>,
     measured: Option<MeasuredLimits>,
     /// Whether this process has verified the files against the hash.
     pub(super) checked: AtomicBool,
@@ -37,6 +68,8 @@ pub(super) struct Entry {
 #[derive(Serialize, Deserialize)]
 struct Description {
     bytes: u64,
+    #[serde(default)]
+    inodes: Vec<Inode>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     measured_limits: Option<MeasuredLimits>,
 }
@@ -79,12 +112,14 @@ impl Entry {
         hash: ContentHash,
         dir: PathBuf,
         bytes: u64,
+        inodes: Vec<Inode>,
         measured: Option<MeasuredLimits>,
     ) -> Self {
         Self {
             hash,
             dir,
             bytes,
+            inodes,
             measured,
             checked: AtomicBool::new(true),
             used: AtomicU64::new(0),
@@ -104,11 +139,31 @@ impl Entry {
             hash,
             dir: dir.to_owned(),
             bytes: description.bytes,
+            inodes: description.inodes,
             measured: description.measured_limits,
             checked: AtomicBool::new(false),
             used: AtomicU64::new(0),
             touched: Mutex::new(fs::metadata(&path)?.modified()?),
         })
+    }
+
+    /// Writes `entry.json` into `dir`.
+    pub(super) fn describe(&self, dir: &Path) -> Result<(), TransferError> {
+        let description = Description {
+            bytes: self.bytes,
+            inodes: self.inodes.clone(),
+            measured_limits: self.measured.clone(),
+        };
+        let path = dir.join(DESCRIPTION);
+        let text = serde_json::to_vec(&description).map_err(io::Error::from);
+        text.and_then(|text| fs::write(&path, text))
+            .map_err(TransferError::disk("write", &path))
+    }
+
+    /// The disk space that is not in [`Entry::inodes`].
+    pub(super) fn overhead(&self) -> u64 {
+        let files = self.inodes.iter().map(Inode::bytes);
+        files.fold(self.bytes, u64::saturating_sub)
     }
 
     /// Occasionally records the time of use on disk. It determines the eviction order after a
@@ -130,22 +185,6 @@ impl Entry {
             tracing::debug!(dir = %self.dir.display(), %error, "failed to record the last use of a package");
         }
     }
-}
-
-/// Writes `entry.json` for the new entry in `dir`.
-pub(super) fn describe(
-    dir: &Path,
-    bytes: u64,
-    measured: Option<MeasuredLimits>,
-) -> Result<(), TransferError> {
-    let description = Description {
-        bytes,
-        measured_limits: measured,
-    };
-    let path = dir.join(DESCRIPTION);
-    let text = serde_json::to_vec(&description).map_err(io::Error::from);
-    text.and_then(|text| fs::write(&path, text))
-        .map_err(TransferError::disk("write", &path))
 }
 
 /// Checks that a problem's name is usable as a directory name.

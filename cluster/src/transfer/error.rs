@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use judging::ids::{ContentHash, ProblemId};
+use store::bucket::BucketError;
 
 /// The object of a transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +90,9 @@ pub enum TransferError {
     /// A problem's name is not usable as a directory name.
     #[error("{0:?} cannot be the name of a problem's directory")]
     ProblemId(ProblemId),
+    /// A request to the object store failed.
+    #[error("failed to use the object store: {0}")]
+    Bucket(String),
     /// The download task ended unexpectedly, which is an internal error.
     #[error("the transfer task was aborted")]
     Ended,
@@ -102,6 +106,12 @@ impl TransferError {
             path,
             source: Arc::new(source),
         }
+    }
+}
+
+impl From<BucketError> for TransferError {
+    fn from(error: BucketError) -> Self {
+        Self::Bucket(error.to_string())
     }
 }
 

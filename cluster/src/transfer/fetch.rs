@@ -3,6 +3,7 @@
 use std::io::Read;
 use std::time::Duration;
 
+use judging::ids::ContentHash;
 use serde::Deserialize;
 use ureq::http::Response;
 use ureq::{Agent, AsSendBody, Body};
@@ -10,6 +11,7 @@ use ureq::{Agent, AsSendBody, Body};
 use super::config::TransferConfig;
 use super::error::TransferError;
 use super::secret::Secret;
+use super::unpack::UnpackError;
 use super::wire;
 
 /// Maximum bytes read from an error response.
@@ -36,8 +38,20 @@ impl From<TransferError> for Failure {
     }
 }
 
+impl From<UnpackError> for Failure {
+    fn from(error: UnpackError) -> Self {
+        match error {
+            UnpackError::NoRoom(error) => Self::Own(error),
+            UnpackError::Disk { path, source } => {
+                Self::Own(TransferError::disk("write", &path)(source))
+            }
+            error => Self::Gateway(error.to_string()),
+        }
+    }
+}
+
 /// The HTTP client.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Fetch {
     agent: Agent,
     secret: Secret,
@@ -88,6 +102,33 @@ impl Fetch {
             request.header("authorization", self.secret.bearer()).call()
         };
         checked(response)
+    }
+
+    /// Requests the manifest of a package. An older gateway responds with a tar archive.
+    pub(super) fn manifest(
+        &self,
+        gateway: &str,
+        hash: ContentHash,
+    ) -> Result<Response<Body>, Failure> {
+        let request = self.agent.get(url(gateway, &wire::package(hash))?);
+        let request = request.header("authorization", self.secret.bearer());
+        checked(request.header("accept", wire::MANIFEST).call())
+    }
+
+    /// Requests the selected files of a package whose manifest the gateway has sent.
+    pub(super) fn files(
+        &self,
+        gateway: &str,
+        hash: ContentHash,
+        selection: &[u8],
+    ) -> Result<Response<Body>, Failure> {
+        let request = self.agent.post(url(gateway, &wire::package_files(hash))?);
+        let request = request.header("authorization", self.secret.bearer());
+        checked(request.send(selection)).map_err(|failure| match failure {
+            // The address may lead to several gateways, so the package may still exist.
+            Failure::NotThere => Failure::Gateway("sent a manifest but no files".to_owned()),
+            failure => failure,
+        })
     }
 
     /// Sends `body` to `path` at `gateway`.

@@ -16,7 +16,7 @@ const BLOCK: u64 = 512;
 const END: [u8; 1024] = [0; 1024];
 /// Bytes per piece: large enough that system calls are negligible, and small enough for a thousand
 /// connections.
-const PIECE: usize = 128 << 10;
+pub(super) const PIECE: usize = 128 << 10;
 
 /// A tar archive that is generated while it is read.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use tar::EntryType;
 
 /// Maximum number of files, directories and long names, as for a package on disk.
-const MAX_ENTRIES: u64 = 1_000_000;
+pub(super) const MAX_ENTRIES: u64 = 1_000_000;
 /// Maximum directory depth, as for a package.
 const MAX_DEPTH: usize = 32;
 /// Maximum bytes of a path component, the usual file system limit.
@@ -20,7 +20,7 @@ const MAX_PART: usize = 255;
 /// Maximum bytes of a path, as on Linux.
 const MAX_NAME: u64 = 4096;
 /// A file's disk overhead for its inode and its last block, rounded up.
-const FILE_COST: u64 = 4096;
+pub(super) const FILE_COST: u64 = 4096;
 
 /// Why an archive cannot be unpacked.
 #[derive(Debug, thiserror::Error)]
@@ -121,7 +121,7 @@ fn short_name(header: &tar::Header) -> Vec<u8> {
 }
 
 /// Checks that a name is a relative path that stays inside the package and is allowed in it.
-fn checked(name: &[u8]) -> Result<&Path, UnpackError> {
+pub(super) fn checked(name: &[u8]) -> Result<&Path, UnpackError> {
     let Ok(text) = std::str::from_utf8(name) else {
         return Err(broken(name, "has a name that is not UTF-8"));
     };
@@ -143,13 +143,19 @@ fn checked(name: &[u8]) -> Result<&Path, UnpackError> {
     Ok(Path::new(text))
 }
 
-fn write(
+/// Returns the permissions of a file in a package.
+pub(super) fn mode(executable: bool) -> u32 {
+    if executable { 0o755 } else { 0o644 }
+}
+
+/// Creates a file from the next `bytes` of `entry`.
+pub(super) fn write(
     entry: &mut impl Read,
     bytes: u64,
     path: &Path,
     executable: bool,
 ) -> Result<(), UnpackError> {
-    let mode = if executable { 0o755 } else { 0o644 };
+    let mode = mode(executable);
     let mut file = OpenOptions::new()
         .write(true)
         .create_new(true)
@@ -162,7 +168,7 @@ fn write(
     copy(entry, bytes, &mut file, path)
 }
 
-fn make_dir(path: &Path) -> Result<(), UnpackError> {
+pub(super) fn make_dir(path: &Path) -> Result<(), UnpackError> {
     fs::create_dir(path).map_err(|source| not_made(path, source))
 }
 

@@ -11,11 +11,20 @@ pub const BLAKE3: &str = "x-gavel-blake3";
 pub const SNAPSHOT_VERSION: &str = "x-gavel-snapshot-version";
 /// The header with the time limits that a gateway measured for a package, if any, as JSON.
 pub const TIME_LIMITS: &str = "x-gavel-time-limits";
+/// The media type of a package's manifest. A request that accepts it gets no tar archive, unless
+/// the gateway is older than 0.3.0.
+pub const MANIFEST: &str = "application/vnd.gavel.manifest.v1";
 
-/// Returns the path of a package's tar archive.
+/// Returns the path of a package's manifest or tar archive.
 #[must_use]
 pub fn package(hash: ContentHash) -> String {
     format!("{BASE}/packages/{hash}")
+}
+
+/// Returns the path that serves selected files of a package.
+#[must_use]
+pub fn package_files(hash: ContentHash) -> String {
+    format!("{BASE}/packages/{hash}/files")
 }
 
 /// Returns the path of an artifact.
@@ -34,6 +43,18 @@ pub fn snapshot() -> String {
 #[must_use]
 pub fn inventory() -> String {
     format!("{BASE}/inventory")
+}
+
+/// Returns the path at which a judgehost claims the trial of an upload.
+#[must_use]
+pub fn trials() -> String {
+    format!("{BASE}/trials")
+}
+
+/// Returns the path for the result of a claimed trial.
+#[must_use]
+pub fn trial_report(token: uuid::Uuid) -> String {
+    format!("{BASE}/trials/{token}/report")
 }
 
 /// Returns the path at which a judgehost claims a build.

@@ -10,7 +10,7 @@ use actors::toolchains::ToolchainState;
 use cluster::gateway::{Announcement, RECORD_BUCKETS, TESTCASE_SELECTION};
 use cluster::judgehost::{AmqpJobs, Lacks};
 use cluster::rules::presence::Role;
-use cluster::transfer::builds::BuildQueue;
+use cluster::transfer::builds::{BuildQueue, TRIALS};
 use judging::packages::ProblemPackage;
 use judging::records;
 use store::Store;
@@ -35,6 +35,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         records: None,
         record_buckets: Vec::new(),
         waiting_builds: 0,
+        waiting_trials: 0,
         leads: false,
         slots: 0,
         walls: Vec::new(),
@@ -72,6 +73,7 @@ pub(crate) fn gateway_announcer(
             .collect(),
         records: store.records_digest().ok(),
         waiting_builds: builds.waiting(),
+        waiting_trials: builds.trials.waiting(),
         leads: leading.is_leader(store.clock().monotonic_ms()),
         draining,
         ..empty_announcement(Role::Gateway, &name)
@@ -85,8 +87,11 @@ pub(crate) fn host_announcer(
     jobs: AmqpJobs,
     calibrations: Calibrations,
     only_workspaces: bool,
+    tries_uploads: bool,
 ) -> Announcer {
     Box::new(move |draining| {
+        let mut empty = empty_announcement(Role::Judgehost, &name);
+        empty.reads.extend(tries_uploads.then(|| TRIALS.to_owned()));
         let backends = pools.all().iter();
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
@@ -114,7 +119,7 @@ pub(crate) fn host_announcer(
             draining,
             unfit: jobs.unfit(),
             calibration: calibrations.latest(),
-            ..empty_announcement(Role::Judgehost, &name)
+            ..empty
         }
     })
 }

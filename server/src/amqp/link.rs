@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use actors::problems::ProblemLibrary;
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
 use cluster::gateway::Members;
 use cluster::publisher::Publisher;
 use cluster::topology::Topology;
-use cluster::transfer::{self, Transfer, TransferConfig};
+use cluster::transfer::{self, PackageBucket, Transfer, TransferConfig};
 use gavel_config::model::Config;
 use parking_lot::Mutex;
 use supervision::Supervision;
@@ -36,6 +37,9 @@ pub struct ClusterLink {
     runtime: Mutex<Option<Runtime>>,
     /// Created only once, because its cache directory must have a single owner.
     transfer: Mutex<Option<Transfer>>,
+    problems: ProblemLibrary,
+    /// Only gateways use the object store.
+    is_gateway: bool,
     pub(super) supervision: Supervision,
 }
 
@@ -52,6 +56,7 @@ impl ClusterLink {
         name: String,
         clock: Arc<dyn Clock>,
         supervision: &Supervision,
+        problems: ProblemLibrary,
     ) -> anyhow::Result<Self> {
         let broker = Broker::new(broker_config(config, role, &name)?);
         let topology =
@@ -90,6 +95,8 @@ impl ClusterLink {
             is_replying: Arc::default(),
             runtime: Mutex::new(Some(runtime)),
             transfer: Mutex::default(),
+            problems,
+            is_gateway: role != "judgehost",
             supervision: supervision.clone(),
         })
     }
@@ -116,6 +123,11 @@ impl ClusterLink {
         let cache = config.paths.data.join("fetched");
         let mut settings = TransferConfig::new(self.members.gateways(), secret, cache);
         settings.cache_bytes = config.cluster.package_cache.0;
+        settings.library = Some(self.problems.clone());
+        if self.is_gateway {
+            let tier = config.object_store.tier().context("object_store")?;
+            settings.bucket = tier.map(PackageBucket::new);
+        }
         let transfer = Transfer::new(settings);
         let transfer = transfer.context("failed to open the cache of fetched packages")?;
         *made = Some(transfer);

@@ -52,6 +52,7 @@ impl System {
                 jobs,
                 judging.calibrations.clone(),
                 config.workspaces.host && !config.pools.judging,
+                config.pools.judging && !config.cluster.secret_file.as_os_str().is_empty(),
             ));
         }
         let stopping = self.stopping.subscribe();

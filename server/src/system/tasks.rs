@@ -112,6 +112,21 @@ impl System {
             Arc::clone(self.service().access()),
             Access::fetch_issuer_keys,
         );
+        if let Some(link) = &self.link
+            && let Some(bucket) = link.transfer(config)?.and_then(|it| it.bucket())
+        {
+            let state = (
+                bucket,
+                storage.records.clone(),
+                storage.store.clone(),
+                duty(),
+            );
+            tasks.actor("package-bucket", state, |state| async move {
+                let (bucket, records, store, duty) = state;
+                let sweep = || bucket.keep_sweeping(&records, store.clock());
+                duty.run("package-bucket", sweep).await;
+            });
+        }
         if storage.store.has_object_store() {
             tasks.thread(
                 "object-store",
@@ -183,10 +198,11 @@ impl System {
         let environment = self.judging().filter(|_| builds_here);
         let environment = environment.map(|it| Arc::clone(&it.environment));
         if let (Some(link), Some(environment)) = (&self.link, environment.clone())
-            && let Some(secret) = amqp::secret(config)?
+            && let Some(transfer) = link.transfer(config)?
         {
             let scratch = std::path::absolute(config.paths.data.join("builds"))?;
-            let worker = BuildWorker::new(environment, Arc::clone(&link.members), secret, scratch);
+            let worker =
+                BuildWorker::new(environment, Arc::clone(&link.members), transfer, scratch);
             self.tasks
                 .early
                 .thread("builds", worker, BuildWorker::run)?;

@@ -2,34 +2,56 @@
 //! never reach contestants.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use actors::judge::Environment;
 use actors::judge::preflight::{self, Unjudgeable};
+use cluster::transfer::builds::{TRIAL_TIMEOUT, TrialReport};
 use judging::packages::ProblemPackage;
 
-/// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
-const TIMEOUT: Duration = Duration::from_secs(20);
+use crate::Service;
 
-/// Checks `package`, and returns a warning if the check was incomplete. A gateway runs no programs,
-/// so it checks only the rules.
+/// Checks `package`, and returns a warning if the check was incomplete. Its programs run in
+/// `environment`, or on a judgehost if there is none.
 ///
 /// # Errors
 /// Fails if every submission to the package would end in a judge error.
 pub async fn check(
+    service: &Service,
     environment: Option<&Environment>,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
     preflight::check_rules(package)?;
-    let Some(environment) = environment else {
-        return Ok(None);
-    };
-    let tried = tokio::time::timeout(TIMEOUT, preflight::try_out(environment, package));
+    let tried = tokio::time::timeout(TRIAL_TIMEOUT, async {
+        match environment {
+            Some(environment) => preflight::try_out(environment, package).await,
+            None => try_on_judgehost(service, package).await,
+        }
+    });
     let warning = tried.await.unwrap_or_else(|_| {
-        let seconds = TIMEOUT.as_secs();
+        let seconds = TRIAL_TIMEOUT.as_secs();
         Ok(Some(format!(
             "its programs could not be tried within {seconds} s; verify the problem"
         )))
     })?;
     Ok(warning.map(|warning| format!("{}: {warning}", package.id)))
+}
+
+async fn try_on_judgehost(
+    service: &Service,
+    package: &Arc<ProblemPackage>,
+) -> Result<Option<String>, Unjudgeable> {
+    if !preflight::has_programs_to_try(&service.problems.library, package) {
+        return Ok(None);
+    }
+    let refused = |code, message| Err(Unjudgeable { code, message });
+    match service.build_queue().trials.try_out(package).await {
+        Some(TrialReport::Passed) => Ok(None),
+        Some(TrialReport::Incomplete(warning)) => Ok(Some(warning)),
+        Some(TrialReport::BrokenProgram(message)) => refused("package_program", message),
+        Some(TrialReport::NoTimeLimit(message)) => refused("package_no_time_limit", message),
+        None => Ok(Some(
+            "its programs were not checked: no judgehost can try them now; verify the problem"
+                .to_owned(),
+        )),
+    }
 }

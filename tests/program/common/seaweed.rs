@@ -64,6 +64,19 @@ impl Seaweed {
         Vec::from(settings.map(|(key, value)| (format!("GAVEL_OBJECT_STORE_{key}"), value.into())))
     }
 
+    /// Returns a client with the settings of [`Seaweed::env`].
+    pub(crate) fn tier(&self) -> store::ObjectTier {
+        let settings = gavel_config::object_store::ObjectStore {
+            endpoint: format!("http://127.0.0.1:{}", self.port),
+            access_key_id: KEY_ID.to_owned(),
+            secret_key_file: self.dir.path().join("secret"),
+            bucket: "gavel".to_owned(),
+            prefix: "site/".to_owned(),
+            ..Default::default()
+        };
+        settings.tier().unwrap().unwrap()
+    }
+
     /// Makes the server stop responding, while its connections stay open.
     pub(crate) fn freeze(&self) {
         kill_process(Pid::from_child(&self.child), Signal::STOP).unwrap();

@@ -209,7 +209,7 @@ async fn import(
     let packages = prepared.packages();
     let trials = packages
         .iter()
-        .map(|it| trial::check(system.environment(), it));
+        .map(|it| trial::check(service, system.environment(), it));
     for result in join_all(trials).await {
         prepared.note_trial(result.map_err(|why| why.message));
     }

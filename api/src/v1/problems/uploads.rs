@@ -173,7 +173,7 @@ pub(crate) async fn put_in_use(
     refuse_while_draining(system)?;
     let mut pending = system.service().stage_version(caller, source).await?;
     if let Some(package) = pending.package() {
-        let warning = trial::check(system.environment(), package).await;
+        let warning = trial::check(system.service(), system.environment(), package).await;
         let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }

@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use super::{
     BuildSpec, Claim, Failure, INTERVAL, PACKAGE, Progress, ProgressSender, REPORT_TIMEOUT, Report,
+    TrialQueue,
 };
 use crate::transfer::unpack::unpack;
 
@@ -23,6 +24,8 @@ type Attempt = (String, Result<Incoming, Failure>);
 #[derive(Default)]
 pub struct BuildQueue {
     offers: Mutex<Vec<Offer>>,
+    /// The uploads that judgehosts should try.
+    pub trials: TrialQueue,
 }
 
 struct Offer {

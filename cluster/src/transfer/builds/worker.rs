@@ -1,5 +1,7 @@
 //! The judgehost's side of a build. It works on one build at a time.
 
+mod trying;
+
 use std::fs;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
@@ -13,20 +15,20 @@ use serde::de::DeserializeOwned;
 use ureq::SendBody;
 
 use super::{Claim, Failure, INTERVAL, PACKAGE, ProgressSender, REPORT_TIMEOUT, Report};
-use crate::gateway::Members;
+use crate::gateway::{Announcement, Members};
 use crate::transfer::fetch::{self, Fetch};
 use crate::transfer::unpack::unpack;
-use crate::transfer::{PackageTar, Secret, TransferConfig, wire};
+use crate::transfer::{PackageTar, Transfer, wire};
 
 /// The maximum size of a claim, which contains a plan.
 const MAX_CLAIM_BYTES: u64 = 256 << 20;
 
-/// Builds tests for the gateways.
+/// Builds tests and tries uploads for the gateways.
 #[derive(Clone)]
 pub struct BuildWorker {
     env: Arc<Environment>,
     members: Arc<Members>,
-    fetch: Arc<Fetch>,
+    transfer: Transfer,
     scratch: PathBuf,
 }
 
@@ -35,23 +37,26 @@ impl BuildWorker {
     pub fn new(
         env: Arc<Environment>,
         members: Arc<Members>,
-        secret: Secret,
+        transfer: Transfer,
         scratch: PathBuf,
     ) -> Self {
-        let config = TransferConfig::new(members.gateways(), secret, scratch.clone());
         Self {
             env,
             members,
-            fetch: Arc::new(Fetch::new(&config)),
+            transfer,
             scratch,
         }
     }
 
     /// Runs forever.
     pub async fn run(self) {
+        tokio::join!(self.run_builds(), self.run_trials());
+    }
+
+    async fn run_builds(&self) {
         self.clean().await;
         loop {
-            for gateway in self.gateways() {
+            for gateway in self.gateways(|it| it.waiting_builds) {
                 match self
                     .ask::<Option<Claim>>(&gateway, wire::builds(), &self.env.judgehost)
                     .await
@@ -68,13 +73,13 @@ impl BuildWorker {
         }
     }
 
-    /// Returns the addresses to ask, if any gateway has a waiting build. Announced addresses come
+    /// Returns the addresses to ask, if any gateway has waiting work. Announced addresses come
     /// first, because a configured one may lead to a different gateway each time.
-    fn gateways(&self) -> Vec<String> {
+    fn gateways(&self, count: fn(&Announcement) -> usize) -> Vec<String> {
         let mut waiting = Vec::new();
         self.members.each(|member| {
-            let state = &member.state;
-            waiting.extend(state.url.clone().filter(|_| state.waiting_builds > 0));
+            let state = member.state;
+            waiting.extend(state.url.clone().filter(|_| count(state) > 0));
         });
         if !waiting.is_empty() {
             waiting.extend_from_slice(self.members.configured_gateways());
@@ -166,7 +171,7 @@ impl BuildWorker {
         gateway: &str,
         work: impl FnOnce(&Fetch, &str) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        let (fetch, gateway) = (Arc::clone(&self.fetch), gateway.to_owned());
+        let (fetch, gateway) = (self.transfer.shared.fetch.clone(), gateway.to_owned());
         supervision::blocking(move || work(&fetch, &gateway)).await?
     }
 

@@ -135,6 +135,18 @@ async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
     check_skipped("another package", |_| whole(Package::new("lie").tar)).await;
     check_skipped("no archive", |_| whole(vec![b'<'; 4096])).await;
     check_skipped("nothing", |_| whole(Vec::new())).await;
+    for line in [
+        "{",
+        r#"{"path":"../x"}"#,
+        r#"{"path":"a/b"}"#,
+        r#"{"path":"a"}"#,
+    ] {
+        let headers = vec![("content-type", wire::MANIFEST.to_owned())];
+        check_skipped(line, |_| {
+            MockResponse::Whole(200, headers.clone(), line.into())
+        })
+        .await;
+    }
     check_skipped("fails", |_| {
         MockResponse::Whole(500, Vec::new(), Vec::new())
     })

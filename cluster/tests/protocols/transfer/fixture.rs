@@ -142,6 +142,8 @@ impl Fixture {
             self.dir.path().join("cache"),
         );
         config.stalled = Duration::from_secs(2);
+        // Tests count requests, also on a slow machine.
+        config.ask_next_after = Duration::from_secs(60);
         config
     }
 

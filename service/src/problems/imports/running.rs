@@ -179,7 +179,7 @@ impl ImportRunner {
         let source = Source::Converted(blocking(move || copy(&own, &copied)).await?);
         let mut pending = service.stage_version(&caller, source).await?;
         let package = Arc::clone(pending.package().ok_or(Refusal::Failed)?);
-        let warning = trial::check(self.environment.as_deref(), &package).await;
+        let warning = trial::check(service, self.environment.as_deref(), &package).await;
         let warning = warning.map_err(|why| ProblemError::Package {
             code: why.code,
             message: why.message,

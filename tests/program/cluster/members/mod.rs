@@ -31,6 +31,7 @@ mod socket;
 mod statements;
 mod streams;
 mod tasks;
+mod transfers;
 mod unlike;
 mod uploads;
 mod watchers;

@@ -1,10 +1,20 @@
 //! Gateways that have moved their sources to an object store.
 
+use std::sync::Arc;
+
+use actors::problems::{Entry, Inventory, Mark, VersionState};
+use cluster::transfer::{PackageBucket, Transfer, TransferError};
+use judging::ids::Timestamp;
+use judging::packages::{self, ProblemPackage};
+use supervision::clock::SystemClock;
+
 use super::streams::{keep_little, submit_long};
+use super::transfers::client_config;
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::get;
+use crate::common::packages::Package;
 use crate::common::seaweed::{Seaweed, local_artifacts};
 use crate::common::waiting::within;
 
@@ -77,4 +87,65 @@ fn a_snapshot_includes_evicted_sources_and_each_gateway_has_its_own_objects() {
         .for_each(|it| assert_has_source(&second, &it.id));
     assert_eq!(s3.keys("site").len(), 2 * taken.len());
     fixture.broker.ctl(1, &["clear_policy", &policy]);
+}
+
+#[test]
+fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had() {
+    const DAY: i64 = 86_400_000;
+    let (fixture, s3) = (Fixture::new(), Seaweed::start());
+    crate::common::tasks::panic_after_start("package-bucket");
+    let gateway = gateway(&fixture, &s3, "g1");
+    let bucket = PackageBucket::new(s3.tier());
+    let client = |name| {
+        let mut config = client_config(&fixture, name, &[&gateway]);
+        config.bucket = Some(bucket.clone());
+        Transfer::new(config).unwrap()
+    };
+    let (runtime, writer) = (actix_web::rt::Runtime::new().unwrap(), client("writer"));
+    let [old, new] = ["1\n", "2\n"].map(|answer| {
+        let dir = fixture.dir.join(answer.trim());
+        Package::new(&dir, "p", 64).testcase("secret/1", &"1 ".repeat(600_000), &answer.repeat(2));
+        let package = Arc::new(packages::load(&dir.join("p")).unwrap());
+        assert!(runtime.block_on(writer.store_in_bucket(&package)).unwrap());
+        package
+    });
+    let fetch = |name, it: &ProblemPackage| runtime.block_on(client(name).package(&it.id, it.hash));
+    let now = SystemClock::shared().now().0;
+    // Sweeps after `days`, and counts the objects. The old version was deleted on `deleted_on`.
+    let sweep = |days: i64, deleted_on: i64, fate_of_new| {
+        let entries =
+            [(&old, VersionState::Deleted), (&new, fate_of_new)].map(|(it, fate)| Entry {
+                problem: it.id.clone(),
+                hash: it.hash,
+                mark: Mark {
+                    at: Timestamp(now + deleted_on * DAY),
+                    number: 0,
+                    fate,
+                },
+            });
+        let versions = Inventory::from(entries.to_vec());
+        bucket
+            .sweep(&versions, Timestamp(now + days * DAY))
+            .unwrap();
+        s3.keys("site/packages").len()
+    };
+    // There are five shared files, two answers and two manifests.
+    assert_eq!(sweep(0, -2, VersionState::Uploaded), 9, "stored again");
+    assert_eq!(sweep(2, 2, VersionState::Uploaded), 9, "just deleted");
+    fetch("a", &old).unwrap();
+    assert_eq!(sweep(2, 0, VersionState::Uploaded), 7);
+    assert!(matches!(fetch("b", &old), Err(TransferError::NotFound(_))));
+    fetch("c", &new).unwrap();
+
+    let keys = s3.keys("site/packages");
+    let manifest = keys.iter().find(|it| it.contains("manifests")).unwrap();
+    s3.put(&manifest.replace(&new.hash.to_string(), "sweeping"), "x");
+    assert!(runtime.block_on(writer.store_in_bucket(&new)).is_err());
+    assert_eq!(sweep(2, 0, VersionState::Uploaded), 7, "an old marker");
+    s3.put(&keys[0], "damaged");
+    assert!(matches!(
+        fetch("d", &new),
+        Err(TransferError::Failed { .. })
+    ));
+    assert_eq!(sweep(2, 0, VersionState::Deleted), 0);
 }

@@ -1,0 +1,113 @@
+//! Removes deleted versions from the bucket.
+//!
+//! **Invariant**: only a recorded deletion removes anything. A version that was stored but never
+//! committed stays until all versions of its problem are deleted.
+
+use std::collections::HashSet;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use actors::problems::{Inventory, VersionState};
+use judging::ids::{ContentHash, ProblemId, Timestamp};
+use store::records::{RecordError, Records};
+use supervision::clock::Clock;
+
+use super::{PackageBucket, SWEEP_MARKER, directory};
+use crate::gateway::package_records::recorded;
+use crate::transfer::TransferError;
+
+/// How long a deleted version stays. It is far longer than an upload, or the skew between clocks.
+const GRACE_MS: i64 = 24 * 3_600_000;
+const INTERVAL: Duration = Duration::from_secs(3600);
+const RETRY_DELAY: Duration = Duration::from_secs(60);
+
+impl PackageBucket {
+    /// Sweeps now, and then every hour.
+    ///
+    /// # Errors
+    /// If the records cannot be read.
+    pub async fn keep_sweeping(
+        &self,
+        records: &Records,
+        clock: &dyn Clock,
+    ) -> Result<Infallible, RecordError> {
+        loop {
+            let (own, versions, now) = (self.clone(), recorded(records)?, clock.now());
+            let swept = supervision::blocking(move || own.sweep(&versions, now)).await;
+            let delay = match swept.unwrap_or(Err(TransferError::Ended)) {
+                Ok(()) => INTERVAL,
+                Err(error) => {
+                    tracing::warn!(%error, "failed to remove deleted problem versions");
+                    RETRY_DELAY
+                }
+            };
+            tokio::time::sleep(delay).await;
+        }
+    }
+
+    /// Removes the versions that were deleted more than a day before `now`, and the files that no
+    /// other version has. Blocks.
+    ///
+    /// # Errors
+    /// The first failure. It does not stop the work on other problems.
+    pub fn sweep(&self, versions: &Inventory, now: Timestamp) -> Result<(), TransferError> {
+        let cutoff = Timestamp(now.0.saturating_sub(GRACE_MS));
+        let stored = HashSet::<String>::from_iter(self.bucket.directories_in(&self.root)?);
+        let mut result = Ok(());
+        for id in versions
+            .problems()
+            .filter(|id| stored.contains(&directory(id)))
+        {
+            let is_deleted = |hash| match versions.mark(id, hash) {
+                Some(mark) => mark.fate == VersionState::Deleted && mark.at < cutoff,
+                None => versions.versions(id).is_empty(),
+            };
+            let is_expired = |hash, written| written < cutoff && is_deleted(hash);
+            result = result.and(self.sweep_problem(id, &is_expired));
+        }
+        result
+    }
+
+    fn sweep_problem(
+        &self,
+        id: &ProblemId,
+        is_expired: &dyn Fn(ContentHash, Timestamp) -> bool,
+    ) -> Result<(), TransferError> {
+        let manifests = self.manifests(id);
+        let needs_sweep = |(name, written): &(String, Timestamp)| {
+            name == SWEEP_MARKER || name.parse().is_ok_and(|hash| is_expired(hash, *written))
+        };
+        if !self.bucket.objects_in(&manifests)?.iter().any(needs_sweep) {
+            return Ok(());
+        }
+        let marker = format!("{manifests}/{SWEEP_MARKER}");
+        self.bucket.put_all(vec![(marker.clone(), vec![b'\n'])])?;
+        let removed = self.remove_expired(id, is_expired);
+        self.bucket.delete_all(vec![marker])?;
+        removed
+    }
+
+    fn remove_expired(
+        &self,
+        id: &ProblemId,
+        is_expired: &dyn Fn(ContentHash, Timestamp) -> bool,
+    ) -> Result<(), TransferError> {
+        let (manifests, files) = (self.manifests(id), self.files(id));
+        let mut unused = HashSet::<String>::from_iter(self.bucket.names_in(&files)?);
+        let mut expired = Vec::new();
+        for (name, written) in self.bucket.objects_in(&manifests)? {
+            let Ok(hash) = name.parse() else { continue };
+            if is_expired(hash, written) {
+                expired.push(format!("{manifests}/{name}"));
+                continue;
+            }
+            for file in self.manifest(id, hash)?.unwrap_or_default().files {
+                unused.remove(&file.content.hash.to_string());
+            }
+        }
+        // The manifests are removed last, so that an interrupted sweep is repeated.
+        let unused = unused.iter().map(|name| format!("{files}/{name}"));
+        self.bucket.delete_all(unused.collect())?;
+        Ok(self.bucket.delete_all(expired)?)
+    }
+}

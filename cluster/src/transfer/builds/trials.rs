@@ -1,0 +1,180 @@
+//! The uploads that a gateway offers to judgehosts for a trial of their programs. A client waits
+//! for each, so trials do not queue behind builds. The number of uploads bounds the queue.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::ProblemPackage;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Notify, oneshot};
+use uuid::Uuid;
+
+use super::INTERVAL;
+use crate::gateway::Members;
+
+/// The entry of [`crate::gateway::Announcement::reads`] by which a judgehost offers trials.
+pub const TRIALS: &str = "trials";
+/// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
+pub const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
+/// An upload does not wait for a judgehost that has missed three announcements.
+const MAX_SILENCE_MS: u64 = 7000;
+
+/// A trial that a judgehost has claimed.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TrialClaim {
+    /// Identifies this attempt in later requests.
+    pub token: Uuid,
+    /// The problem.
+    pub problem: ProblemId,
+    /// The version to try.
+    pub hash: ContentHash,
+}
+
+/// The result of a trial, with a message for the author.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TrialReport {
+    /// The package can be used for judging.
+    Passed,
+    /// The judgehost could not complete the trial.
+    Incomplete(String),
+    /// A program of the package does not compile.
+    BrokenProgram(String),
+    /// The judgehost could measure no accepted submission.
+    NoTimeLimit(String),
+}
+
+/// The trials that wait for a judgehost or are running on one.
+#[derive(Default)]
+pub struct TrialQueue {
+    offers: Mutex<Vec<Offer>>,
+    cluster: OnceLock<(Arc<Members>, Arc<Notify>)>,
+}
+
+struct Offer {
+    token: Uuid,
+    package: Arc<ProblemPackage>,
+    excluded: Vec<String>,
+    claimed_by: Option<String>,
+    result: Option<oneshot::Sender<TrialReport>>,
+}
+
+/// Withdraws an offer when it is dropped.
+struct Offered<'a>(&'a TrialQueue, Uuid);
+
+impl Drop for Offered<'_> {
+    fn drop(&mut self) {
+        self.0.offers.lock().retain(|it| it.token != self.1);
+    }
+}
+
+impl TrialQueue {
+    /// Enables trials, once judgehosts can reach this gateway. `announce` triggers an announcement.
+    pub fn enable(&self, members: Arc<Members>, announce: Arc<Notify>) {
+        self.cluster.get_or_init(|| (members, announce));
+    }
+
+    /// Has judgehosts try a package until one has a result that does not depend on its languages.
+    /// Returns `None` if no judgehost is available. The caller sets the timeout.
+    pub async fn try_out(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
+        let (mut tried, mut last) = (Vec::new(), None);
+        while let Some((host, report)) = self.offer(package, &tried).await {
+            match report {
+                Some(TrialReport::Passed | TrialReport::BrokenProgram(_)) => return report,
+                Some(TrialReport::NoTimeLimit(_)) => last = report,
+                Some(TrialReport::Incomplete(_)) | None => last = last.or(report),
+            }
+            tried.push(host);
+        }
+        last
+    }
+
+    /// Waits for one attempt. Returns its judgehost, with a report unless that host went away.
+    async fn offer(
+        &self,
+        package: &Arc<ProblemPackage>,
+        excluded: &[String],
+    ) -> Option<(String, Option<TrialReport>)> {
+        let (_, announce) = self.cluster.get()?;
+        let (token, (result, mut ended)) = (Uuid::new_v4(), oneshot::channel());
+        self.offers.lock().push(Offer {
+            token,
+            package: Arc::clone(package),
+            excluded: excluded.to_vec(),
+            claimed_by: None,
+            result: Some(result),
+        });
+        let _offered = Offered(self, token);
+        announce.notify_one();
+        let claimed_by = || self.with(token, |it| it.claimed_by.clone()).flatten();
+        loop {
+            let hosts = self.hosts();
+            match claimed_by() {
+                Some(host) if !hosts.contains(&host) => return Some((host, None)),
+                None if hosts.iter().all(|it| excluded.contains(it)) => return None,
+                _ => {}
+            }
+            if let Ok(report) = tokio::time::timeout(INTERVAL, &mut ended).await {
+                return Some((claimed_by()?, report.ok()));
+            }
+        }
+    }
+
+    /// Returns the judgehosts that take trials now.
+    fn hosts(&self) -> Vec<String> {
+        let mut hosts = Vec::new();
+        if let Some((members, _)) = self.cluster.get() {
+            members.each(|member| {
+                let state = member.state;
+                let is_working =
+                    !state.draining && state.unfit.is_none() && member.silent_ms < MAX_SILENCE_MS;
+                if is_working && state.reads.iter().any(|it| it == TRIALS) {
+                    hosts.push(state.name.clone());
+                }
+            });
+        }
+        hosts
+    }
+
+    /// The number of trials that no judgehost has claimed.
+    pub fn waiting(&self) -> usize {
+        let offers = self.offers.lock();
+        offers.iter().filter(|it| it.claimed_by.is_none()).count()
+    }
+
+    /// Gives the oldest waiting trial to a judgehost.
+    pub fn claim(&self, host: String) -> Option<TrialClaim> {
+        if !self.hosts().contains(&host) {
+            return None;
+        }
+        let mut offers = self.offers.lock();
+        let is_free = |it: &&mut Offer| it.claimed_by.is_none() && !it.excluded.contains(&host);
+        let offer = offers.iter_mut().find(is_free)?;
+        offer.claimed_by = Some(host);
+        Some(TrialClaim {
+            token: offer.token,
+            problem: offer.package.id.clone(),
+            hash: offer.package.hash,
+        })
+    }
+
+    /// Returns the package with this hash, if it is being tried.
+    pub fn package(&self, hash: ContentHash) -> Option<Arc<ProblemPackage>> {
+        let offers = self.offers.lock();
+        let offer = offers.iter().rfind(|it| it.package.hash == hash)?;
+        Some(Arc::clone(&offer.package))
+    }
+
+    /// Ends an attempt. Returns false if it is no longer wanted.
+    pub fn report(&self, token: Uuid, report: TrialReport) -> bool {
+        let result = self.with(token, |it| it.result.take()).flatten();
+        result.is_some_and(|it| it.send(report).is_ok())
+    }
+
+    fn with<T>(&self, token: Uuid, work: impl FnOnce(&mut Offer) -> T) -> Option<T> {
+        let mut offers = self.offers.lock();
+        offers.iter_mut().find(|it| it.token == token).map(work)
+    }
+}

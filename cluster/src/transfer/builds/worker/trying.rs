@@ -1,0 +1,92 @@
+//! The judgehost's side of a trial. The package and its compiled programs stay in the caches, so
+//! the first submission needs neither a download nor a compilation of them.
+
+use std::collections::HashSet;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::judge::preflight;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use judging::packages::{self, Leniency};
+
+use super::BuildWorker;
+use crate::transfer::builds::{TRIAL_TIMEOUT, TrialClaim, TrialReport};
+use crate::transfer::wire;
+
+/// How often the received announcements are checked for waiting trials.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// With this many characters, a report fits into the 256 KiB that a gateway accepts.
+const MAX_MESSAGE_CHARS: usize = 40_000;
+
+impl BuildWorker {
+    /// Claims trials while it has fewer than slots. A gateway that hangs delays no other.
+    pub(super) async fn run_trials(&self) {
+        let (mut claims, mut trials) = (FuturesUnordered::new(), FuturesUnordered::new());
+        let mut asked = HashSet::<String>::new();
+        loop {
+            for gateway in self.gateways(|it| it.waiting_trials) {
+                if trials.len() < self.env.pools.slots() && asked.insert(gateway.clone()) {
+                    claims.push(self.claim_trial(gateway));
+                }
+            }
+            tokio::select! {
+                Some((gateway, claim)) = claims.next() => {
+                    asked.remove(&gateway);
+                    if let Some(claim) = claim {
+                        let trial = self.try_and_report(gateway, claim);
+                        trials.push(tokio::time::timeout(TRIAL_TIMEOUT, trial));
+                    }
+                }
+                Some(_) = trials.next() => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
+            }
+        }
+    }
+
+    async fn claim_trial(&self, gateway: String) -> (String, Option<TrialClaim>) {
+        let host = &self.env.judgehost;
+        let delay = match self.ask(&gateway, wire::trials(), host).await {
+            Ok(Some(claim)) => return (gateway, Some(claim)),
+            Ok(None) => POLL_INTERVAL,
+            Err(error) => {
+                tracing::warn!(gateway, %error, "failed to ask for a trial");
+                super::INTERVAL
+            }
+        };
+        tokio::time::sleep(delay).await;
+        (gateway, None)
+    }
+
+    async fn try_and_report(&self, gateway: String, claim: TrialClaim) {
+        let report = self.try_out(&gateway, &claim).await.unwrap_or_else(|error| {
+            tracing::warn!(gateway, problem = %claim.problem, %error, "failed to try an upload");
+            let why = "its programs were not checked: a judgehost could not fetch them";
+            TrialReport::Incomplete(why.to_owned())
+        });
+        let path = wire::trial_report(claim.token);
+        if let Err(error) = self.ask::<bool>(&gateway, path, &report).await {
+            tracing::warn!(gateway, %error, "failed to report a trial");
+        }
+    }
+
+    async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<TrialReport> {
+        let pinned = self
+            .transfer
+            .package_at(gateway, &claim.problem, claim.hash);
+        let pinned = pinned.await.map_err(io::Error::other)?;
+        let root = pinned.path().to_owned();
+        let loaded = supervision::blocking(move || packages::load_with(&root, &Leniency::kept()));
+        let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
+        let cut = |text: String| String::from_iter(text.chars().take(MAX_MESSAGE_CHARS));
+        Ok(match preflight::try_out(&self.env, &package).await {
+            Ok(None) => TrialReport::Passed,
+            Ok(Some(warning)) => TrialReport::Incomplete(cut(warning)),
+            Err(why) if why.code == "package_no_time_limit" => {
+                TrialReport::NoTimeLimit(cut(why.message))
+            }
+            Err(why) => TrialReport::BrokenProgram(cut(why.message)),
+        })
+    }
+}

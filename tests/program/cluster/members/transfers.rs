@@ -1,0 +1,182 @@
+//! Packages move between members by content, and judgehosts try what is uploaded to a gateway.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::time::{Duration, Instant};
+
+use cluster::transfer::{Secret, Transfer, TransferConfig};
+use judging::ids::ContentHash;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use tokio::sync::watch;
+
+use crate::cluster::fixture::client::{self, Program};
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::packages::{Package, zipped};
+use crate::common::people::Caller;
+use crate::common::waiting::within;
+
+const FETCHED: &str = "gavel_package_fetched_bytes_total";
+/// The size of the testcase that no edit changes.
+const LARGE: usize = 1_000_000;
+
+/// Returns the settings of a transfer client with its own cache.
+pub(super) fn client_config(fixture: &Fixture, name: &str, gateways: &[&Member]) -> TransferConfig {
+    let listener = |gateway: &&Member| {
+        gateway.logs("packages are served", WAIT_TIMEOUT);
+        let log = gateway.log();
+        let line = log.lines().find(|it| it.contains("packages are served"));
+        let (_, rest) = line.unwrap().split_once("http://127.0.0.1:").unwrap();
+        let port = String::from_iter(rest.chars().take_while(char::is_ascii_digit));
+        format!("http://127.0.0.1:{port}")
+    };
+    let urls = watch::channel(gateways.iter().map(listener).collect()).1;
+    let secret = Secret::from_file(&fixture.dir.join("secret")).unwrap();
+    TransferConfig::new(urls, secret, fixture.dir.join(name))
+}
+
+/// Writes the problem `big` below `dir`. Its first testcase has a wrong answer.
+fn big(fixture: &Fixture, dir: &str) -> std::path::PathBuf {
+    let dir = fixture.dir.join(dir);
+    let package = Package::new(&dir, "big", 64);
+    package.testcase("secret/1", "20 22\n", "0\n");
+    package.testcase("secret/2", &format!("0 0{}\n", " ".repeat(LARGE)), "0\n");
+    fs::remove_dir_all(dir.join("big/problem_statement")).unwrap();
+    dir.join("big")
+}
+
+fn set_answer(gateway: &Member, answer: &str) -> ContentHash {
+    let line = "PATCH /api/v1/problems/big/testcases/1";
+    let edited = Caller::default().send(gateway.url(), line, &json!({"output": answer}));
+    assert_eq!(edited.status, 200, "{edited:?}");
+    edited.json()["hash"].as_str().unwrap().parse().unwrap()
+}
+
+#[test]
+fn an_edit_moves_only_its_testcase_to_gateways_and_judgehosts() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let host = fixture.judgehost("j1");
+    let judge = |gateway: &Member| {
+        let program = Program {
+            problem: "big",
+            ..Program::right(&gateway.start.name)
+        };
+        let id = client::submit(gateway.url(), &program, None).unwrap().id();
+        verdict(gateway, &id, WAIT_TIMEOUT)
+    };
+    let archive = zipped(&big(&fixture, "uploads"), "");
+    let made = Caller::default()
+        .post_zip(first.url(), "problems?id=big", &archive)
+        .json();
+    let old = made["hash"].as_str().unwrap();
+    super::uploads::all_have(&[&second], "big", &[old]);
+    assert_eq!(judge(&second), "WA");
+    let before = [&first, &second, &host].map(|it| it.metric(FETCHED) as usize);
+    assert!(
+        before[0] == 0 && before[1] > LARGE && before[2] > LARGE,
+        "{before:?}"
+    );
+
+    let new = set_answer(&second, "42\n").to_string();
+    super::uploads::all_have(&[&first], "big", &[&new, old]);
+    assert_eq!(judge(&first), "AC");
+    for (member, before) in [(&first, before[0]), (&host, before[2])] {
+        let moved = member.metric(FETCHED) as usize - before;
+        assert!((1..4000).contains(&moved), "{}: {moved}", member.start.name);
+    }
+    let cached = host.metric("gavel_package_cache_bytes") as usize;
+    assert!((LARGE..LARGE * 6 / 5).contains(&cached), "{cached}");
+}
+
+#[test]
+fn a_download_passes_a_paused_gateway_and_links_only_intact_files() {
+    let fixture = Fixture::new();
+    let root = big(&fixture, "problems");
+    fs::set_permissions(
+        root.join("data/secret/2.ans"),
+        fs::Permissions::from_mode(0o755),
+    )
+    .unwrap();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let configured = judging::packages::content_hash(&root).unwrap();
+    let edits = ["41\n", "42\n"].map(|answer| set_answer(&first, answer));
+    let mut config = client_config(&fixture, "cache", &[&first, &second]);
+    // All three versions fit only if they share the large file.
+    config.cache_bytes = LARGE as u64 * 3 / 2;
+    let (timeout, transfer) = (config.stalled, Transfer::new(config).unwrap());
+    let runtime = actix_web::rt::Runtime::new().unwrap();
+    let fetch = |hash| {
+        runtime
+            .block_on(transfer.package(&"big".into(), hash))
+            .unwrap()
+    };
+    second.signal(Signal::STOP);
+    let began = Instant::now();
+    let original = fetch(configured);
+    fs::write(original.path().join("data/secret/1.in"), "99 99\n").unwrap();
+    let edited = edits.map(fetch);
+    assert!(began.elapsed() < timeout / 2, "{:?}", began.elapsed());
+    let data = edited[1].path().join("data/secret");
+    assert_eq!(fs::read(data.join("1.in")).unwrap(), b"20 22\n");
+    let file = |name| fs::metadata(original.path().join("data/secret").join(name)).unwrap();
+    assert_eq!(file("2.in").nlink(), 3);
+    assert_eq!(
+        ["1.ans", "2.ans"].map(|it| file(it).mode() & 0o777),
+        [0o644, 0o755]
+    );
+}
+
+#[test]
+fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
+    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    let gateway = fixture.gateway("g1");
+    let create = |id: &str, checker: Option<&str>| {
+        let testcases = json!([{"input": "1\n", "output": "1\n"}]);
+        let mut body = json!({"id": id, "name": id, "timeLimitMs": 1000, "testcases": testcases});
+        if let Some(source) = checker {
+            body["checker"] = json!({"language": "c", "source": source});
+        }
+        anyone.send(gateway.url(), "POST /api/v1/problems", &body)
+    };
+    let warnings = |id, checker| -> Value {
+        let made = create(id, checker);
+        assert_eq!(made.status, 201, "{made:?}");
+        made.json()["warnings"].clone()
+    };
+    let start_host = |name: &str, languages: &str| {
+        let start = fixture.member("judgehost", name);
+        let host = fixture.start(start.set(&format!("languages.only={languages}")));
+        host.ready();
+        within("the gateway knows the judgehost", WAIT_TIMEOUT, || {
+            anyone.get(gateway.url(), "system").text.contains(name)
+        });
+        host
+    };
+    let (broken, began) = (Some("int main("), Instant::now());
+    assert_eq!(warnings("plain", None), json!([]));
+    let alone = warnings("alone", broken).to_string();
+    assert!(alone.contains("no judgehost can try them"), "{alone}");
+    assert!(began.elapsed() < Duration::from_secs(15));
+
+    let _without = start_host("without-c", "python3");
+    let unable = warnings("unable", broken).to_string();
+    assert!(unable.contains("cannot judge with it yet"), "{unable}");
+
+    let _with = start_host("with-c", "c");
+    let refused = create("broken", broken);
+    refused.refused(422, "package_program");
+    assert!(refused.text.contains("does not compile"), "{refused:?}");
+    assert_eq!(anyone.get(gateway.url(), "problems/broken").status, 404);
+    assert_eq!(
+        warnings("good", Some("int main() { return 42; }")),
+        json!([])
+    );
+
+    // The accepted submission fails, so no time limit can be measured.
+    let root = big(&fixture, "uploads");
+    fs::remove_file(root.join(".timelimit")).unwrap();
+    let unmeasured = anyone.post_zip(gateway.url(), "problems?id=big", &zipped(&root, ""));
+    unmeasured.refused(422, "package_no_time_limit");
+}
