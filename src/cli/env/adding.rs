@@ -67,10 +67,11 @@ pub(super) struct Args {
     /// Does not test whether the requested packages can be imported
     #[arg(long)]
     no_import_test: bool,
-    /// The repository for Maven coordinates
+    /// The repository for Maven coordinates [default: Maven Central]
     #[arg(
         long,
         value_name = "URL",
+        hide_default_value = true,
         default_value = "https://repo.maven.apache.org/maven2"
     )]
     maven_repository: String,

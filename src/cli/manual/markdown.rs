@@ -69,6 +69,8 @@ fn row(arg: &Arg) -> String {
     if arg.get_action().takes_values() {
         let values = arg.get_possible_values();
         list("Values", values.iter().map(|it| it.get_name()).collect());
+    }
+    if arg.get_action().takes_values() && !arg.is_hide_default_value_set() {
         let defaults = arg.get_default_values().iter();
         list("Default", defaults.filter_map(|it| it.to_str()).collect());
     }
@@ -76,9 +78,6 @@ fn row(arg: &Arg) -> String {
     list("Variable", Vec::from_iter(variable));
     if arg.is_required_set() && !arg.is_positional() {
         sentences.push("Required".to_owned());
-    }
-    if arg.is_global_set() {
-        sentences.push("It applies to all subcommands".to_owned());
     }
     sentences.retain(|it| !it.is_empty());
     let cells = [
