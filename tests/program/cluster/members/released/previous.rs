@@ -80,6 +80,11 @@ fn old_gateway_overwrites_nothing(away: &mut Member, all: [&Operator; 3]) {
     }
     away.start_again();
     away.ready();
+    within("the old gateway is reported", WAIT_TIMEOUT, || {
+        at_first.read("system")["cluster"]["warnings"]
+            .to_string()
+            .contains("g3")
+    });
     for path in paths {
         at_away.write("PATCH", path, &json!({"name": "overwritten"}));
     }
@@ -173,7 +178,7 @@ impl Operator {
     }
 
     fn has_commits(&self) -> bool {
-        self.read("cluster")["commits"]["started"]
+        self.read("system")["cluster"]["commits"]["started"]
             .as_bool()
             .unwrap()
     }
