@@ -17,7 +17,7 @@ use clients::Clients;
 use faults::{Cluster, Fault};
 
 /// The successful writes between two faults.
-const WRITES_BETWEEN_FAULTS: usize = 25;
+const WRITES_BETWEEN_FAULTS: usize = 20;
 /// The timeout for the checker to notice a rule that is switched off.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(120);
 

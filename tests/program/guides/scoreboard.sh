@@ -13,7 +13,7 @@ shows_solved() {
 
 # Starts two clients, so that a load balancer connects one to each gateway.
 node() {
-  exec 3<(command node "$@") 4<(command node "$@")
+  exec 3< <(command node "$@") 4< <(command node "$@")
   shows_solved 3 0
   shows_solved 4 0
 }
