@@ -113,6 +113,7 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         .app_data(state)
         .wrap(from_fn(authorize))
         .route("/problems", web::get().to(problems))
+        .route("/replica", web::get().to(replica))
         .route("/workspaces", web::get().to(super::tunnels::open))
         .route("/inventory", web::get().to(inventory))
         .route("/packages/{hash}", web::get().to(packages::package))
@@ -155,6 +156,12 @@ async fn authorize<B: MessageBody + 'static>(
         .headers_mut()
         .insert(header::WWW_AUTHENTICATE, scheme);
     Ok(refused.map_into_right_body())
+}
+
+/// Tells another gateway how far this one is.
+async fn replica(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
+    let status = state.log.as_ref().ok_or_else(absent)?.status();
+    Ok(HttpResponse::Ok().json(status.map_err(gavel_service::Refusal::from)?))
 }
 
 /// A problem and the hash of its active package.

@@ -216,7 +216,7 @@ impl Foreign {
             Api::Dify => "",
             Api::Jobe => &self.config.jobe.account,
         };
-        access.informed(true).await?;
+        access.catch_up().await?;
         let identified = access
             .identify(
                 token.map_or(Credentials::Nothing, Credentials::Bearer),

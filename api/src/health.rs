@@ -16,13 +16,16 @@ pub(crate) async fn healthz() -> impl Responder {
 /// Readiness probe.
 ///
 /// Succeeds if the server is not stopping, not all languages are off, and its data is up to date. A
-/// gateway stays ready while the broker is down, because reads still work, although submissions
-/// return 503.
+/// gateway without the broker stays ready only while all other gateways confirm that they have no
+/// broker either and are not ahead. Reads work then, and changes return 503.
 #[utoipa::path(get, path = "/readyz", tag = "system",
     responses((status = 200, body = String, description = "the server is ready"), (status = 503, body = super::error::ErrorBody)))]
 pub(crate) async fn readyz(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
     if system.is_draining() {
         return Err(ApiError::new(Code::Draining, "the server is stopping"));
+    }
+    if let Some(gateway) = system.gateway() {
+        gateway.barrier.probe().await;
     }
     if let Some(reason) = system.why_not_ready() {
         return Err(ApiError::new(Code::Busy, reason));

@@ -15,7 +15,6 @@ mod connecting;
 mod error;
 mod lookout;
 mod nodes;
-mod outages;
 mod properties;
 mod state;
 mod stored;
@@ -162,12 +161,6 @@ impl Broker {
     pub fn user(&self) -> &str {
         let first = self.config.urls.first();
         first.map_or("", |url| url.uri().authority.userinfo.username.as_str())
-    }
-
-    /// Returns how long the broker was down during the last `window`.
-    #[must_use]
-    pub fn away_within(&self, window: Duration) -> Duration {
-        self.health.away_within(window)
     }
 
     /// Makes new connections try another node first, because the node of this connection responds

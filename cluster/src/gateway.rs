@@ -5,6 +5,7 @@
 //! **Invariants**: every task is idempotent, so two simultaneous leaders do no harm. No delivery
 //! stays unacknowledged for long.
 
+mod barrier;
 mod dead_letters;
 mod doubts;
 mod gauges;
@@ -14,18 +15,22 @@ mod leader;
 mod live;
 mod members;
 pub(crate) mod package_records;
+mod peer_checks;
 mod reconciling;
 mod records;
 mod releasing;
+pub mod roster;
 mod sharing;
 mod sweeping;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use barrier::{ReadBarrier, Stale};
 pub use leader::Leading;
 pub use live::{LiveParts, News, announce_and_listen, cancellation};
 pub use members::{Announcement, Members, Peer, TESTCASE_SELECTION};
+pub use peer_checks::PeerChecks;
 pub use reconciling::RECORD_BUCKETS;
 pub use records::StreamRecords;
 pub use sharing::Sharing;

@@ -8,6 +8,7 @@
 //! - A source file larger than [`INLINE_BYTES`] is sent once, as a separate message. Other messages
 //!   refer to it by hash.
 
+mod commits;
 mod envelope;
 mod passed;
 
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::publisher::Message;
 use crate::topology::{self, Topology};
+pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
 pub use passed::{history, passed_job};
 
@@ -45,6 +47,12 @@ pub const RESULTS: &str = "results.restored.v1";
 pub const AMENDED: &str = "submissions.amended.v1";
 /// A record was written.
 pub const RECORD: &str = "record.set.v1";
+/// Like [`RECORD`], for a record that a commit has written. Older gateways cannot send this type.
+pub const COMMITTED_RECORD: &str = "record.set.v2";
+/// A commit, or the list of its parts.
+pub const COMMIT: &str = "commit.v1";
+/// A part of a large commit.
+pub const COMMIT_PART: &str = "commit.part.v1";
 /// A progress event, which is useless once the judgement has ended.
 pub const PROGRESS: &str = "run.progress.v1";
 
@@ -104,6 +112,10 @@ pub enum StreamMessage {
     Amended(Amendments),
     /// A record was written.
     Record(RecordSet),
+    /// A commit, which each replica decides.
+    Commit(CommitMessage),
+    /// A part of a large commit, which names it by its hash.
+    CommitPart(Vec<u8>),
     /// A repair republishes the results of deleted submissions.
     Results(Vec<store::KeptRow>),
     /// A progress event of a judgement.
@@ -122,6 +134,9 @@ pub enum UnreadableMessage {
     /// The record is larger than any version writes.
     #[error("the record is too large")]
     TooLarge,
+    /// A gateway without commits has written over a committed record.
+    #[error("an older gateway tried to overwrite a commit")]
+    OverwritesCommit,
 }
 
 impl StreamMessage {
@@ -135,7 +150,10 @@ impl StreamMessage {
             Self::Released(_) => RELEASED,
             Self::Results(_) => RESULTS,
             Self::Amended(_) => AMENDED,
+            Self::Record(set) if set.is_committed() => COMMITTED_RECORD,
             Self::Record(_) => RECORD,
+            Self::Commit(_) => COMMIT,
+            Self::CommitPart(_) => COMMIT_PART,
             Self::Progress(_) => PROGRESS,
         }
     }
@@ -146,10 +164,13 @@ impl StreamMessage {
         match self {
             Self::Accepted(envelope) => envelope.id().to_string(),
             Self::Judged(judged) => verdict_id(&judged.report),
-            Self::Artifact(content) => format!("a-{}", ContentHash::of(content)),
+            Self::Artifact(content) | Self::CommitPart(content) => {
+                format!("a-{}", ContentHash::of(content))
+            }
             Self::Released(_) | Self::Results(_) => format!("r-{}", ContentHash::of(&self.body())),
             Self::Amended(_) => format!("m-{}", ContentHash::of(&self.body())),
             Self::Record(set) => format!("s-{}", set.hash()),
+            Self::Commit(commit) => format!("c-{}", commit.id().0),
             Self::Progress(event) => format!("p-{}", event.submission()),
         }
     }
@@ -160,11 +181,12 @@ impl StreamMessage {
         let body = match self {
             Self::Accepted(envelope) => serde_json::to_vec(envelope),
             Self::Judged(judged) => serde_json::to_vec(judged),
-            Self::Artifact(content) => return content.clone(),
+            Self::Artifact(content) | Self::CommitPart(content) => return content.clone(),
             Self::Released(submissions) => serde_json::to_vec(submissions),
             Self::Amended(amendments) => serde_json::to_vec(amendments),
             Self::Results(rows) => serde_json::to_vec(rows),
             Self::Record(set) => serde_json::to_vec(set),
+            Self::Commit(commit) => serde_json::to_vec(commit),
             Self::Progress(event) => serde_json::to_vec(event),
         };
         body.expect("these have no map whose keys are no texts, and no number that JSON lacks")
@@ -178,7 +200,7 @@ impl StreamMessage {
         let publish = uuid::Uuid::now_v7().simple().to_string();
         headers.insert(PUBLISH.into(), text(&publish));
         let content_type = match self {
-            Self::Artifact(_) => "application/octet-stream",
+            Self::Artifact(_) | Self::CommitPart(_) => "application/octet-stream",
             _ => "application/json",
         };
         let seconds = u64::try_from(at.0 / 1000).unwrap_or(0);
@@ -214,7 +236,12 @@ impl StreamMessage {
             RELEASED => Ok(Self::Released(parse(body)?)),
             RESULTS => Ok(Self::Results(parse(body)?)),
             AMENDED => Ok(Self::Amended(parse(body)?)),
-            RECORD => match parse::<RecordSet>(body)? {
+            COMMIT => Ok(Self::Commit(parse(body)?)),
+            COMMIT_PART => Ok(Self::CommitPart(body.to_vec())),
+            RECORD | COMMITTED_RECORD => match parse::<RecordSet>(body)? {
+                set if kind == RECORD && set.is_committed() => {
+                    Err(UnreadableMessage::OverwritesCommit)
+                }
                 set if set.bytes() > records::MAX_BYTES => Err(UnreadableMessage::TooLarge),
                 set => Ok(Self::Record(set)),
             },

@@ -13,17 +13,20 @@
 mod apply;
 mod attach;
 mod catching_up;
+mod commits;
 mod detached;
 mod doubts;
 mod echoes;
 mod folding;
 mod history;
 mod horizon;
+mod markers;
 mod meaning;
 mod reader;
 mod repair;
 mod rereading;
 mod shown;
+mod status;
 #[cfg(test)]
 mod tests;
 mod turns;
@@ -40,8 +43,8 @@ use judging::events::{Event, Sequenced};
 use judging::ids::ContentHash;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
-use store::Store;
 use store::event_log::{EmbeddedEventLog, EventLog, LogError};
+use store::{Folded, Store};
 use supervision::clock::Clock;
 use tokio::sync::watch;
 
@@ -54,6 +57,8 @@ use doubts::Doubts;
 use echoes::Echoes;
 pub use history::HistorySource;
 pub(crate) use repair::publish_records;
+pub(crate) use status::Attachment;
+pub use status::ReplicaStatus;
 use turns::Turns;
 
 /// Timeout for a publish, including retries. It limits how long a client waits for its 202
@@ -125,6 +130,8 @@ pub(crate) struct Shared {
     missed: AtomicBool,
     /// Whether the replica is waiting for a peer's snapshot.
     lacks_history: watch::Sender<bool>,
+    /// Set while the replica reads a stream that has everything that the replica has.
+    pub(crate) attachment: watch::Sender<Option<Attachment>>,
 }
 
 /// Metadata that is sent with a submission but is not part of it.
@@ -170,6 +177,7 @@ impl StreamLog {
                 unusable: AtomicU64::new(0),
                 missed: AtomicBool::new(false),
                 lacks_history: watch::Sender::new(false),
+                attachment: watch::Sender::new(None),
             }),
         }
     }
@@ -302,7 +310,7 @@ impl Shared {
         self.doubts.settled(id);
         // Sent after the confirm, so that a judgehost that wakes up finds the job.
         self.publisher.transient(wake.message(&self.topology, key));
-        self.came(echo).await
+        Ok(self.came(echo).await?.seq)
     }
 
     /// Publishes an event and waits until it has been read back and is on disk.
@@ -311,7 +319,7 @@ impl Shared {
         message: &StreamMessage,
         key: &str,
     ) -> Result<u64, LogError> {
-        self.came(self.confirmed(message, key).await?).await
+        Ok(self.came(self.confirmed(message, key).await?).await?.seq)
     }
 
     /// Publishes an event and waits until the broker has stored it in every bound queue.
@@ -350,7 +358,7 @@ impl Shared {
     }
 
     /// Waits until a confirmed event has been read back.
-    async fn came(&self, echo: echoes::Echo<'_>) -> Result<u64, LogError> {
+    async fn came(&self, echo: echoes::Echo<'_>) -> Result<Folded, LogError> {
         let came = tokio::time::timeout(ECHO, echo.came()).await;
         came.map_err(|_| {
             self.mark_message_missed();
@@ -428,7 +436,11 @@ impl Shared {
                 let first = amendments.first();
                 first.map_or(Ok(true), |it| Ok(self.store.was_applied(&it.id)?.is_some()))
             }
-            StreamMessage::Progress(_) | StreamMessage::Results(_) => Ok(true),
+            // These never enter the journal.
+            StreamMessage::Commit(_)
+            | StreamMessage::CommitPart(_)
+            | StreamMessage::Progress(_)
+            | StreamMessage::Results(_) => Ok(true),
         }
         .unwrap_or(false)
     }

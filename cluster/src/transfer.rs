@@ -19,6 +19,7 @@ mod gateways;
 mod manifest;
 mod pack;
 mod secret;
+mod status;
 mod unpack;
 pub mod wire;
 
@@ -30,3 +31,4 @@ pub use error::{Attempt, TransferError, Wanted};
 pub use manifest::{FileStream, ManifestStream};
 pub use pack::PackageTar;
 pub use secret::{Secret, SecretError};
+pub use status::StatusClient;

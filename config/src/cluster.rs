@@ -86,6 +86,9 @@ pub struct Cluster {
     /// Gateways: become ready without the events that the stream no longer has, if no other gateway
     /// provides a snapshot within 30 seconds.
     pub accept_missing_history: bool,
+    /// Gateways: stay ready and serve reads without the broker, even if another gateway may be
+    /// ahead. Revoked keys and old scoreboards then remain in use until the broker is back.
+    pub stale_reads: bool,
 }
 
 impl Default for Cluster {
@@ -100,6 +103,7 @@ impl Default for Cluster {
             package_cache: Size(20 << 30),
             health: None,
             accept_missing_history: false,
+            stale_reads: false,
         }
     }
 }

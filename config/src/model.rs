@@ -444,6 +444,10 @@ pub struct Debug {
     /// Delay before a stream that no gateway can attach to is recreated. 0: the default of one
     /// minute.
     pub reseed_after: Span,
+    /// Gateways publish commits without their conditions, so simultaneous edits get lost.
+    pub skip_commit_conditions: bool,
+    /// Gateways answer without the read barrier, so requests can miss acknowledged changes.
+    pub skip_read_barrier: bool,
 }
 
 /// Deserialises a list from an array, a single value or a comma-separated string.

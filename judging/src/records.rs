@@ -1,22 +1,30 @@
 //! Records hold all durable state other than submissions and verdicts. Each is a value identified
 //! by a kind and a key.
 //!
-//! **Invariant**: Which of two writes wins depends only on the writes themselves. A write that
+//! A command changes records through a [`Commit`], which the log accepts or rejects as a whole.
+//!
+//! **Invariant**: A write has a higher revision than the one that it replaces. A write that
 //! reappears in the log, after a repeated publish or a repair, therefore never undoes a later one.
-//! A writer that finds its write outdated in the log writes again. So among acknowledged writes,
-//! the last one in the log wins.
 
+mod aggregates;
+pub mod commits;
 mod kinds;
 mod types;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::aggregates::Aggregate;
+pub use self::commits::Commit;
 pub use self::kinds::*;
 pub use self::types::{Prefix, RecordType, TypedKey, Write};
 use crate::ids::{ContentHash, Timestamp};
 
 /// The maximum total size of kind, key and value.
 pub const MAX_BYTES: usize = 64 << 10;
+
+/// The bit that marks the revisions of committed records. It puts them above every revision that
+/// a gateway without commits can choose.
+const COMMITTED: u64 = 1 << 62;
 
 /// One write of a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -36,8 +44,28 @@ impl RecordSet {
     /// not see each other, such as those before and after the loss of a stream.
     #[must_use]
     pub fn revision_after(known: Option<&Self>, now: Timestamp) -> u64 {
-        let next = known.map_or(1, |known| known.revision.saturating_add(1));
-        next.max(u64::try_from(now.0).unwrap_or(0))
+        let known = known.map_or(0, |known| known.revision);
+        let now = u64::try_from(now.0).unwrap_or(0) | (known & COMMITTED);
+        known.saturating_add(1).max(now)
+    }
+
+    /// Marks this write as part of a commit.
+    #[must_use]
+    pub fn committed(mut self) -> Self {
+        self.revision |= COMMITTED;
+        self
+    }
+
+    /// Whether a commit has written this record, now or earlier.
+    #[must_use]
+    pub fn is_committed(&self) -> bool {
+        self.revision >= COMMITTED
+    }
+
+    /// Returns the time of the write, or a later one.
+    #[must_use]
+    pub fn written_at(&self) -> Timestamp {
+        Timestamp(i64::try_from(self.revision & !COMMITTED).unwrap_or(i64::MAX))
     }
 
     /// Returns whether this write replaces `known`, the current record with the same kind and key.

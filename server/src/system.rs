@@ -261,8 +261,7 @@ impl System {
                 let sentence = "this gateway lacks older events and is waiting for a snapshot";
                 return Some(sentence.to_owned());
             }
-            let sentence = "this gateway is behind the others: it cannot read the stream";
-            return (!gateway.is_current()).then(|| sentence.to_owned());
+            return gateway.why_stale().map(|it| it.to_string());
         }
         if let BrokerState::Down { reason } = &*self.link.as_ref()?.broker.state().borrow() {
             return Some(format!("the broker is unreachable: {reason}"));

@@ -53,19 +53,6 @@ use super::{Caller, Refusal};
 
 /// A marker file in the data directory. It keeps authentication on if the store loses its accounts.
 pub(crate) const MARKER: &str = "has-accounts";
-/// The timeout and poll interval for a request that waits for a new replica to read the stream.
-const READING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(20));
-
-/// Whether a replica has read its cluster's records.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SyncState {
-    /// The replica has all records up to some point in time.
-    Yes,
-    /// The replica is reading the stream for the first time.
-    Soon,
-    /// The replica has never read the stream, and the broker is unreachable.
-    No,
-}
 
 /// The record that marks that accounts exist.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -79,7 +66,6 @@ struct Site {
 pub struct Access {
     records: Records,
     changes: watch::Receiver<u64>,
-    informed: Box<dyn Fn() -> SyncState + Send + Sync>,
     marker: PathBuf,
     has_accounts: AtomicBool,
     /// The record change count at which there was last known to be no account.
@@ -103,17 +89,11 @@ pub struct Access {
 }
 
 impl Access {
-    pub fn new(
-        config: &Config,
-        records: Records,
-        issuers: Issuers,
-        informed: impl Fn() -> SyncState + Send + Sync + 'static,
-    ) -> Arc<Self> {
+    pub fn new(config: &Config, records: Records, issuers: Issuers) -> Arc<Self> {
         let marker = config.paths.data.join(MARKER);
         Arc::new(Self {
             changes: records.watch(),
             records,
-            informed: Box::new(informed),
             has_accounts: marker.exists().into(),
             marker,
             open_at: u64::MAX.into(),
@@ -167,24 +147,10 @@ impl Access {
         while self.is_open().unwrap_or(true) && changes.changed().await.is_ok() {}
     }
 
-    /// Waits briefly until a new replica knows whether accounts exist. Without a broker, reads are
-    /// allowed and changes are refused.
-    pub async fn informed(&self, only_reads: bool) -> Result<(), Refusal> {
-        let (mut left, pause) = READING;
-        loop {
-            match (self.informed)() {
-                SyncState::Yes => return Ok(()),
-                SyncState::No if only_reads => return Ok(()),
-                SyncState::No => {
-                    return Err(actors::admission::AdmissionError::without_broker(
-                        "the broker is unreachable",
-                    )
-                    .into());
-                }
-                SyncState::Soon => left = left.checked_sub(pause).ok_or(Refusal::Behind)?,
-            }
-            tokio::time::sleep(pause).await;
-        }
+    /// Waits until this server has every change that any server has acknowledged. Each request
+    /// starts with this, before its credentials are checked.
+    pub async fn catch_up(&self) -> Result<(), Refusal> {
+        Ok(self.records.catch_up().await?)
     }
 
     fn site(&self) -> Result<Option<Site>, Refusal> {

@@ -10,6 +10,7 @@
 #![expect(missing_docs, reason = "only this workspace uses the crate")]
 
 pub mod access;
+mod commands;
 pub mod contests;
 pub mod jury;
 pub mod operations;

@@ -42,6 +42,8 @@ pub enum Refusal {
     Conflict(String),
     #[error("the contest was changed since you read it; read it again")]
     Changed,
+    #[error("other changes came first, and this one was not applied; retry the request")]
+    Contended,
     #[error("invalid submission id: expected a UUID")]
     InvalidId,
     #[error("there is no submission with this id")]
@@ -92,6 +94,7 @@ impl Refusal {
             Self::NoSuch(_) => Code::NotFound,
             Self::Conflict(_) => Code::Conflict,
             Self::Changed => Code::ContestChanged,
+            Self::Contended => Code::Busy,
             Self::InvalidId => Code::InvalidId,
             Self::NoSubmission => Code::SubmissionNotFound,
             Self::NoProblem => Code::ProblemNotFound,
@@ -114,7 +117,9 @@ impl Refusal {
             Self::NotNow(refusal) => refusal.retry_after,
             Self::Problem(error) => error.retry_after(),
             Self::TooManyLogins(wait) | Self::IssuerUnavailable(wait) => Some(*wait),
-            Self::Behind | Self::StoreAway | Self::Unconfirmed => Some(Duration::from_secs(1)),
+            Self::Contended | Self::Behind | Self::StoreAway | Self::Unconfirmed => {
+                Some(Duration::from_secs(1))
+            }
             Self::ObjectStoreUnavailable => Some(Duration::from_secs(5)),
             // This is how long a stopped cluster member is remembered.
             Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),
@@ -170,7 +175,12 @@ impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         match error {
             RecordError::UpgradeUnfinished { .. } => Self::UpgradeUnfinished(error.to_string()),
-            RecordError::TooLarge => Self::invalid(error.to_string()),
+            RecordError::Conflict => Self::Contended,
+            RecordError::Behind => Self::Behind,
+            RecordError::CutOff => {
+                admission::AdmissionError::without_broker(&error.to_string()).into()
+            }
+            RecordError::TooLarge | RecordError::CommitTooLarge => Self::invalid(error.to_string()),
             RecordError::Write(error) => error.into(),
             RecordError::Read(error) => error.into(),
             RecordError::Value(_) => Self::failed("read a record", &error),

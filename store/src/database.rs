@@ -153,8 +153,13 @@ impl Database {
         written.map_err(|error| StoreError::Write(error.into()))
     }
 
-    /// Syncs the written commit and makes it visible to readers.
-    pub(crate) fn publish(&self, writes: Writes) -> Result<(), StoreError> {
+    /// Syncs the written commit, takes a lock, and makes the commit visible to readers. Returns the
+    /// guard of the lock.
+    pub(crate) fn publish<G>(
+        &self,
+        writes: Writes,
+        lock: impl FnOnce() -> G,
+    ) -> Result<G, StoreError> {
         self.redo.lock().sync().map_err(StoreError::Sync)?;
         let mut file = self.disk.checkpoint.lock();
         file.checkpoint.advance(&writes);
@@ -164,8 +169,9 @@ impl Database {
         for changes in receivers.iter().filter_map(|it| it.upgrade()) {
             changes.append(&writes);
         }
+        let guard = lock();
         self.disk.rows.put(writes);
-        Ok(())
+        Ok(guard)
     }
 
     /// Writes rows into sled durably but not atomically. Only for a database that is not in use.
@@ -333,7 +339,7 @@ mod tests {
         for value in [2, 3] {
             let mut writes = row(value);
             database.write(&mut writes).expect("it writes");
-            database.publish(writes).expect("it is published");
+            database.publish(writes, || ()).expect("it is published");
         }
         let stored: Vec<_> = database.everything().map(Result::unwrap).collect();
         assert_eq!(stored[0].1, [1], "sled has the older row still");
@@ -363,7 +369,7 @@ mod tests {
                 writes.insert(key(n - 1), None);
             }
             database.write(&mut writes).expect("it writes");
-            database.publish(writes).expect("it is published");
+            database.publish(writes, || ()).expect("it is published");
             database
                 .settle_when_due(256 << 10)
                 .expect("sled takes over");

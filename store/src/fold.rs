@@ -51,8 +51,10 @@ pub(crate) struct Batch<'a> {
     pub(crate) deciding: bool,
     /// Whether the batch changes a record.
     pub(crate) changes_records: bool,
-    /// Whether another replica's results were added, which scoreboards have to read.
-    pub(crate) adds_results: bool,
+    /// Whether the batch applies a commit.
+    pub(crate) has_commit: bool,
+    /// Whether readers must load everything again: results were merged, or a commit was undone.
+    pub(crate) resets_readers: bool,
     /// The changed records that the journal remembers.
     pub(crate) journaled: Vec<super::RecordKey>,
     /// The running judgements whose progress is not counted; see `numbering.rs`.
@@ -105,7 +107,8 @@ impl<'a> Batch<'a> {
             restoring: false,
             deciding: false,
             changes_records: false,
-            adds_results: false,
+            has_commit: false,
+            resets_readers: false,
             journaled: Vec::new(),
             concealed: HashSet::new(),
             inline_left: INLINE_BYTES,

@@ -79,6 +79,9 @@ pub(crate) struct Shared {
     pub(crate) durable: watch::Sender<u64>,
     /// Counts changes of records.
     pub(crate) records: watch::Sender<u64>,
+    /// Counts the batches with commits, and is locked while one becomes visible. Lock it after
+    /// `database`.
+    pub(crate) commits: RwLock<u64>,
     pub(crate) journal: journal::Journal,
     /// Workspaces change often, and would push the contests out of their journal.
     pub(crate) workspace_journal: journal::Journal,

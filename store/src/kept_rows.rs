@@ -49,7 +49,7 @@ impl Batch<'_> {
     pub(crate) fn merge_kept_rows(&mut self, rows: Vec<KeptRow>) -> Result<(), StoreError> {
         for row in rows {
             if self.is_ahead(&row)? {
-                self.adds_results |= row.key.starts_with(&[Table::Results as u8]);
+                self.resets_readers |= row.key.starts_with(&[Table::Results as u8]);
                 self.writes.insert(row.key, Some(row.value));
             }
         }

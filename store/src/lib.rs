@@ -19,6 +19,8 @@ mod bundles;
 mod changes;
 mod checkpoint;
 mod codec;
+mod commit_log;
+mod commits;
 mod compaction;
 mod convert;
 mod damage;

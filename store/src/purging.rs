@@ -31,6 +31,7 @@ impl Batch<'_> {
                     }
                 }
             }
+            Purge::Commits(before) => self.purge_commits(before)?,
             Purge::Repetitions(keys) => {
                 for key in keys {
                     match self.value(Table::Repetitions, &key)?.as_deref() {

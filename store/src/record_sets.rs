@@ -27,8 +27,7 @@ pub(crate) type KeyedValue = (String, Result<String, CodecError>);
 /// Applies one write. Returns whether it wins over the stored one.
 pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreError> {
     let key = keys::record(&set.kind, &set.key);
-    let known = batch.value(Table::Records, &key)?;
-    let known = known.and_then(|value| among(&value));
+    let known = current(batch, &set.kind, &set.key)?;
     if !set.replaces(known.as_ref()) {
         return Ok(false);
     }
@@ -64,9 +63,7 @@ pub(crate) fn remove_if(
     key: &str,
     is_meant: impl FnOnce(&RecordSet) -> bool,
 ) -> Result<bool, StoreError> {
-    let key = keys::record(kind, key);
-    let known = batch.value(Table::Records, &key)?;
-    let Some(known) = known.and_then(|value| among(&value)).filter(is_meant) else {
+    let Some(known) = current(batch, kind, key)?.filter(is_meant) else {
         return Ok(false);
     };
     let mut all = digest(batch.value(Table::Meta, keys::RECORDS)?.as_deref());
@@ -74,8 +71,18 @@ pub(crate) fn remove_if(
     batch
         .writes
         .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
-    batch.remove(Table::Records, key);
+    batch.remove(Table::Records, keys::record(kind, key));
     Ok(true)
+}
+
+/// Returns a record as the batch sees it.
+pub(crate) fn current(
+    batch: &Batch<'_>,
+    kind: &str,
+    key: &str,
+) -> Result<Option<RecordSet>, StoreError> {
+    let row = batch.value(Table::Records, &keys::record(kind, key))?;
+    Ok(row.and_then(|it| among(&it)))
 }
 
 fn among(value: &[u8]) -> Option<RecordSet> {
@@ -110,13 +117,14 @@ impl Store {
     }
 
     /// Returns the current writes in key order, including deletions. `only` restricts them to a
-    /// kind and a key prefix.
+    /// kind and a key prefix. The result never has only a part of a commit.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn records(&self, only: Option<(&str, &str)>) -> Result<Vec<RecordSet>, StoreError> {
         let prefix = only.map_or_else(Vec::new, |(kind, key)| keys::record(kind, key));
         self.shared.with(|db| {
+            let _between_commits = self.shared.commits.read();
             let rows = db.prefix(Table::Records, &prefix);
             rows.filter_map(|row| row.map(|(_, value)| among(&value)).transpose())
                 .collect()
@@ -132,6 +140,7 @@ impl Store {
     ) -> Result<Vec<KeyedValue>, StoreError> {
         let kind_bytes = keys::record(kind, "").len();
         self.shared.with(|db| {
+            let _between_commits = self.shared.commits.read();
             let mut values = Vec::new();
             for row in db.prefix(Table::Records, &keys::record(kind, prefix)) {
                 let (key, row) = row?;
@@ -220,6 +229,28 @@ impl Store {
     #[must_use]
     pub fn journal_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
         self.shared.journal.since(since)
+    }
+
+    /// Like [`Store::journal_since`], with the records of one kind. The result never has only a
+    /// part of a commit.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn records_since(
+        &self,
+        kind: &str,
+        since: u64,
+    ) -> Result<(u64, Option<Vec<RecordSet>>), StoreError> {
+        self.shared.with(|db| {
+            let _between_commits = self.shared.commits.read();
+            let (count, changed) = self.journal_since(since);
+            let mut sets = Vec::new();
+            for (_, key) in changed.iter().flatten().filter(|it| it.0 == kind) {
+                let row = read::<RecordRow>(db, Table::Records, &keys::record(kind, key))?;
+                sets.extend(row.map(RecordSet::from));
+            }
+            Ok((count, changed.map(|_| sets)))
+        })
     }
 
     /// Like [`Store::journal_since`], for the records of workspaces.

@@ -1,21 +1,30 @@
 //! Reads and writes [records](judging::records) as typed values, on a single server or in a
-//! cluster.
+//! cluster. A command changes them in a [`Transaction`]. Single writes are for bookkeeping that
+//! involves no decision, such as cursors.
 //!
 //! **Invariant**: when a write returns successfully, it is durable on this server and has taken
 //! effect.
 
+mod legacy;
 #[cfg(test)]
 mod tests;
+mod transaction;
+mod turns;
 
 use std::sync::Arc;
 
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::{BoxFuture, ready, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
-use judging::records::{MAX_BYTES, Prefix, RecordSet, RecordType, TypedKey, Write};
+use judging::amendments::Amendment;
+use judging::events::Event;
+use judging::records::commits::MAX_COMMIT_BYTES;
+use judging::records::{Commit, MAX_BYTES, Prefix, RecordSet, RecordType, TypedKey, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+pub use self::transaction::Transaction;
+use self::turns::Turns;
 use crate::event_log::{EventLog, LogError};
 use crate::{Store, StoreError};
 
@@ -35,6 +44,23 @@ pub trait RecordLog: Send + Sync + 'static {
         let all = try_join_all(sets.into_iter().map(|set| self.append(set)));
         all.map_ok(drop).boxed()
     }
+
+    /// Resolves when the store has durably decided a commit, with whether it was accepted.
+    fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>>;
+
+    /// Waits until records of these kinds can be written. Returns false if they must be written one
+    /// by one, because a reader of the log knows no commits.
+    fn takes_commits(&self, _kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
+        ready(Ok(true)).boxed()
+    }
+
+    /// Appends amendments outside a commit.
+    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>>;
+
+    /// Returns what waits until the store has every acknowledged change, unless it always has.
+    fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
+        None
+    }
 }
 
 /// Why a record was not read or written.
@@ -51,6 +77,18 @@ pub enum RecordError {
     /// It has more than [`MAX_BYTES`].
     #[error("the record is too large: it may have at most {MAX_BYTES} bytes")]
     TooLarge,
+    /// A commit has more than [`MAX_COMMIT_BYTES`].
+    #[error("the change is too large: it may write at most {MAX_COMMIT_BYTES} bytes")]
+    CommitTooLarge,
+    /// Another commit came first, and nothing was written.
+    #[error("another change came first")]
+    Conflict,
+    /// This replica may lack an acknowledged change.
+    #[error("this gateway has not caught up with the stream")]
+    Behind,
+    /// This replica has no broker, and may lack an acknowledged change.
+    #[error("the broker is unavailable, and this gateway may be behind the others")]
+    CutOff,
     /// The log refused the write or did not confirm it.
     #[error("failed to write a record")]
     Write(#[source] LogError),
@@ -67,6 +105,7 @@ pub enum RecordError {
 pub struct Records {
     store: Store,
     log: Arc<dyn RecordLog>,
+    turns: Arc<Turns>,
 }
 
 impl Records {
@@ -75,6 +114,29 @@ impl Records {
         Self {
             store: store.clone(),
             log: Arc::new(log),
+            turns: Arc::default(),
+        }
+    }
+
+    /// Waits until the store has every change that any server has acknowledged.
+    ///
+    /// # Errors
+    /// [`RecordError::Behind`] or [`RecordError::CutOff`].
+    pub async fn catch_up(&self) -> Result<(), RecordError> {
+        match self.log.catch_up() {
+            Some(barrier) => barrier.await,
+            None => Ok(()),
+        }
+    }
+
+    /// Runs a few reads, and repeats them if a commit came between them.
+    pub fn consistently<T>(&self, mut read: impl FnMut() -> T) -> T {
+        loop {
+            let before = self.store.commit_count();
+            let result = read();
+            if self.store.commit_count() == before {
+                return result;
+            }
         }
     }
 
@@ -131,7 +193,11 @@ impl Records {
     /// [`RecordError`]. After [`RecordError::Write`], the write may still take effect.
     pub async fn set<T: Serialize>(&self, key: &TypedKey<T>, value: &T) -> Result<(), RecordError> {
         let value = serde_json::to_string(value).map_err(RecordError::Value)?;
-        self.write(key.kind, &key.text, value).await
+        self.write(Write {
+            value,
+            ..key.deletion()
+        })
+        .await
     }
 
     /// Deletes a value.
@@ -139,7 +205,7 @@ impl Records {
     /// # Errors
     /// As [`Records::set`].
     pub async fn delete<T>(&self, key: &TypedKey<T>) -> Result<(), RecordError> {
-        self.write(key.kind, &key.text, String::new()).await
+        self.write(key.deletion()).await
     }
 
     /// Returns the writes that delete what a prefix selects, without reading the values.
@@ -167,20 +233,8 @@ impl Records {
     /// # Errors
     /// As [`Records::set`]. Nothing is written if one value is too large.
     pub async fn write_all(&self, writes: Vec<Write>) -> Result<(), RecordError> {
-        let mut sets = Vec::with_capacity(writes.len());
-        for Write { kind, key, value } in writes {
-            let known = self.known(kind, &key)?;
-            let set = RecordSet {
-                revision: RecordSet::revision_after(known.as_ref(), self.store.clock().now()),
-                kind: kind.to_owned(),
-                key,
-                value,
-            };
-            if set.bytes() > MAX_BYTES {
-                return Err(RecordError::TooLarge);
-            }
-            sets.push(set);
-        }
+        let sets = writes.into_iter().map(|write| self.stamp(write));
+        let sets = sets.collect::<Result<Vec<_>, _>>()?;
         for batch in sets.chunks(BATCH) {
             self.log.append_all(batch.to_vec()).await?;
         }
@@ -209,22 +263,26 @@ impl Records {
         self.store.record(kind, key).map_err(RecordError::Read)
     }
 
-    async fn write(&self, kind: &str, key: &str, value: String) -> Result<(), RecordError> {
-        let mut set = RecordSet {
+    /// Gives a write the revision with which it replaces the stored one.
+    fn stamp(&self, Write { kind, key, value }: Write) -> Result<RecordSet, RecordError> {
+        let known = self.known(kind, &key)?;
+        let set = RecordSet {
+            revision: RecordSet::revision_after(known.as_ref(), self.store.clock().now()),
             kind: kind.to_owned(),
-            key: key.to_owned(),
+            key,
             value,
-            revision: 0,
         };
         if set.bytes() > MAX_BYTES {
             return Err(RecordError::TooLarge);
         }
-        let mut known = self.known(kind, key)?;
+        Ok(set)
+    }
+
+    async fn write(&self, write: Write) -> Result<(), RecordError> {
         for _ in 0..TRIES {
-            set.revision = RecordSet::revision_after(known.as_ref(), self.store.clock().now());
-            self.log.append(set.clone()).await?;
-            known = self.known(kind, key)?;
-            if known.as_ref().is_some_and(|known| known.value == set.value) {
+            self.log.append(self.stamp(write.clone())?).await?;
+            let known = self.known(write.kind, &write.key)?;
+            if known.is_some_and(|known| known.value == write.value) {
                 return Ok(());
             }
         }
@@ -239,6 +297,18 @@ impl RecordLog for Store {
 
     fn append_all(&self, sets: Vec<RecordSet>) -> BoxFuture<'_, Result<(), RecordError>> {
         self.keep_records(sets).map_err(RecordError::Write).boxed()
+    }
+
+    fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {
+        self.apply_commit(commit)
+            .map_err(RecordError::Write)
+            .boxed()
+    }
+
+    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
+        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
+        let appended = self.log().append(events.collect());
+        appended.map_ok(drop).map_err(RecordError::Write).boxed()
     }
 }
 

@@ -25,8 +25,8 @@ use crate::tables::Table;
 use crate::{Store, StoreError, keys, record_sets};
 
 /// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
-/// Version 1 added records, and version 2 amendments.
-const READER: u32 = 2;
+/// Version 1 added records, version 2 amendments, and version 3 commits.
+const READER: u32 = 3;
 
 /// `meta/understood`: written with each position. The first release does not write it, so a
 /// mismatch shows that this release has advanced the position.
@@ -65,6 +65,7 @@ pub(crate) fn replicate(
                 let record = RepairRecord { seq: batch.seq };
                 batch.put(Table::Meta, keys::REPAIRING.to_vec(), &record)?;
             }
+            batch.reread_commits_from(0)?;
             // These rows depend on the order of entries in the old log.
             for item in batch.database.prefix(Table::Repetitions, &[]) {
                 batch.remove(Table::Repetitions, item?.0);
@@ -75,6 +76,13 @@ pub(crate) fn replicate(
             for set in sets {
                 record_sets::fold(batch, set)?;
             }
+        }
+        Replication::Commit(commit) => {
+            let applied = batch.commit(commit, None, new)?;
+            return Ok(vec![Folded {
+                seq: batch.seq,
+                applied,
+            }]);
         }
         Replication::Purge(purge) => batch.purge(purge)?,
         Replication::Understood => {
@@ -101,6 +109,9 @@ fn fold(
 ) -> Result<Vec<Folded>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
     let mut reached = stored.map(|stored| stored.offset);
+    if let (None, Some(first)) = (reached, entries.first()) {
+        batch.reread_commits_from(first.position.offset)?;
+    }
     let mut last = None;
     let mut folded = Vec::with_capacity(entries.len());
     for entry in entries {
@@ -124,7 +135,12 @@ fn fold(
                 deferral.fold(batch, applied)?;
             }
             match entry.aside {
-                Some(Aside::Record(set)) => applied = record_sets::fold(batch, set)?,
+                Some(Aside::Record(set)) => {
+                    applied = batch.logged_record(set, entry.position.offset)?
+                }
+                Some(Aside::Commit(commit)) => {
+                    applied = batch.commit(commit, Some(entry.position.offset), new)?;
+                }
                 Some(Aside::Note(id, note)) if applied => {
                     let key = Table::Notes.key(&keys::submission(id));
                     if !batch.has(Table::Notes, &keys::submission(id))? {

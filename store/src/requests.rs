@@ -6,7 +6,7 @@ use contests::scoreboards::Outcome;
 use judging::erasures::Erasure;
 use judging::events::Event;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
-use judging::records::RecordSet;
+use judging::records::{Commit, RecordSet};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -96,6 +96,8 @@ pub struct Replicated {
 pub enum Aside {
     /// A write of a record.
     Record(RecordSet),
+    /// A commit.
+    Commit(Commit),
     /// Opaque data for followers of the log. If the entry is applied, the submission's first note
     /// is kept as long as the submission.
     Note(SubmissionId, Vec<u8>),
@@ -108,7 +110,8 @@ pub enum Aside {
 pub struct Folded {
     /// The newest sequence number after the entry.
     pub seq: u64,
-    /// Whether its last event changed anything. A duplicate does not.
+    /// Whether its last event changed anything. A duplicate does not. For a commit, whether it is
+    /// in effect.
     pub applied: bool,
 }
 
@@ -123,6 +126,8 @@ pub(crate) enum Replication {
     Repaired,
     /// Apply these records without changing the position.
     Records(Vec<RecordSet>),
+    /// Decide a commit without changing the position.
+    Commit(Commit),
     /// All previously skipped entries up to the position have been applied.
     Understood,
     /// Remove rows from this store only.
@@ -134,6 +139,7 @@ impl Replication {
         match self {
             Self::Fold(entries) => entries.len(),
             Self::Records(sets) => sets.len(),
+            Self::Commit(commit) => commit.writes.len(),
             Self::Forget | Self::Repaired | Self::Understood | Self::Purge(_) => 1,
         }
     }
@@ -212,4 +218,6 @@ pub(crate) enum Purge {
     Records(Vec<RecordSet>),
     /// The repetitions with these keys. One from an older version has no time, and gets one.
     Repetitions(Vec<Vec<u8>>),
+    /// What undoes the commits before this time.
+    Commits(Timestamp),
 }

@@ -45,6 +45,7 @@ impl Store {
             database: RwLock::new(Some(database)),
             artifacts,
             records: watch::Sender::new(0),
+            commits: Default::default(),
             journal: journal::Journal::default(),
             workspace_journal: journal::Journal::default(),
             compacting: Mutex::default(),

@@ -32,6 +32,8 @@ pub(crate) enum Table {
     Index = 21,
     /// Small rows of other tables; see `packs.rs`.
     Packs = 22,
+    /// Recent commits, with what undoes them; see `commit_log.rs`.
+    Commits = 23,
     /// Submissions that wait for the end of their retention period; see `expiry.rs`.
     Expiry = 30,
     /// What remains of deleted submissions, like [`Table::Tallies`]; see `results.rs`.

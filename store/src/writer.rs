@@ -186,6 +186,7 @@ fn commit(
             }
         }
     }
+    let mut commits = None;
     if !batch.writes.is_empty() {
         batch.seal()?;
         faults.point("store.before_artifacts");
@@ -193,7 +194,9 @@ fn commit(
         faults.point("store.before_commit");
         database.write(&mut batch.writes)?;
         faults.point("store.before_sync");
-        database.publish(std::mem::take(&mut batch.writes))?;
+        commits = database.publish(std::mem::take(&mut batch.writes), || {
+            batch.has_commit.then(|| shared.commits.write())
+        })?;
         faults.point("store.before_publish");
         remove_orphans(shared, &batch.orphans)?;
     }
@@ -201,19 +204,29 @@ fn commit(
     metrics::histogram!("gavel_store_batch_appends").record(replies.len() as f64);
     metrics::counter!("gavel_events_total").increment(events.len() as u64);
     super::verdict_metrics::record(&events);
-    *shared.concealed.lock() = batch.concealed;
-    // A decision can release the jobs of a paused problem.
-    let has_decisions = batch.journaled.iter().any(|(kind, _)| *kind == DECISION);
-    let workspaces = batch.journaled.extract_if(.., |it| it.0 == WORKSPACE);
-    shared.workspace_journal.add(workspaces.collect());
-    if batch.changes_records || batch.adds_results {
-        records_changed(shared, (!batch.adds_results).then_some(batch.journaled));
-    }
+    *shared.concealed.lock() = std::mem::take(&mut batch.concealed);
+    let has_decisions = announce_records(shared, &mut batch);
     show(shared, &events);
+    if let Some(mut commits) = commits {
+        *commits += 1;
+    }
     rush.saw(replies.len() + shared.intake.len());
     // Reply before waking the followers, because clients are waiting and there may be few CPUs.
     replies.into_iter().for_each(PendingReply::give);
     Ok(has_decisions || !events.is_empty())
+}
+
+/// Notifies the readers of records. Returns whether a decision is among them, which can release the
+/// jobs of a paused problem.
+fn announce_records(shared: &Shared, batch: &mut Batch<'_>) -> bool {
+    let mut journaled = std::mem::take(&mut batch.journaled);
+    let has_decisions = journaled.iter().any(|(kind, _)| *kind == DECISION);
+    let workspaces = journaled.extract_if(.., |it| it.0 == WORKSPACE);
+    shared.workspace_journal.add(workspaces.collect());
+    if batch.changes_records || batch.resets_readers {
+        records_changed(shared, (!batch.resets_readers).then_some(journaled));
+    }
+    has_decisions
 }
 
 fn write_artifacts(shared: &Shared, batch: &Batch<'_>) -> Result<(), StoreError> {

@@ -94,17 +94,13 @@ impl Registry {
 
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
         let (since, mut contests) = self.current.read().clone();
-        let (count, keys) = self.store.journal_since(since);
-        let Some(keys) = keys else {
+        let (count, records) = self.store.records_since(CONTEST, since)?;
+        let Some(records) = records else {
             let contests = Arc::new(self.load(state)?);
             *self.current.write() = (count, Arc::clone(&contests));
             return Ok(contests);
         };
-        let mut changed = BTreeSet::new();
-        for (kind, key) in keys.iter().filter(|(kind, _)| *kind == CONTEST) {
-            let record = self.store.record(kind, key)?;
-            changed.extend(record.map(|record| state.set(&record)));
-        }
+        let changed = BTreeSet::from_iter(records.iter().map(|record| state.set(record)));
         if !changed.is_empty() {
             contests = Arc::new(self.assemble(state, Contests::clone(&contests), changed)?);
         }

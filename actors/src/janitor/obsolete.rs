@@ -81,8 +81,8 @@ impl RecordScan {
     }
 
     fn is_obsolete(&mut self, set: &RecordSet) -> Result<bool, StoreError> {
-        // A revision is at least the time of its write. Whole days let gateways agree.
-        let written = i64::try_from(set.revision).unwrap_or(i64::MAX);
+        // Whole days let gateways agree.
+        let written = set.written_at().0;
         let days = self.store.clock().now().0 / DAY_MS - written / DAY_MS - 1;
         Ok(match &*set.kind {
             _ if days < 1 => false,

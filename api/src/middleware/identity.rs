@@ -43,7 +43,9 @@ pub(crate) async fn identify(
     let (access, headers) = (system.service().access(), request.headers());
     let only_reads = request.method().is_safe();
     if !DIAGNOSES.contains(&request.path()) {
-        access.informed(only_reads).await?;
+        access.catch_up().await?;
+    } else if let Some(gateway) = system.gateway() {
+        gateway.barrier.probe().await;
     }
     if !only_reads || headers.contains_key(UPGRADE) {
         origin::check(headers, system)?;

@@ -42,6 +42,8 @@ const ARRIVAL: Duration = Duration::from_secs(5);
 const MOVES: Duration = Duration::from_secs(1);
 /// The number of unanswered pings after which the connection is closed.
 const PINGS: u32 = 3;
+/// Why a gateway that may lack changes closes the connection.
+const BEHIND: &str = "this gateway is behind";
 
 /// A guard that counts an open session. It is released last.
 pub(crate) struct Place(Arc<AtomicUsize>);
@@ -148,6 +150,25 @@ impl Session {
         }
     }
 
+    /// Handles a message. At a gateway, it and all later messages wait for the read barrier.
+    fn receive(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
+        let reads_nothing = || {
+            matches!(
+                requests::parse(text, |_| false).request,
+                Ok(Request::Ping | Request::Type(..))
+            )
+        };
+        if self.system.gateway().is_none() || reads_nothing() {
+            return self.obey(text, ctx);
+        }
+        let (access, text) = (Arc::clone(self.system.service().access()), text.to_owned());
+        let caught_up = wrap_future::<_, Self>(async move { access.catch_up().await });
+        ctx.wait(caught_up.map(move |result, session, ctx| match result {
+            Ok(()) => session.obey(&text, ctx),
+            Err(_) => session.send_elsewhere(BEHIND, ctx),
+        }));
+    }
+
     fn obey(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
         let Parsed {
             request,
@@ -244,7 +265,7 @@ impl Session {
         self.pieces.extend_from_slice(&piece);
         if is_last {
             match String::from_utf8(std::mem::take(&mut self.pieces)) {
-                Ok(text) => self.obey(&text, ctx),
+                Ok(text) => self.receive(&text, ctx),
                 Err(_) => Self::end(ctx, CloseCode::Invalid, "the message is not UTF-8"),
             }
         }
@@ -303,7 +324,13 @@ impl Actor for Session {
         }
         self.watch_grant(ctx);
         let stopping = wrap_future::<_, Self>(self.system.stopping());
-        ctx.spawn(stopping.map(|(), session, ctx| session.send_elsewhere(ctx)));
+        ctx.spawn(
+            stopping.map(|(), session, ctx| session.send_elsewhere("the server is stopping", ctx)),
+        );
+        if let Some(gateway) = self.system.gateway() {
+            let lost = wrap_future::<_, Self>(gateway.barrier.lost());
+            ctx.spawn(lost.map(|(), session, ctx| session.send_elsewhere(BEHIND, ctx)));
+        }
         let every = self.system.websocket.ping_interval.0;
         ctx.run_interval(every, move |session, ctx| session.beat(every, ctx));
     }
@@ -325,11 +352,10 @@ impl Session {
         ctx.ping(b"");
     }
 
-    /// Closes the connection at shutdown, with the sequence number from which to resume on another
-    /// server.
-    fn send_elsewhere(&mut self, ctx: &mut WebsocketContext<Self>) {
+    /// Closes the connection, with the sequence number from which to resume on another server.
+    fn send_elsewhere(&mut self, cause: &str, ctx: &mut WebsocketContext<Self>) {
         let seq = self.watch.resumable();
-        let reason = format!("the server is stopping; resume elsewhere with since {seq}");
+        let reason = format!("{cause}; resume elsewhere with since {seq}");
         Self::end(ctx, CloseCode::Restart, &reason);
     }
 }
@@ -347,7 +373,7 @@ impl StreamHandler<Result<Message, ProtocolError>> for Session {
             return Self::end(ctx, CloseCode::Policy, "too many messages");
         }
         match message {
-            Ok(Message::Text(text)) => self.obey(&text, ctx),
+            Ok(Message::Text(text)) => self.receive(&text, ctx),
             Ok(Message::Ping(bytes)) => ctx.pong(&bytes),
             Ok(Message::Pong(_) | Message::Nop) => (),
             Ok(Message::Binary(_)) => Self::end(ctx, CloseCode::Unsupported, "send text"),

@@ -4,7 +4,6 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use lapin::{Connection, ErrorKind, Event};
@@ -12,7 +11,6 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::Purpose;
-use super::outages::Outages;
 
 /// The broker's state as seen by this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +42,6 @@ struct Parts {
     states: HashMap<Purpose, (u64, BrokerState)>,
     next: u64,
     published: watch::Sender<BrokerState>,
-    outages: Outages,
 }
 
 impl Default for Health {
@@ -57,7 +54,6 @@ impl Default for Health {
                 states: HashMap::new(),
                 next: 0,
                 published,
-                outages: Outages::default(),
             })),
         }
     }
@@ -66,10 +62,6 @@ impl Default for Health {
 impl Health {
     pub(super) fn subscribe(&self) -> watch::Receiver<BrokerState> {
         self.parts.lock().published.subscribe()
-    }
-
-    pub(super) fn away_within(&self, window: Duration) -> Duration {
-        self.parts.lock().outages.within(window, Instant::now())
     }
 
     /// Marks the connection for `purpose` as down, because connecting failed or its user found it
@@ -177,8 +169,6 @@ impl Parts {
         let worst = worst.unwrap_or_else(|| BrokerState::Down {
             reason: "not connected".to_owned(),
         });
-        let is_away = matches!(worst, BrokerState::Down { .. });
-        self.outages.note(is_away, Instant::now());
         self.published.send_if_modified(|state| {
             let changed = *state != worst;
             *state = worst;
@@ -246,7 +236,6 @@ mod tests {
             health.down(lost, "it cannot be decoded".to_owned());
             assert_eq!(*seen.borrow(), BrokerState::Up, "{lost:?}");
         }
-        assert_eq!(health.away_within(Duration::from_secs(60)), Duration::ZERO);
         health.down(Purpose::Stream, "gone".to_owned());
         assert!(matches!(&*seen.borrow(), BrokerState::Down { reason } if reason == "gone"));
     }

@@ -13,7 +13,6 @@ use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
 
 use crate::messages::StreamMessage;
-use crate::publisher::Message;
 use crate::rules::journal::Journal;
 use crate::stream_log::Shared;
 
@@ -128,12 +127,7 @@ async fn republish(shared: &Shared, message: &StreamMessage) {
         "an event from the journal is missing from the stream; republishing it"
     );
     metrics::counter!("gavel_journal_repaired_total").increment(1);
-    let message = Message {
-        exchange: shared.topology.repair_exchange(),
-        key: String::new(),
-        body: message.body(),
-        properties: message.properties(shared.clock.now()),
-    };
+    let message = shared.stream_only(message, shared.clock.now());
     if let Err(error) = shared.publisher.publish(message, PUBLISH_TIMEOUT).await {
         tracing::warn!(%error, "failed to repair the stream; will retry");
     }

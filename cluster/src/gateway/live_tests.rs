@@ -22,6 +22,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         record_buckets: Vec::new(),
         waiting_builds: 0,
         waiting_trials: 0,
+        repairing: false,
         leads: false,
         broken: Vec::new(),
         slots: 2,

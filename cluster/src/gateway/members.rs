@@ -66,6 +66,9 @@ pub struct Announcement {
     /// Gateways only: the number of uploads that wait for a judgehost to try them.
     #[serde(default)]
     pub waiting_trials: usize,
+    /// Gateways only: whether it is republishing what the stream has lost.
+    #[serde(default)]
+    pub repairing: bool,
     /// Gateways only: whether it is the leader.
     #[serde(default)]
     pub leads: bool,

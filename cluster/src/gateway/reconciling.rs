@@ -29,6 +29,10 @@ pub(super) async fn reconcile(shared: &Shared, members: &Members) {
     let (mut before, mut offered) = (BTreeSet::new(), BTreeSet::new());
     loop {
         tokio::time::sleep(SETTLED).await;
+        // The records of a commit that a repair may undo must not spread.
+        if shared.attachment.borrow().is_none() {
+            continue;
+        }
         let Ok(own) = shared.store.records_digest() else {
             continue;
         };
@@ -73,6 +77,9 @@ async fn offer(
     }
     let mut scan = RecordScan::new(&shared.store, None);
     while let Some((mut chunk, rest)) = scan.advance().await? {
+        if shared.attachment.borrow().is_none() {
+            return Ok(false);
+        }
         scan = rest;
         chunk.needed.retain(|set| wanted.contains(&bucket(set)));
         metrics::counter!("gavel_records_republished_total").increment(chunk.needed.len() as u64);

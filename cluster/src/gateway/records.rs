@@ -1,50 +1,134 @@
-//! Writes records through the stream. A record is written only if every live gateway supports its
-//! kind.
+//! Writes records and commits through the stream. A record is written only if every live gateway
+//! supports its kind, and commits start only when every known gateway reads them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use judging::records::RecordSet;
-use store::event_log::LogError;
-use store::records::{RecordError, RecordLog};
+use futures_util::{FutureExt, TryFutureExt};
+use judging::amendments::Amendment;
+use judging::events::Event;
+use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, RecordSet};
+use store::event_log::{EventLog, LogError};
+use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
+use super::{ReadBarrier, Stale, roster};
 use crate::messages::StreamMessage;
+use crate::rules::presence::Role;
 use crate::stream_log::{PUBLISH_TIMEOUT, StreamLog};
 
 /// The routing key of records. It is bound to the stream and the journal, and judgehosts may not
 /// publish with it.
 const KEY: &str = "ev.record";
-/// Interval between checks whether all members are known.
+/// Interval between checks whether writing can start.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The kinds that a gateway can ignore without giving a wrong answer. One that ignores the records
+/// of packages compares lists instead.
+const OPTIONAL_KINDS: [&str; 3] = [AUDIT, CLUSTER, PACKAGE];
 
 /// The record log of a cluster, backed by the stream.
+#[derive(Clone)]
 pub struct StreamRecords {
     /// The event log of this gateway.
     pub log: StreamLog,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
+    /// The read barrier of this gateway.
+    pub barrier: Arc<ReadBarrier>,
+    /// The setting `debug.skip_commit_conditions`.
+    pub skips_conditions: bool,
+    /// The setting `debug.skip_read_barrier`.
+    pub skips_barrier: bool,
 }
 
 impl RecordLog for StreamRecords {
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
         Box::pin(async move {
-            let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
-                while !self.members.are_known() {
-                    tokio::time::sleep(POLL_INTERVAL).await;
-                }
-            });
-            known
-                .await
-                .map_err(|_| RecordError::Write(LogError::Busy))?;
-            if let Some(member) = self.members.gateway_ignoring(&set.kind) {
-                let kind = set.kind;
-                return Err(RecordError::UpgradeUnfinished { member, kind });
+            if !OPTIONAL_KINDS.contains(&&*set.kind) {
+                self.check_support(&[&set.kind]).await?;
             }
             let message = StreamMessage::Record(set);
             let published = self.log.shared.publish_event(&message, KEY).await;
             published.map(drop).map_err(RecordError::Write)
         })
+    }
+
+    fn commit(&self, mut commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {
+        Box::pin(async move {
+            let repaired = tokio::time::timeout(PUBLISH_TIMEOUT, async {
+                while self.is_anyone_repairing() {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                }
+                self.barrier.repaired_stream().await
+            });
+            repaired.await.map_err(|_| RecordError::Behind)?;
+            if self.skips_conditions {
+                commit.conditions.clear();
+            }
+            self.log
+                .shared
+                .commit(commit)
+                .await
+                .map_err(RecordError::Write)
+        })
+    }
+
+    fn takes_commits(&self, kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
+        Box::pin(async move {
+            self.check_support(&kinds).await?;
+            let records = Records::new(&self.log.shared.store, self.clone());
+            if roster::commits_started(&records)? {
+                return Ok(true);
+            }
+            records.catch_up().await?;
+            let gateways = roster::with_live(roster::known_gateways(&records)?, &self.members);
+            if gateways.iter().all(|(_, it)| it.reads_commits) {
+                records.set(&roster::COMMITS_STARTED.key([]), &true).await?;
+            }
+            roster::commits_started(&records)
+        })
+    }
+
+    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
+        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
+        let appended = self.log.append(events.collect());
+        appended.map_ok(drop).map_err(RecordError::Write).boxed()
+    }
+
+    fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
+        let passed = self.barrier.pass().map_err(|stale| match stale {
+            Stale::Behind => RecordError::Behind,
+            Stale::CutOff(_) => RecordError::CutOff,
+        });
+        (!self.skips_barrier).then(|| passed.boxed())
+    }
+}
+
+impl StreamRecords {
+    /// Waits until all members are known, and fails if a gateway would ignore one of these kinds.
+    async fn check_support(&self, kinds: &[&str]) -> Result<(), RecordError> {
+        let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
+            while !self.members.are_known() {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        });
+        known
+            .await
+            .map_err(|_| RecordError::Write(LogError::Busy))?;
+        for kind in kinds.iter().filter(|it| !OPTIONAL_KINDS.contains(it)) {
+            if let Some(member) = self.members.gateway_ignoring(kind) {
+                let kind = (*kind).to_owned();
+                return Err(RecordError::UpgradeUnfinished { member, kind });
+            }
+        }
+        Ok(())
+    }
+
+    fn is_anyone_repairing(&self) -> bool {
+        let mut found = false;
+        self.members
+            .each(|it| found |= it.role == Role::Gateway && it.state.repairing);
+        found
     }
 }

@@ -17,7 +17,7 @@ use super::detached::Detached;
 use super::folding::fold;
 use super::history::{self, HistorySource};
 use super::reader::{QUIET, Reader};
-use super::{Shared, StreamLog, catching_up, repair, rereading};
+use super::{Attachment, Shared, StreamLog, catching_up, repair, rereading};
 use crate::broker::Purpose;
 use crate::rules::replica::Finding;
 
@@ -33,6 +33,7 @@ pub async fn run(log: StreamLog, source: HistorySource) {
     let shared = log.shared;
     let mut since: Option<Instant> = None;
     let mut knows_turns = false;
+    shared.attachment.send_replace(None);
     loop {
         let connection = shared.broker.connect(Purpose::Stream).await;
         let began = Instant::now();
@@ -47,6 +48,7 @@ pub async fn run(log: StreamLog, source: HistorySource) {
                 Err(error) => break error,
             }
         };
+        shared.attachment.send_replace(None);
         if matches!(error, Detached::ReadAgain) {
             // Closing the connection also ends the consumers that were waiting meanwhile.
             let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
@@ -112,7 +114,16 @@ async fn attached(
     if repair.is_none() && catching_up::catch_up(shared, last).await? {
         return Err(Detached::CaughtUp);
     }
-    let mut reader = Reader::over_amqp(consumer, first);
+    follow(shared, Reader::over_amqp(consumer, first), last, repair).await
+}
+
+/// Applies messages as they arrive. `last` was the end of the stream when the replica attached.
+async fn follow(
+    shared: &Arc<Shared>,
+    mut reader: Reader,
+    last: Option<u64>,
+    mut repair: Option<repair::Repair>,
+) -> Result<std::convert::Infallible, Detached> {
     loop {
         if let Some(under_way) = repair.as_mut()
             && under_way.go_on(shared).await?
@@ -123,6 +134,12 @@ async fn attached(
             tracing::info!("the stream has everything again");
         }
         let asked = Instant::now();
+        if repair.is_none() && shared.attachment.borrow().is_none() {
+            shared.attachment.send_replace(Some(Attachment {
+                since: asked,
+                end: last,
+            }));
+        }
         let group = reader.group().await?;
         if group.is_empty() {
             if shared.missed.swap(false, Ordering::Relaxed) {

@@ -47,3 +47,9 @@ pub(crate) enum Detached {
     #[error("failed to repair the stream: {0}")]
     Repair(String),
 }
+
+impl From<store::StoreError> for Detached {
+    fn from(error: store::StoreError) -> Self {
+        Self::Store(error.to_string())
+    }
+}

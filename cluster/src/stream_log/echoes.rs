@@ -3,19 +3,20 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
+use store::Folded;
 use tokio::sync::oneshot;
 
 /// The waiting requests, by the id of their message.
 #[derive(Default)]
 pub(crate) struct Echoes {
-    waiting: Mutex<HashMap<String, Vec<oneshot::Sender<u64>>>>,
+    waiting: Mutex<HashMap<String, Vec<oneshot::Sender<Folded>>>>,
 }
 
 /// A waiting request. Dropping it cancels the wait.
 pub(crate) struct Echo<'a> {
     echoes: &'a Echoes,
     id: String,
-    arrival: oneshot::Receiver<u64>,
+    arrival: oneshot::Receiver<Folded>,
 }
 
 impl Echoes {
@@ -31,12 +32,12 @@ impl Echoes {
         }
     }
 
-    /// Reports that a message was read back and everything up to `seq` is on disk.
-    pub(crate) fn arrived(&self, id: &str, seq: u64) {
+    /// Reports that a message was read back and everything up to it is on disk.
+    pub(crate) fn arrived(&self, id: &str, folded: Folded) {
         if let Some(waiting) = self.waiting.lock().remove(id) {
             for one in waiting {
                 // The request may have stopped waiting. The client then retries.
-                let _ = one.send(seq);
+                let _ = one.send(folded);
             }
         }
     }
@@ -49,10 +50,10 @@ impl Echoes {
 }
 
 impl Echo<'_> {
-    /// Waits for the message, and returns the sequence number reached after its event.
-    pub(crate) async fn came(mut self) -> u64 {
+    /// Waits for the message, and returns its effect.
+    pub(crate) async fn came(mut self) -> Folded {
         match (&mut self.arrival).await {
-            Ok(seq) => seq,
+            Ok(folded) => folded,
             // Only an arrival removes the sender.
             Err(_) => std::future::pending().await,
         }
@@ -81,8 +82,12 @@ mod tests {
         let echoes = Echoes::default();
         let (first, second) = (echoes.expect("a".to_owned()), echoes.expect("a".to_owned()));
         drop(echoes.expect("b".to_owned()));
-        echoes.arrived("a", 7);
-        assert_eq!((first.came().await, second.came().await), (7, 7));
+        let folded = Folded {
+            seq: 7,
+            applied: true,
+        };
+        echoes.arrived("a", folded);
+        assert_eq!((first.came().await, second.came().await), (folded, folded));
         assert!(echoes.is_empty());
         drop(echoes.expect("c".to_owned()));
         assert!(echoes.is_empty());

@@ -23,6 +23,9 @@ pub(super) async fn fold(
     group: Vec<Received>,
     repair: Option<&mut repair::Repair>,
 ) -> Result<Vec<Received>, Detached> {
+    if repair.is_none() && shared.skip_markers(&group) {
+        return Ok(group);
+    }
     let mut prepared = Contents::default().prepare(shared, group, repair).await?;
     let folded = reader.during(replicate(shared, &mut prepared)).await?;
     shared.folded(&prepared.group, &folded);
@@ -42,7 +45,7 @@ pub(super) async fn replicate(
         let notify = move |folded: &[Folded]| {
             for (id, folded) in ids.iter().zip(folded) {
                 if let Some(id) = id {
-                    waiting.echoes.arrived(id, folded.seq);
+                    waiting.echoes.arrived(id, *folded);
                 }
             }
         };

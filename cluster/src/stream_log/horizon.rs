@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use judging::events::{Event, Sequenced};
-use judging::ids::JudgementId;
+use judging::ids::{JudgementId, Timestamp};
 use store::{Store, StoreError};
 
 use super::reader::Received;
@@ -52,12 +52,12 @@ impl Horizon {
         }
     }
 
-    /// Returns the lowest revision of a record that may have been lost. Revisions are timestamps.
-    /// If a wrong clock hides a record here, the gateways find it when they compare their records.
-    pub(super) fn revision(&self) -> u64 {
+    /// Returns the time from which records may have been lost. If a wrong clock hides a record
+    /// here, the gateways find it when they compare their records.
+    pub(super) fn time(&self) -> Timestamp {
         match self {
-            Self::At(event) => u64::try_from(event.at.0).unwrap_or(0),
-            _ => 0,
+            Self::At(event) => event.at,
+            _ => Timestamp(0),
         }
     }
 }

@@ -134,6 +134,7 @@ impl Contents {
                 StreamMessage::Progress(_)
                 | StreamMessage::Released(_)
                 | StreamMessage::Record(_)
+                | StreamMessage::Commit(_)
                 | StreamMessage::Results(_),
             ) => {}
             Some(StreamMessage::Accepted(envelope)) => {
@@ -156,14 +157,8 @@ impl Contents {
                 }
             }
             Some(StreamMessage::Amended(message)) => meaning.restored = message.restored,
-            Some(StreamMessage::Artifact(content)) => {
-                let (store, content) = (shared.store.clone(), content.clone());
-                let kept = supervision::blocking(move || store.keep_artifact(content)).await;
-                match kept {
-                    Ok(Ok(_)) => {}
-                    Ok(Err(error)) => return Err(Detached::Store(error.to_string())),
-                    Err(error) => return Err(Detached::Store(error.to_string())),
-                }
+            Some(StreamMessage::Artifact(content) | StreamMessage::CommitPart(content)) => {
+                shared.keep(content).await?;
             }
         }
         Ok(meaning)
@@ -171,6 +166,14 @@ impl Contents {
 }
 
 impl Shared {
+    /// Stores content that a later message names by its hash.
+    pub(super) async fn keep(&self, content: &[u8]) -> Result<(), Detached> {
+        let (store, content) = (self.store.clone(), content.to_vec());
+        let kept = supervision::blocking(move || store.keep_artifact(content)).await;
+        kept.map_err(|error| Detached::Store(error.to_string()))??;
+        Ok(())
+    }
+
     fn is_repetition(&self, envelope: &Envelope) -> Result<bool, Detached> {
         let repeats = self.store.is_repetition(envelope.id());
         repeats.map_err(|error| Detached::Store(error.to_string()))
@@ -204,6 +207,8 @@ impl Shared {
                 | StreamMessage::Artifact(_)
                 | StreamMessage::Progress(_)
                 | StreamMessage::Record(_)
+                | StreamMessage::Commit(_)
+                | StreamMessage::CommitPart(_)
                 | StreamMessage::Results(_),
             ) => (Vec::new(), None),
         };
@@ -212,7 +217,10 @@ impl Shared {
             at: received.written_at(self),
             events,
             deferral,
-            aside: received.message.as_ref().and_then(aside),
+            aside: match &received.message {
+                Some(StreamMessage::Commit(it)) => it.unpack(&self.store)?.map(Aside::Commit),
+                other => other.as_ref().and_then(aside),
+            },
             restored: meaning.restored,
             decides: meaning.decides,
         })

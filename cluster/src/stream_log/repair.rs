@@ -22,11 +22,11 @@ use store::event_log::EventLog;
 use store::{Store, StoreError};
 
 use super::Shared;
+use super::commits::CommitRepair;
 use super::detached::Detached;
 use super::horizon::{Horizon, verdict_event};
 use super::shown::{EventKey, SeenEvents};
 use crate::messages::{Amendments, Envelope, JobNote, Judged, StreamMessage};
-use crate::publisher::Message;
 
 /// Events read from the store per batch.
 const CHUNK: usize = 256;
@@ -35,7 +35,7 @@ const REPUBLISH_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum events in flight.
 const MAX_IN_FLIGHT: usize = 32;
 /// The repair restarts if a confirmed event is not read back within this time.
-const COMES_BACK: Duration = Duration::from_secs(30);
+pub(super) const COMES_BACK: Duration = Duration::from_secs(30);
 
 /// A repair in progress, with the events seen in the stream so far.
 pub(super) struct Repair {
@@ -43,6 +43,7 @@ pub(super) struct Repair {
     until: Option<u64>,
     reached: Option<u64>,
     shown: SeenEvents,
+    commits: CommitRepair,
     pub(super) horizon: Horizon,
     /// The time of the last republish, and its events that have not been read back yet.
     awaited: Option<(Instant, HashSet<EventKey>)>,
@@ -57,6 +58,7 @@ impl Repair {
             until,
             reached: None,
             shown: SeenEvents::default(),
+            commits: CommitRepair::default(),
             horizon: Horizon::default(),
             awaited: None,
             has_skipped_verdict: false,
@@ -96,7 +98,8 @@ impl Repair {
     /// # Errors
     /// Returns [`Detached`] if the store, the broker or the stream fails.
     pub(super) async fn go_on(&mut self, shared: &Arc<Shared>) -> Result<bool, Detached> {
-        if self.reached < self.until {
+        // Commits come first, because the records of one that is undone must not be republished.
+        if self.reached < self.until || !self.commits.go_on(shared).await? {
             return Ok(false);
         }
         match &self.awaited {
@@ -123,7 +126,7 @@ impl Repair {
         let mut records = records.map_err(|error| Detached::Store(error.to_string()))?;
         let event_key = |set: &RecordSet| EventKey::Record(set.hash());
         records.retain(|set| {
-            set.revision >= self.horizon.revision() && !self.shown.has(event_key(set))
+            set.written_at() >= self.horizon.time() && !self.shown.has(event_key(set))
         });
         let mut missing: HashSet<EventKey> = records.iter().map(event_key).collect();
         if self.horizon.seq() == 0 {
@@ -320,12 +323,7 @@ pub(crate) async fn publish(
     message: &StreamMessage,
     at: judging::ids::Timestamp,
 ) -> Result<(), Detached> {
-    let message = Message {
-        exchange: shared.topology.repair_exchange(),
-        key: String::new(),
-        body: message.body(),
-        properties: message.properties(at),
-    };
+    let message = shared.stream_only(message, at);
     let published = shared.publisher.publish(message, REPUBLISH_TIMEOUT).await;
     published.map_err(|error| Detached::Repair(error.to_string()))
 }

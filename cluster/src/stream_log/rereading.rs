@@ -1,6 +1,6 @@
-//! Recovers the records and amendments that an older version skipped. Before the replica continues,
-//! it rereads the stream up to its position and folds them. Submissions and verdicts are not folded
-//! again, because that would restore those that the janitor has deleted.
+//! Recovers the records, commits and amendments that an older version skipped. Before the replica
+//! continues, it rereads the stream up to its position and folds them. Submissions and verdicts are
+//! not folded again, because that would restore those that the janitor has deleted.
 
 use std::time::{Duration, Instant};
 
@@ -41,22 +41,44 @@ pub(super) async fn reread_records(
             None if heard.elapsed() > SILENCE => return Err(Detached::Silent),
             None => continue,
         }
-        let record = |received: &Received| match &received.message {
-            Some(StreamMessage::Record(set)) => Some(set.clone()),
-            _ => None,
-        };
-        let sets = group.iter().filter_map(record).collect();
-        shared.store.keep_records(sets).await.map_err(of_store)?;
-        for received in group.iter().filter(|it| it.position.offset <= until) {
-            if let Some(StreamMessage::Amended(message)) = &received.message {
-                let folded = shared.store.log().append(message.events());
-                folded.await.map_err(of_store)?;
-            }
-        }
+        let known = group.partition_point(|it| it.position.offset <= until);
+        fold(shared, &group[..known]).await?;
         reader.done_with(group).await?;
     }
     shared.store.understood().await.map_err(of_store)?;
     Ok(true)
+}
+
+async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
+    let (store, mut sets) = (&shared.store, Vec::new());
+    for received in group {
+        match &received.message {
+            Some(StreamMessage::Record(set)) => sets.push(set.clone()),
+            Some(StreamMessage::CommitPart(part)) => shared.keep(part).await?,
+            Some(StreamMessage::Commit(message)) => {
+                store
+                    .keep_records(std::mem::take(&mut sets))
+                    .await
+                    .map_err(of_store)?;
+                if let Some(commit) = message.unpack(store)? {
+                    store.apply_commit(commit).await.map_err(of_store)?;
+                }
+            }
+            Some(StreamMessage::Amended(message)) => {
+                store
+                    .keep_records(std::mem::take(&mut sets))
+                    .await
+                    .map_err(of_store)?;
+                store
+                    .log()
+                    .append(message.events())
+                    .await
+                    .map_err(of_store)?;
+            }
+            _ => {}
+        }
+    }
+    store.keep_records(sets).await.map_err(of_store)
 }
 
 fn of_store(error: impl ToString) -> Detached {

@@ -9,7 +9,7 @@ use std::collections::{HashMap, HashSet};
 use judging::amendments::Amendment;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 
-use crate::messages::{Envelope, StreamMessage};
+use crate::messages::{CommitMessage, Envelope, StreamMessage};
 
 /// Identifies an event. It is the same for every publish of that event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -77,7 +77,15 @@ impl SeenEvents {
                 let keys = due.map(EventKey::of_amendment);
                 Some(keys.filter(|key| self.amended.insert(*key)).collect())
             }
-            StreamMessage::Released(_) | StreamMessage::Progress(_) => Some(Vec::new()),
+            StreamMessage::Commit(CommitMessage::Whole(commit)) if !commit.restored => {
+                let hashes = commit.writes.iter().map(|set| set.hash());
+                Some(hashes.flat_map(|hash| self.record(hash)).collect())
+            }
+            // An empty replica may lack a part, or the revisions that a restored commit expects.
+            StreamMessage::Commit(_)
+            | StreamMessage::CommitPart(_)
+            | StreamMessage::Released(_)
+            | StreamMessage::Progress(_) => Some(Vec::new()),
         }
     }
 

@@ -66,6 +66,8 @@ impl Turns {
             }
             StreamMessage::Released(_)
             | StreamMessage::Results(_)
+            | StreamMessage::Commit(_)
+            | StreamMessage::CommitPart(_)
             | StreamMessage::Artifact(_)
             | StreamMessage::Amended(_)
             | StreamMessage::Record(_)

@@ -10,6 +10,7 @@ mod attaching;
 mod broker;
 mod check;
 mod client;
+mod commits;
 mod core;
 mod faults;
 mod gateway;

@@ -26,6 +26,10 @@ macro_rules! kinds {
 }
 
 kinds! {
+    /// The id of the last commit that changed an aggregate.
+    REVISION = "revision" [Quiet];
+    /// What the cluster remembers about its members.
+    CLUSTER = "cluster" [];
     /// The last action on a version of an uploaded package.
     PACKAGE = "package" [Expiring];
     /// Says that accounts are enabled, and since when.

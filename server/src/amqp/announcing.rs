@@ -36,6 +36,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         record_buckets: Vec::new(),
         waiting_builds: 0,
         waiting_trials: 0,
+        repairing: false,
         leads: false,
         slots: 0,
         walls: Vec::new(),
@@ -74,6 +75,7 @@ pub(crate) fn gateway_announcer(
         records: store.records_digest().ok(),
         waiting_builds: builds.waiting(),
         waiting_trials: builds.trials.waiting(),
+        repairing: store.is_ahead().unwrap_or(false),
         leads: leading.is_leader(store.clock().monotonic_ms()),
         draining,
         ..empty_announcement(Role::Gateway, &name)

@@ -2,19 +2,20 @@
 //! the broker, and recovers lost jobs and events.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use actors::admission::AdmissionGate;
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
 use cluster::broker::{Broker, BrokerState};
 use cluster::duty::Duty;
-use cluster::gateway::{Housekeeping, Leading, Sharing};
+use cluster::gateway::{
+    Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale, StreamRecords,
+};
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
 use cluster::outbound::{Outbound, Sender};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
-use cluster::transfer::Transfer;
+use cluster::transfer::{StatusClient, Transfer};
 use gavel_config::model::Config;
 use gavel_service::Service;
 use judging::packages::MAX_SUBMISSION_BYTES;
@@ -28,13 +29,11 @@ use supervision::clock::Clock;
 use super::acceptor::Orders;
 use super::link::ClusterLink;
 
-/// The maximum lag behind the stream at which a gateway is still ready.
-const MAX_LAG: Duration = Duration::from_secs(5);
-
 /// The cluster components of a gateway.
 pub struct Gateway {
     pub link: Arc<ClusterLink>,
     pub log: StreamLog,
+    pub barrier: Arc<ReadBarrier>,
     pub(crate) leading: Leading,
     pub(crate) duty: Duty,
     clock: Arc<dyn Clock>,
@@ -46,13 +45,14 @@ pub struct Gateway {
 
 impl Gateway {
     /// Creates the gateway and its log without starting them.
-    pub fn new(
+    pub(crate) fn new(
+        config: &Config,
         link: Arc<ClusterLink>,
         store: &Store,
         clock: Arc<dyn Clock>,
         problems: &ProblemLibrary,
         routing: Routing,
-    ) -> Self {
+    ) -> anyhow::Result<Self> {
         let leading = Leading::default();
         let log = StreamLog::new(LogParts {
             broker: link.broker.clone(),
@@ -63,7 +63,13 @@ impl Gateway {
             route: route(problems, routing),
             name: link.name.clone(),
         });
-        Self {
+        Ok(Self {
+            barrier: ReadBarrier::new(PeerChecks {
+                log: log.clone(),
+                members: Arc::clone(&link.members),
+                client: super::secret(config)?.map(StatusClient::new),
+                stale_reads: config.cluster.stale_reads,
+            }),
             duty: Duty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
             link,
             log,
@@ -72,7 +78,19 @@ impl Gateway {
             store: store.clone(),
             stop_intake: tokio::sync::watch::Sender::new(false),
             url: Arc::default(),
-        }
+        })
+    }
+
+    /// Returns the records of the cluster.
+    pub(crate) fn records(&self, config: &Config) -> Records {
+        let log = StreamRecords {
+            log: self.log.clone(),
+            members: Arc::clone(&self.link.members),
+            barrier: Arc::clone(&self.barrier),
+            skips_conditions: config.debug.skip_commit_conditions,
+            skips_barrier: config.debug.skip_read_barrier,
+        };
+        Records::new(&self.store, log)
     }
 
     /// Returns the tasks that recover lost jobs and events.
@@ -157,11 +175,13 @@ impl Gateway {
         )
     }
 
-    /// Whether this replica is up to date. Time during which the broker was unreachable does not
-    /// count as lag, because no gateway received newer events then.
-    pub(crate) fn is_current(&self) -> bool {
-        let behind = |lag: Duration| lag.saturating_sub(self.link.broker.away_within(lag));
-        self.log.lag().is_some_and(|lag| behind(lag) <= MAX_LAG)
+    /// Returns why this replica is not up to date. It must have reached the stream once.
+    pub(crate) fn why_stale(&self) -> Option<Stale> {
+        let is_starting = self.log.lag().is_none();
+        self.barrier
+            .state()
+            .err()
+            .or(is_starting.then_some(Stale::Behind))
     }
 
     /// Stops accepting submissions from the broker.

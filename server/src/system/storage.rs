@@ -10,11 +10,9 @@ use actors::janitor::{Cleaner, Janitor};
 use actors::scoreboard::{Boards, ScoreboardActor};
 use actors::sessions::{Hub, SessionHub};
 use anyhow::Context;
-use cluster::broker::BrokerState;
-use cluster::gateway::StreamRecords;
 use gavel_config::model::Http;
 use gavel_service::access::retention::install_guard;
-use gavel_service::access::{Access, Issuers, SyncState};
+use gavel_service::access::{Access, Issuers};
 use gavel_service::contests::contest_files;
 use gavel_service::problems::Imports;
 use gavel_service::workspaces::Workspaces;
@@ -22,7 +20,7 @@ use gavel_service::{LanguageAvailability, Parts, Service};
 use sandboxes::languages::Catalogue;
 use store::event_log::EventLog;
 use store::records::Records;
-use store::{Store, StoreConfig, StoreError};
+use store::{Store, StoreConfig};
 use workspaces::directory::Directory;
 
 use super::judging::{Judging, SubsystemBuilder};
@@ -71,7 +69,7 @@ impl SubsystemBuilder<'_> {
             .map(|link| {
                 let routing = pools::routing(config)?;
                 let clock = Arc::clone(clock);
-                anyhow::Ok(Gateway::new(link, &store, clock, problems, routing))
+                Gateway::new(config, link, &store, clock, problems, routing)
             })
             .transpose()?;
         let log: Arc<dyn EventLog> = match &cluster {
@@ -97,7 +95,10 @@ impl SubsystemBuilder<'_> {
         let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
         let janitor = self.janitor(&store, &boards, cluster.as_ref())?;
         Ok(Storage {
-            records: records(&store, cluster.as_ref()),
+            records: match &cluster {
+                Some(gateway) => gateway.records(config),
+                None => Records::new(&store, store.clone()),
+            },
             _followers: Followers {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
@@ -170,9 +171,8 @@ impl SubsystemBuilder<'_> {
             true => Issuers::open(&self.config.access.issuers).context("access.issuers")?,
             false => Issuers::default(),
         };
-        let informed = informed(store, gateway).context("failed to read the store")?;
         let service = Service::new(Parts {
-            access: Access::new(self.config, records.clone(), issuers, informed),
+            access: Access::new(self.config, records.clone(), issuers),
             public_problems: self.config.access.public_problems || http.practice,
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),
@@ -220,35 +220,4 @@ impl SubsystemBuilder<'_> {
             admitting: Default::default(),
         })
     }
-}
-
-fn records(store: &Store, gateway: Option<&Gateway>) -> Records {
-    match gateway {
-        Some(gateway) => {
-            let (log, members) = (gateway.log.clone(), Arc::clone(&gateway.link.members));
-            Records::new(store, StreamRecords { log, members })
-        }
-        None => Records::new(store, store.clone()),
-    }
-}
-
-/// Returns a function that reports whether a new replica, one filled by an older version, or one
-/// that waits for a snapshot has caught up with the stream.
-fn informed(
-    store: &Store,
-    gateway: Option<&Gateway>,
-) -> Result<impl Fn() -> SyncState + use<>, StoreError> {
-    let is_new = store.position()?.is_none() || store.has_skipped_entries()?;
-    let reading = gateway
-        .filter(|_| is_new)
-        .map(|it| (it.log.clone(), it.link.broker.state()));
-    let log = gateway.map(|it| it.log.clone());
-    Ok(move || match &reading {
-        _ if log.as_ref().is_some_and(|log| log.lacks_history()) => SyncState::Soon,
-        Some((log, broker)) if log.lag().is_none() => match *broker.borrow() {
-            BrokerState::Down { .. } => SyncState::No,
-            BrokerState::Up | BrokerState::Blocked { .. } => SyncState::Soon,
-        },
-        _ => SyncState::Yes,
-    })
 }

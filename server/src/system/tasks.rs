@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use cluster::duty::Duty;
-use cluster::gateway::{Housekeeping, announce_and_listen};
+use cluster::gateway::{Housekeeping, announce_and_listen, roster};
 use cluster::stream_log::{self, HistorySource};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
@@ -252,9 +252,19 @@ impl System {
         };
         tasks.thread(
             "stream",
-            (gateway.log.clone(), history),
-            |(log, history)| stream_log::run(log, history),
+            (gateway.log.clone(), history, Arc::clone(&gateway.barrier)),
+            |(log, history, barrier)| async move {
+                tokio::join!(stream_log::run(log, history), barrier.run());
+            },
         )?;
+        let state = (
+            storage.records.clone(),
+            Arc::clone(&link.members),
+            Arc::clone(&gateway.barrier),
+        );
+        tasks.actor("known-gateways", state, |(records, members, barrier)| {
+            roster::keep(records, members, barrier)
+        });
         let outbound = gateway.outbound(config, &storage.records);
         tasks.thread("answering", outbound.clone(), |it| async move {
             it.duty.run("answering", || it.send_replies()).await;

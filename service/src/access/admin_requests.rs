@@ -54,7 +54,7 @@ impl Service {
 impl Access {
     /// Executes a request and returns the same response as the HTTP API.
     pub async fn carry_out(&self, request: AdminRequest) -> Result<Value, Refusal> {
-        self.informed(false).await?;
+        self.catch_up().await?;
         let by = &Caller::command("admin");
         Ok(match request {
             AdminRequest::Init(name, password) => json!(self.init(name, password).await?),

@@ -113,7 +113,7 @@ impl Access {
 
     /// Returns the caller for a user that the broker has authenticated.
     pub async fn producer(&self, producer: &TenantId, user: UserId) -> Result<Caller, Refusal> {
-        self.informed(false).await?;
+        self.catch_up().await?;
         // A producer's name must not be confused with a tenant's.
         let own = TenantId::from(producer.as_str().trim_end_matches('/'));
         if self.is_open()? {

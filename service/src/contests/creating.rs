@@ -109,7 +109,6 @@ impl Service {
                 .as_ref()
                 .ok_or_else(|| Refusal::invalid(format!("{field} is missing")))?;
         }
-        self.access().informed(false).await?;
         if let Some(tenant) = body.tenant.as_ref().filter(|it| **it != contest.tenant) {
             if !caller.is_of(tenant) || tenant != OPERATOR && !self.access().has_tenant(tenant)? {
                 return Err(Refusal::NoSuch("tenant"));

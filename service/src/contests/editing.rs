@@ -147,7 +147,6 @@ impl Service {
         expected: &Precondition,
     ) -> Result<Editing<'_>, Refusal> {
         self.may_organise(caller)?;
-        self.access().informed(false).await?;
         self.organised(caller, id)?;
         let turn = self.contests.turns.editing.lock().await;
         self.store_file(id).await?;

@@ -20,7 +20,7 @@ impl Service {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
             for id in self.contests.registry.unstored() {
-                if self.access().informed(false).await.is_err() {
+                if self.access().catch_up().await.is_err() {
                     break;
                 }
                 let _turn = self.contests.turns.editing.lock().await;

@@ -100,7 +100,6 @@ impl Service {
         mut options: ImportOptions,
     ) -> Result<PreparedImport, Refusal> {
         self.may_organise(caller)?;
-        self.access().informed(false).await?;
         options.overrides.now = times::now();
         let (service, by, overrides) = (self.clone(), caller.clone(), options.overrides.clone());
         let target = match &source {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use judging::ids::{ContestId, Timestamp};
 use judging::records::{AUDIT, RecordType};
 use serde::{Deserialize, Serialize};
-use store::records::{RecordError, Records};
+use store::records::{RecordError, Records, Transaction};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::access::random;
@@ -80,6 +80,24 @@ impl Subject<'_> {
     }
 }
 
+/// Adds an entry to the commit of the change that it describes.
+pub(crate) fn add(
+    transaction: &mut Transaction,
+    caller: &Caller,
+    subject: Subject<'_>,
+    action: &str,
+    detail: &str,
+) {
+    let tenant = caller.tenant.name().map(|name| format!("{name}/"));
+    let entry = Entry {
+        at: times::now(),
+        user: format!("{}{}", tenant.unwrap_or_default(), caller.user),
+        action: action.to_owned(),
+        detail: format!("{detail:.MAX_DETAIL_CHARS$}"),
+    };
+    transaction.set(&AUDIT_ENTRIES.key([&subject.name(), &ordered_id()]), &entry);
+}
+
 /// Writes an entry. Call it after the checks and before the change, so that no change is missing
 /// from the log.
 pub(crate) async fn write(
@@ -89,15 +107,9 @@ pub(crate) async fn write(
     action: &str,
     detail: &str,
 ) -> Result<(), Refusal> {
-    let tenant = caller.tenant.name().map(|name| format!("{name}/"));
-    let entry = Entry {
-        at: times::now(),
-        user: format!("{}{}", tenant.unwrap_or_default(), caller.user),
-        action: action.to_owned(),
-        detail: format!("{detail:.MAX_DETAIL_CHARS$}"),
-    };
-    let key = AUDIT_ENTRIES.key([&subject.name(), &ordered_id()]);
-    Ok(records.set(&key, &entry).await?)
+    let mut transaction = records.begin([]).await?;
+    add(&mut transaction, caller, subject, action, detail);
+    Ok(transaction.commit().await?)
 }
 
 /// Like [`write()`], for an action that must work even while the entry cannot be stored, for

@@ -15,6 +15,8 @@ use crate::{Refusal, Service};
 
 /// The first pass is at most this long after the start, for servers that restart often.
 const FIRST_PASS: Duration = Duration::from_secs(300);
+/// How long a gateway can undo a commit. Until then it keeps the replaced values.
+const KEEP_COMMITS: Duration = Duration::from_secs(86_400);
 /// Far longer than a repeated submission's job can wait in a queue.
 const KEEP_REPETITIONS: Duration = Duration::from_secs(30 * 86_400);
 /// The versions of each problem that are kept even if they are old and unused.
@@ -54,6 +56,7 @@ impl Service {
                 metrics::counter!("gavel_records_purged_total").increment(count);
             }
         }
+        store.purge_commits(ago(KEEP_COMMITS)).await?;
         Ok(store.purge_repetitions(ago(KEEP_REPETITIONS)).await?)
     }
 

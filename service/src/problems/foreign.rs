@@ -118,7 +118,6 @@ impl Service {
         caller: &Caller,
         problem: ForeignProblem,
     ) -> Result<ConvertedProblem, Refusal> {
-        self.access().informed(false).await?;
         let id = self.new_problem_id(caller, &problem.name)?;
         let (service, max_bytes) = (Arc::clone(self), self.archive_bounds(caller).bytes);
         blocking(move || {

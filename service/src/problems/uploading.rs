@@ -85,7 +85,6 @@ impl Service {
         source: Source,
     ) -> Result<PendingVersion, Refusal> {
         self.may_upload(caller)?;
-        self.access().informed(false).await?;
         let (service, by) = (Arc::clone(self), caller.clone());
         let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
         self.check_replaces_nothing(&id)?;

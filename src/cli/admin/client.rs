@@ -13,7 +13,7 @@ use gavel_config::model::Config;
 use gavel_server::system::supervision;
 use gavel_service::access::admin_requests::AdminRequest;
 use gavel_service::access::retention::install_guard;
-use gavel_service::access::{Access, Issuers, SyncState};
+use gavel_service::access::{Access, Issuers};
 use serde_json::Value;
 use store::records::Records;
 use store::{Store, StoreConfig};
@@ -131,8 +131,5 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
         );
     }
     let records = Records::new(&store, store.clone());
-    Ok((
-        store,
-        Access::new(config, records, Issuers::default(), || SyncState::Yes),
-    ))
+    Ok((store, Access::new(config, records, Issuers::default())))
 }

@@ -26,7 +26,7 @@ fn churn(database: &Database, expected: &mut Rows, random: &mut Random, value_by
         writes.insert(key, (!removes).then_some(value));
     }
     database.write(&mut writes).unwrap();
-    database.publish(writes).unwrap();
+    database.publish(writes, || ()).unwrap();
 }
 
 fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
@@ -79,7 +79,7 @@ fn a_log_that_ends_inside_a_split_or_merge_lacks_no_page() {
         let row = |n: u32| (Table::Notes.key(&n.to_be_bytes()), keeps.then(|| vec![1]));
         let mut writes: Writes = numbers.map(row).collect();
         database.write(&mut writes).unwrap();
-        database.publish(writes).unwrap();
+        database.publish(writes, || ()).unwrap();
         database.settle().unwrap();
     }
     let log = Arc::new(Log::open(&path).unwrap());

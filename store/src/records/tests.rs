@@ -89,6 +89,14 @@ impl RecordLog for Behind {
         let kept = self.0.keep_records(vec![set("a", "1", 1_000_000), own]);
         kept.map_err(RecordError::Write).boxed()
     }
+
+    fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {
+        self.0.commit(commit)
+    }
+
+    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
+        self.0.amend(amendments)
+    }
 }
 
 #[tokio::test]

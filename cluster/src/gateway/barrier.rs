@@ -1,0 +1,201 @@
+//! The read barrier, which makes a request wait until this gateway has every acknowledged change.
+//!
+//! One task runs rounds. A round sends a marker through the stream or, without the broker, asks the
+//! peers. All waiting requests share the next round.
+//!
+//! **Invariant**: a request passes only with a round that began after it arrived.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use tokio::time::{sleep, timeout};
+
+use super::PeerChecks;
+use crate::broker::BrokerState;
+use crate::stream_log::Attachment;
+
+/// How long a request waits. A gateway that has been behind for this long closes its WebSockets.
+const MAX_WAIT: Duration = Duration::from_secs(5);
+/// How long a request waits at a gateway that is cut off, and how long a probe waits.
+const SHORT_WAIT: Duration = Duration::from_secs(1);
+/// The delay after a failed round.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// The interval at which a gateway without requests looks for signs of trouble.
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Why a gateway may lack an acknowledged change.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Stale {
+    /// It has the broker, but its marker did not come back in time.
+    #[error("this gateway is behind the others: it has not read the stream to its end")]
+    Behind,
+    /// It has no broker, and its peers did not confirm that it is current.
+    #[error("the broker is unavailable, and {0}")]
+    CutOff(String),
+}
+
+/// The read barrier of a gateway.
+pub struct ReadBarrier {
+    peers: PeerChecks,
+    /// The number of the last round that began.
+    begun: AtomicU64,
+    /// The number of the last round that a request needs.
+    wanted: AtomicU64,
+    wake: Notify,
+    /// The number and the result of the last round that ended.
+    ended: watch::Sender<(u64, Result<(), Stale>)>,
+    /// Whether rounds have failed for [`MAX_WAIT`].
+    is_lost: watch::Sender<bool>,
+    /// The last attachment for which no peer had anything left to repair.
+    repaired: Mutex<Option<Attachment>>,
+}
+
+impl ReadBarrier {
+    /// Creates a barrier. Also start [`ReadBarrier::run`], or no request ever passes.
+    #[must_use]
+    pub fn new(peers: PeerChecks) -> Arc<Self> {
+        Arc::new(Self {
+            peers,
+            begun: AtomicU64::new(0),
+            wanted: AtomicU64::new(0),
+            wake: Notify::new(),
+            ended: watch::Sender::new((0, Err(Stale::Behind))),
+            is_lost: watch::Sender::new(false),
+            repaired: Mutex::default(),
+        })
+    }
+
+    /// Waits until this gateway has every change that was acknowledged before the call.
+    ///
+    /// # Errors
+    /// [`Stale`] if that takes too long.
+    pub async fn pass(&self) -> Result<(), Stale> {
+        let (arrived, mut ended) = (Instant::now(), self.ended.subscribe());
+        let needed = self.begun.load(Ordering::SeqCst) + 1;
+        if self.wanted.fetch_max(needed, Ordering::SeqCst) < needed {
+            self.wake.notify_one();
+        }
+        let decided = ended.wait_for(|(round, result)| match result {
+            Ok(()) => *round >= needed,
+            Err(Stale::CutOff(_)) => arrived.elapsed() >= SHORT_WAIT,
+            Err(Stale::Behind) => false,
+        });
+        match timeout(MAX_WAIT, decided).await {
+            Ok(Ok(ended)) => ended.1.clone(),
+            _ => Err(Stale::Behind),
+        }
+    }
+
+    /// Brings the gateway up to date if that is quick. This is for diagnoses, which must also be
+    /// answered by a gateway that is behind.
+    pub async fn probe(&self) {
+        if self.state().is_ok() {
+            // The round's result becomes the state.
+            let _ = timeout(SHORT_WAIT, self.pass()).await;
+        }
+    }
+
+    /// Returns the result of the last round.
+    ///
+    /// # Errors
+    /// [`Stale`] if it failed.
+    pub fn state(&self) -> Result<(), Stale> {
+        self.ended.borrow().1.clone()
+    }
+
+    /// Waits until this gateway has been stale for so long that its clients should move.
+    pub fn lost(&self) -> impl Future<Output = ()> + use<> {
+        let mut is_lost = self.is_lost.subscribe();
+        async move {
+            // If the barrier is gone, so is the gateway.
+            let _ = is_lost.wait_for(|is_lost| *is_lost).await;
+        }
+    }
+
+    /// Runs the rounds, forever.
+    pub async fn run(self: Arc<Self>) {
+        let mut failing_since = None;
+        loop {
+            let (number, began) = (
+                self.begun.fetch_add(1, Ordering::SeqCst) + 1,
+                Instant::now(),
+            );
+            let result = self.round().await;
+            failing_since = result.is_err().then(|| failing_since.unwrap_or(began));
+            let is_lost = failing_since.is_some_and(|since| since.elapsed() >= MAX_WAIT);
+            let is_news = self
+                .is_lost
+                .send_if_modified(|it| std::mem::replace(it, is_lost) != is_lost);
+            if let (true, Err(reason)) = (is_news, &result) {
+                tracing::warn!(%reason, "requests are refused until this gateway is up to date");
+            }
+            self.ended.send_modify(|ended| *ended = (number, result));
+            match failing_since {
+                Some(_) => sleep(RETRY_DELAY).await,
+                None => self.await_demand(number).await,
+            }
+        }
+    }
+
+    /// Waits until the replica reads a stream that the reachable gateways have repaired.
+    pub(super) async fn repaired_stream(&self) -> Attachment {
+        loop {
+            let attachment = *self.peers.log.shared.attachment.borrow();
+            let is_known = attachment == *self.repaired.lock();
+            if let Some(attachment) = attachment
+                && (is_known || !self.peers.awaits_repair(attachment).await)
+            {
+                *self.repaired.lock() = Some(attachment);
+                return attachment;
+            }
+            sleep(RETRY_DELAY).await;
+        }
+    }
+
+    /// Waits until a request needs a round after `last`, or the gateway may have fallen behind. An
+    /// idle gateway thus adds nothing to the stream.
+    async fn await_demand(&self, last: u64) {
+        let shared = &self.peers.log.shared;
+        let looks_current = || {
+            *shared.broker.state().borrow() == BrokerState::Up
+                && shared.attachment.borrow().is_some()
+                && shared.lag().is_some_and(|lag| lag < IDLE_INTERVAL)
+        };
+        while self.wanted.load(Ordering::SeqCst) <= last {
+            if timeout(IDLE_INTERVAL, self.wake.notified()).await.is_err() && !looks_current() {
+                return;
+            }
+        }
+    }
+
+    async fn round(&self) -> Result<(), Stale> {
+        if self.peers.log.lacks_history() {
+            return Err(Stale::Behind);
+        }
+        let mut broker = self.peers.log.shared.broker.state();
+        tokio::select! {
+            biased;
+            _ = broker.wait_for(|it| *it != BrokerState::Up) => {}
+            result = self.through_stream() => return result,
+        }
+        self.peers.check_without_broker().await
+    }
+
+    async fn through_stream(&self) -> Result<(), Stale> {
+        let shared = &self.peers.log.shared;
+        let mut current = shared.attachment.subscribe();
+        loop {
+            let attachment = timeout(MAX_WAIT, self.repaired_stream()).await;
+            let attachment = attachment.map_err(|_| Stale::Behind)?;
+            tokio::select! {
+                biased;
+                // The marker may now come from a stream that has lost its end.
+                _ = current.wait_for(|it| *it != Some(attachment)) => {}
+                passed = shared.pass_marker() => return passed.then_some(()).ok_or(Stale::Behind),
+            }
+        }
+    }
+}

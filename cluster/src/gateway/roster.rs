@@ -1,0 +1,108 @@
+//! The known gateways: all that were ever heard and that the operator has not removed. Unlike the
+//! live members, they are stored, so a gateway that is down or cut off still counts.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::records::{CLUSTER, REVISION, RecordType};
+use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
+
+use super::{Members, ReadBarrier};
+use crate::rules::presence::Role;
+
+const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
+/// The marker after which gateways write commits.
+pub(super) const COMMITS_STARTED: RecordType<bool, 0> = RecordType::new(CLUSTER, "commits");
+
+/// The interval between comparisons of the live gateways with the known ones.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// What a gateway last announced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KnownGateway {
+    /// The URL of its cluster listener.
+    pub url: Option<String>,
+    /// Whether its version reads commits.
+    pub reads_commits: bool,
+}
+
+/// Returns the known gateways by name.
+///
+/// # Errors
+/// [`RecordError`] when the records cannot be read.
+pub fn known_gateways(records: &Records) -> Result<Vec<(String, KnownGateway)>, RecordError> {
+    let prefix = GATEWAYS.all();
+    let all = records.all(&prefix)?.into_iter();
+    Ok(all
+        .map(|(mut key, it)| (key.split_off(prefix.text.len()), it))
+        .collect())
+}
+
+/// Removes a gateway that is gone. It becomes known again if it returns.
+///
+/// # Errors
+/// As [`Records::delete`].
+pub async fn forget_gateway(records: &Records, name: &str) -> Result<(), RecordError> {
+    records.delete(&GATEWAYS.key([&name])).await
+}
+
+/// Whether the cluster has started to write commits. It does so with the first change after every
+/// known gateway can read them.
+///
+/// # Errors
+/// [`RecordError`] when the records cannot be read.
+pub fn commits_started(records: &Records) -> Result<bool, RecordError> {
+    Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
+}
+
+/// Adds the live gateways to the known ones. Runs forever.
+pub async fn keep(records: Records, members: Arc<Members>, barrier: Arc<ReadBarrier>) {
+    loop {
+        if barrier.state().is_ok()
+            && let Err(error) = update(&records, &members).await
+        {
+            tracing::debug!(%error, "failed to store the known gateways; will retry");
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+async fn update(records: &Records, members: &Members) -> Result<(), RecordError> {
+    let known = known_gateways(records)?;
+    for entry in with_live(known.clone(), members) {
+        if known.contains(&entry) {
+            continue;
+        }
+        let (name, gateway) = entry;
+        records.set(&GATEWAYS.key([&name]), &gateway).await?;
+        if !gateway.reads_commits && commits_started(records)? {
+            tracing::error!(
+                gateway = name,
+                "an older gateway has joined and misses all changes: upgrade it or stop it"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Updates a list of gateways with the current announcements.
+pub(super) fn with_live(
+    known: Vec<(String, KnownGateway)>,
+    members: &Members,
+) -> Vec<(String, KnownGateway)> {
+    let mut all = std::collections::BTreeMap::from_iter(known);
+    members.each(|member| {
+        if member.role == Role::Gateway {
+            // A gateway announces no URL while it starts or stops.
+            let before = all.remove(member.name).and_then(|it| it.url);
+            let gateway = KnownGateway {
+                url: member.state.url.clone().or(before),
+                reads_commits: member.state.reads.iter().any(|it| it == REVISION),
+            };
+            all.insert(member.name.to_owned(), gateway);
+        }
+    });
+    Vec::from_iter(all)
+}

@@ -1,0 +1,167 @@
+//! Commits in real stores.
+
+use judging::records::commits::{Condition, REVISIONS};
+use judging::records::{CONTEST, RecordSet, RecordType};
+use uuid::Uuid;
+
+use super::*;
+use crate::records::{RecordError, Records};
+use crate::tests::temporary;
+use crate::{Aside, Position, Replicated};
+
+const NUMBERS: RecordType<u64, 1> = RecordType::new(CONTEST, "{name}");
+
+/// Builds the commit `number`, which follows the commit `after` and writes two records.
+fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
+    let id = |number: u64| CommitId(Uuid::from_u128(number.into()));
+    let aggregate = Aggregate::contest(name);
+    let writes = [
+        REVISIONS.key([&aggregate]).write(&id(number)),
+        NUMBERS.key([&name]).write(&number),
+        NUMBERS.key([&number]).write(&number),
+    ];
+    let writes = writes.map(|it| RecordSet {
+        kind: it.kind.to_owned(),
+        key: it.key,
+        value: it.value,
+        revision: number,
+    });
+    Commit {
+        id: id(number),
+        conditions: vec![Condition {
+            aggregate,
+            revision: after.map(id),
+            changes: true,
+        }],
+        writes: writes.map(RecordSet::committed).into(),
+        amendments: Vec::new(),
+        restored: false,
+    }
+}
+
+/// Reads commits from the offset `first` on, and returns which of them are in effect.
+async fn read(store: &Store, first: u64, commits: &[Commit]) -> Vec<bool> {
+    let entries = (first..).zip(commits).map(|(offset, commit)| Replicated {
+        position: Position {
+            offset,
+            anchor: offset.to_string(),
+        },
+        at: Timestamp(1),
+        events: Vec::new(),
+        deferral: None,
+        aside: Some(Aside::Commit(commit.clone())),
+        restored: false,
+        decides: false,
+    });
+    let folded = store.replicate(entries.collect()).await.unwrap();
+    folded.iter().map(|it| it.applied).collect()
+}
+
+#[tokio::test]
+async fn a_commit_fails_whole_if_an_aggregate_has_changed() {
+    let (_dir, store) = temporary();
+    let [here, there] = [(); 2].map(|()| Records::new(&store, store.clone()));
+    let cup = || Aggregate::contest("cup");
+    let mut writer = here.begin([cup()]).await.unwrap();
+    let mut reader = here.begin([]).await.unwrap();
+    reader.rely_on(cup()).unwrap();
+    let mut unrelated = here.begin([Aggregate::site()]).await.unwrap();
+    let mut winner = there.begin([cup()]).await.unwrap();
+    for (number, it) in (0..).zip([&mut writer, &mut reader, &mut unrelated, &mut winner]) {
+        it.delete(&NUMBERS.key([&number]));
+        it.set(&NUMBERS.key([&number]), &number);
+    }
+    winner.commit().await.unwrap();
+    unrelated.commit().await.unwrap();
+    for loser in [writer, reader] {
+        assert!(matches!(loser.commit().await, Err(RecordError::Conflict)));
+    }
+    assert_eq!(
+        here.all(&NUMBERS.all()).unwrap(),
+        [("2".into(), 2), ("3".into(), 3)]
+    );
+}
+
+#[tokio::test]
+async fn a_reader_never_sees_a_part_of_a_commit() {
+    let (_dir, store) = temporary();
+    let records = Records::new(&store, store.clone());
+    let reading = records.clone();
+    let reader = std::thread::spawn(move || {
+        loop {
+            let all = reading.all(&NUMBERS.all()).unwrap();
+            assert!(all.iter().all(|it| it.1 == all[0].1 && all.len() == 500));
+            if all.first().is_some_and(|it| it.1 == 20) {
+                break;
+            }
+        }
+    });
+    for round in 0..=20 {
+        let mut transaction = records.begin([Aggregate::site()]).await.unwrap();
+        transaction.write_all((0..500).map(|key| NUMBERS.key([&key]).write(&round)));
+        transaction.commit().await.unwrap();
+    }
+    reader.join().unwrap();
+}
+
+#[tokio::test]
+async fn a_write_of_an_older_gateway_does_not_replace_a_commit() {
+    let (_dir, store) = temporary();
+    read(&store, 0, &[commit(1, "a", None)]).await;
+    let committed = store.record(CONTEST, "a").unwrap().unwrap();
+    let later = RecordSet {
+        revision: RecordSet::revision_after(None, Timestamp(1 << 45)),
+        ..committed.clone()
+    };
+    store.keep_records(vec![later]).await.unwrap();
+    assert_eq!(store.record(CONTEST, "a").unwrap(), Some(committed));
+}
+
+#[tokio::test]
+async fn lost_commits_are_restored_unless_a_conflicting_one_came_first() {
+    let [(_one, ahead), (_other, behind)] = [temporary(), temporary()];
+    let log = [
+        commit(1, "a", None),
+        commit(5, "a", Some(1)),
+        commit(6, "a", Some(5)),
+        commit(7, "b", None),
+        commit(8, "b", None),
+    ];
+    assert_eq!(read(&ahead, 0, &log).await, [true, true, true, true, false]);
+    // The log loses all but its first entry, and a gateway with a slow clock commits.
+    let mut log = vec![log[0].clone(), commit(2, "a", Some(1))];
+    ahead.forget_position().await.unwrap();
+    assert_eq!(read(&ahead, 0, &log).await, [true, true]);
+    let lost = ahead.unconfirmed_commits().unwrap().into_iter();
+    log.extend(lost.map(|it| ahead.restored_commit(it).unwrap()));
+    assert_eq!(read(&ahead, 2, &log[2..]).await, [true]);
+    assert_eq!(read(&behind, 0, &log).await, [true; 3]);
+    assert_eq!(ahead.unconfirmed_commits().unwrap(), []);
+    assert_eq!(ahead.records(None).unwrap(), behind.records(None).unwrap());
+    assert_eq!(
+        ahead.records_digest().unwrap(),
+        behind.records_digest().unwrap()
+    );
+}
+
+#[tokio::test]
+async fn a_rejected_commit_stays_rejected_after_retention_has_dropped_its_rival() {
+    let (_dir, store) = temporary();
+    let log = [commit(1, "a", None), commit(2, "a", None)];
+    assert_eq!(read(&store, 0, &log).await, [true, false]);
+    store.forget_position().await.unwrap();
+    assert_eq!(read(&store, 1, &log[1..]).await, [false]);
+    assert_eq!(store.unconfirmed_commits().unwrap(), []);
+}
+
+#[tokio::test]
+async fn old_commits_are_forgotten_and_are_still_not_applied_twice() {
+    let (_dir, store) = temporary();
+    let log = Vec::from_iter((0..1025).map(|it| commit(it, "a", it.checked_sub(1))));
+    read(&store, 0, &log).await;
+    let known = || [0, 1, 1024].map(|at| store.has_commit(log[at].id).unwrap());
+    assert_eq!(known(), [false, true, true]);
+    store.purge_commits(Timestamp(2)).await.unwrap();
+    assert_eq!(known(), [false; 3]);
+    assert_eq!(read(&store, 2000, &log[..2]).await, [false; 2]);
+}

@@ -1,0 +1,169 @@
+//! Collects the conditions and the writes of one command, and appends them as one commit.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use judging::amendments::Amendment;
+use judging::records::commits::{CommitId, Condition, MAX_COMMIT_BYTES, REVISIONS};
+use judging::records::{Aggregate, Commit, RecordSet, TypedKey, Write};
+use serde::Serialize;
+use tokio::sync::OwnedMutexGuard;
+use uuid::Uuid;
+
+use super::{RecordError, Records, legacy};
+
+/// The changes of one command. Dropping it discards them.
+///
+/// Name an aggregate before reading its records. The commit then succeeds only if nobody has
+/// changed them since. Reads do not see the transaction's own writes.
+#[must_use]
+pub struct Transaction {
+    records: Records,
+    conditions: BTreeMap<Aggregate, Condition>,
+    steps: Vec<Step>,
+    turns: Vec<OwnedMutexGuard<()>>,
+}
+
+/// What one call has added to a transaction.
+pub(super) enum Step {
+    Writes(Vec<Write>),
+    Amendments(Vec<Amendment>),
+}
+
+impl Records {
+    /// Starts a transaction that changes these aggregates. It waits until no other transaction of
+    /// this process has begun with one of them.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub async fn begin(
+        &self,
+        aggregates: impl IntoIterator<Item = Aggregate>,
+    ) -> Result<Transaction, RecordError> {
+        let mut transaction = Transaction {
+            records: self.clone(),
+            conditions: BTreeMap::new(),
+            steps: Vec::new(),
+            turns: Vec::new(),
+        };
+        // A fixed order prevents deadlocks.
+        let aggregates = BTreeSet::from_iter(aggregates);
+        for aggregate in &aggregates {
+            transaction.turns.push(self.turns.take(aggregate).await);
+        }
+        for aggregate in aggregates {
+            transaction.claim(aggregate)?;
+        }
+        Ok(transaction)
+    }
+}
+
+impl Transaction {
+    /// Adds an aggregate that the transaction changes, without waiting for a turn.
+    ///
+    /// # Errors
+    /// As [`Records::begin`].
+    pub fn claim(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
+        self.condition(aggregate).map(|it| it.changes = true)
+    }
+
+    /// Adds an aggregate that the transaction only reads.
+    ///
+    /// # Errors
+    /// As [`Records::begin`].
+    pub fn rely_on(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
+        self.condition(aggregate).map(drop)
+    }
+
+    /// Writes a value.
+    pub fn set<T: Serialize>(&mut self, key: &TypedKey<T>, value: &T) {
+        self.write_all([key.write(value)]);
+    }
+
+    /// Deletes a value.
+    pub fn delete<T>(&mut self, key: &TypedKey<T>) {
+        self.write_all([key.deletion()]);
+    }
+
+    /// Adds writes. Each replaces an earlier one of the same record.
+    pub fn write_all(&mut self, writes: impl IntoIterator<Item = Write>) {
+        let writes = last_of_each(writes);
+        if !writes.is_empty() {
+            self.steps.push(Step::Writes(writes));
+        }
+    }
+
+    /// Changes judgements.
+    pub fn amend(&mut self, amendments: Vec<Amendment>) {
+        if !amendments.is_empty() {
+            self.steps.push(Step::Amendments(amendments));
+        }
+    }
+
+    /// Applies all changes or none, and returns when they are durable on this server.
+    ///
+    /// # Errors
+    /// [`RecordError::Conflict`] if an aggregate has changed. After [`RecordError::Write`], the
+    /// commit may still take effect.
+    pub async fn commit(self) -> Result<(), RecordError> {
+        if self.steps.is_empty() {
+            return Ok(());
+        }
+        let (commit, kinds) = self.build()?;
+        if !self.records.log.takes_commits(kinds).await? {
+            return legacy::write(&self.records, self.steps).await;
+        }
+        if self.records.log.commit(commit).await? {
+            return Ok(());
+        }
+        metrics::counter!("gavel_commit_conflicts_total").increment(1);
+        Err(RecordError::Conflict)
+    }
+
+    fn condition(&mut self, aggregate: Aggregate) -> Result<&mut Condition, RecordError> {
+        // This also waits until the caches of records know of the commit with this revision.
+        let (records, key) = (&self.records, REVISIONS.key([&aggregate]));
+        let revision = records.consistently(|| records.get(&key))?;
+        let known = self.conditions.entry(aggregate.clone());
+        Ok(known.or_insert(Condition {
+            aggregate,
+            revision,
+            changes: false,
+        }))
+    }
+
+    /// Returns the commit and the kinds of its records.
+    fn build(&self) -> Result<(Commit, Vec<&'static str>), RecordError> {
+        let id = CommitId(Uuid::new_v4());
+        let (mut writes, mut amendments) = (Vec::new(), Vec::new());
+        for step in &self.steps {
+            match step {
+                Step::Writes(more) => writes.extend_from_slice(more),
+                Step::Amendments(more) => amendments.extend_from_slice(more),
+            }
+        }
+        let kinds = BTreeSet::from_iter(writes.iter().map(|it| it.kind));
+        let changed = self.conditions.values().filter(|it| it.changes);
+        writes.extend(changed.map(|it| REVISIONS.key([&it.aggregate]).write(&id)));
+        let stamp = |write| self.records.stamp(write).map(RecordSet::committed);
+        let writes = last_of_each(writes).into_iter().map(stamp);
+        let commit = Commit {
+            id,
+            conditions: self.conditions.values().cloned().collect(),
+            writes: writes.collect::<Result<_, _>>()?,
+            amendments,
+            restored: false,
+        };
+        if commit.bytes() > MAX_COMMIT_BYTES {
+            return Err(RecordError::CommitTooLarge);
+        }
+        Ok((commit, Vec::from_iter(kinds)))
+    }
+}
+
+fn last_of_each(writes: impl IntoIterator<Item = Write>) -> Vec<Write> {
+    let mut last = BTreeMap::new();
+    for write in writes {
+        last.insert((write.kind, write.key.clone()), write);
+    }
+    last.into_values().collect()
+}
