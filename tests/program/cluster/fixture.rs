@@ -11,6 +11,7 @@ pub(crate) mod clock;
 pub(crate) mod load;
 pub(crate) mod member;
 pub(crate) mod proxy;
+pub(crate) mod relay;
 pub(crate) mod replica;
 pub(crate) mod rows;
 pub(crate) mod wire;

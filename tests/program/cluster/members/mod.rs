@@ -28,6 +28,7 @@ mod replies;
 mod runs;
 mod secrets;
 mod socket;
+mod staleness;
 mod statements;
 mod streams;
 mod tasks;
