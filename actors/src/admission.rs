@@ -26,6 +26,7 @@ mod shedding;
 #[cfg(test)]
 mod tests;
 mod token_bucket;
+mod usage;
 
 pub use actor::Admission;
 pub use addresses::{AddressLimiter, network};
@@ -42,3 +43,4 @@ pub use reception::{Receipt, Reception};
 pub use refusal::AdmissionError;
 pub use shedding::{Shedding, SheddingConfig, Waiting};
 pub use token_bucket::{BucketLimits, TokenBucket};
+pub use usage::{Usage, UsageOutbox, UsageReport};

@@ -11,6 +11,7 @@ mod doubts;
 mod gauges;
 mod journal;
 mod keeping_up;
+mod languages;
 mod leader;
 mod live;
 mod members;
@@ -22,11 +23,14 @@ mod releasing;
 pub mod roster;
 mod sharing;
 mod sweeping;
+mod toolchains;
+mod usage;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 pub use barrier::{ReadBarrier, Stale};
+pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
 pub use live::{LiveParts, News, announce_and_listen, cancellation};
 pub use members::{Announcement, Members, Peer, TESTCASE_SELECTION};
@@ -34,6 +38,8 @@ pub use peer_checks::PeerChecks;
 pub use reconciling::RECORD_BUCKETS;
 pub use records::StreamRecords;
 pub use sharing::Sharing;
+pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
+pub use usage::report_usage;
 
 use crate::stream_log::StreamLog;
 
@@ -46,6 +52,8 @@ pub struct Housekeeping {
     pub leading: Leading,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
+    /// The languages of the judgehosts.
+    pub languages: Arc<ClusterLanguages>,
     /// The time after which a job without a verdict may be considered lost, or `None` for the
     /// default.
     pub sweep_after: Option<Duration>,
@@ -85,7 +93,7 @@ impl Housekeeping {
     /// Handles dead letters: finds another judgehost for a job that one could not start, and fails
     /// jobs that no judgehost can judge. Runs forever.
     pub async fn handle_dead_letters(self) {
-        dead_letters::run(&self.log.shared, &self.members).await;
+        dead_letters::run(&self.log.shared, &self.members, &self.languages).await;
     }
 
     /// Repairs the stream from the journal, republishes records that other gateways lack, and

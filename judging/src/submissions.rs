@@ -141,6 +141,23 @@ pub struct Extras {
     /// Set for the copy that a rejudging judges in place of another submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub original: Option<Box<Original>>,
+    /// In a cluster, the token that it took from a rate limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub charge: Option<Box<Charge>>,
+}
+
+/// A token that one gateway took from a client's bucket, and that the others take too.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Charge {
+    /// A random number that identifies the gateway's process.
+    pub origin: u32,
+    /// The name of the bucket, if it is an API key's and not the user's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<UserId>,
+    /// The time in which the token is refilled.
+    pub refill_micros: u32,
+    /// When the token was taken.
+    pub at: Timestamp,
 }
 
 /// A team or a user. The parties of a tenant take turns.

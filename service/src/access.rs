@@ -21,6 +21,7 @@ mod revoking;
 pub(crate) mod rights;
 mod secrets;
 mod sessions;
+mod shared_limits;
 pub mod tenants;
 mod tokens;
 pub mod user_data;

@@ -167,7 +167,7 @@ impl Records {
     }
 
     /// Returns the values of the workspaces that were written since the call that returned
-    /// `cursor`, or of all, and the next cursor.
+    /// `cursor`, or of all, then the keys of those that were deleted, and the next cursor.
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
@@ -175,16 +175,20 @@ impl Records {
         &self,
         workspaces: &RecordType<T, 1>,
         cursor: Option<u64>,
-    ) -> Result<(Vec<T>, u64), RecordError> {
+    ) -> Result<(Vec<T>, Vec<String>, u64), RecordError> {
         let (next, keys) = self.store.workspaces_since(cursor.unwrap_or(0));
         let Some(keys) = cursor.and(keys) else {
             let all = self.all(&workspaces.all())?.into_iter();
-            return Ok((all.map(|(_, value)| value).collect(), next));
+            return Ok((all.map(|(_, value)| value).collect(), Vec::new(), next));
         };
-        let values = keys
-            .iter()
-            .filter_map(|(_, key)| self.get(&workspaces.stored_key(key)).transpose());
-        Ok((values.collect::<Result<_, _>>()?, next))
+        let (mut written, mut deleted) = (Vec::new(), Vec::new());
+        for (_, key) in keys {
+            match self.get(&workspaces.stored_key(&key))? {
+                Some(value) => written.push(value),
+                None => deleted.push(key),
+            }
+        }
+        Ok((written, deleted, next))
     }
 
     /// Writes a value.

@@ -5,6 +5,7 @@
 //!   the order in which updates arrive.
 //! - A host can update only its own workspaces.
 //! - An order returns only after its result is durable.
+//! - A read sees every record that is in the store.
 
 mod following;
 mod forgetting;
@@ -139,6 +140,7 @@ impl Directory {
 
     /// Subscribes to the changes of one workspace.
     pub fn watch(&self, id: Uuid) -> Option<watch::Receiver<Workspace>> {
+        self.catch_up();
         let known = || self.entries.lock().get(&id).map(|it| it.now.subscribe());
         known().or_else(|| {
             self.learn(self.records.get(&WORKSPACES.key([&id])).ok()??, false);
@@ -153,6 +155,7 @@ impl Directory {
 
     /// Filters and maps all workspaces with `pick`.
     pub fn select<T>(&self, pick: impl Fn(&Workspace) -> Option<T>) -> Vec<T> {
+        self.catch_up();
         self.entries
             .lock()
             .values()

@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use judging::codes::Code;
@@ -14,12 +15,15 @@ use super::limit_status::LimitStatus;
 use super::marks::Mark;
 use super::refusal::AdmissionError;
 use super::token_bucket::{BucketLimits, TokenBucket};
+use super::usage::{Usage, UsageOutbox};
 
 /// The token buckets of all IP addresses.
 pub struct AddressLimiter {
     limits: BucketLimits,
     began: Instant,
     buckets: Mutex<HashMap<u16, TokenBucket>>,
+    /// Set in a cluster.
+    outbox: OnceLock<Arc<UsageOutbox>>,
 }
 
 impl AddressLimiter {
@@ -30,7 +34,20 @@ impl AddressLimiter {
             limits,
             began: Instant::now(),
             buckets: Mutex::default(),
+            outbox: OnceLock::new(),
         }
+    }
+
+    /// Reports each further request that is allowed to `outbox`.
+    pub fn share(&self, outbox: Arc<UsageOutbox>) {
+        self.outbox.get_or_init(|| outbox);
+    }
+
+    /// Counts a request that another gateway has allowed.
+    pub fn count(&self, address: IpAddr) {
+        let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
+        let mut buckets = self.buckets.lock();
+        buckets.entry(place).or_default().take(&self.limits, now);
     }
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
@@ -44,6 +61,9 @@ impl AddressLimiter {
         }
         let limit_status = bucket.limit_status("address", &self.limits, now);
         drop(buckets);
+        if let (None, Some(outbox)) = (wait, self.outbox.get()) {
+            outbox.add(Usage::Anonymous(network(address)));
+        }
         let sentence = "Too many requests come from your address; sign in, or wait.";
         let refusal =
             wait.map(|wait| AdmissionError::temporary(Code::RateLimitedAddress, sentence, wait));

@@ -41,6 +41,8 @@ pub(super) struct Checks {
     /// Whether the event log is a RabbitMQ stream.
     pub(super) has_broker: bool,
     pub(super) load: Load,
+    /// In a cluster, the sequence number of the last event that `clients` has counted.
+    pub(super) counted_through: u64,
     /// While this is set, all submissions are refused for this reason.
     pub(super) held: Option<String>,
 }

@@ -191,6 +191,13 @@ impl Clients {
         }
     }
 
+    /// Takes a token that another gateway has granted, if the table has space.
+    pub(super) fn charge(&mut self, holder: Mark, refill: Duration, at: Duration, most: usize) {
+        if self.len() < most || self.known.contains_key(&holder) {
+            self.admit(holder, at).bucket.charge(refill, at);
+        }
+    }
+
     /// Refunds what [`Clients::take`] took.
     pub(super) fn refund(&mut self, limits: &Limits, id: SubmissionId) {
         if let Some((holder, limits)) = limits.bucket
@@ -235,7 +242,8 @@ impl Clients {
 
     fn admit(&mut self, who: Mark, now: Duration) -> &mut Known {
         let known = self.known.entry(who).or_default();
-        (known.heard_at, known.admitted) = (now, known.admitted.saturating_add(1));
+        known.heard_at = known.heard_at.max(now);
+        known.admitted = known.admitted.saturating_add(1);
         known
     }
 

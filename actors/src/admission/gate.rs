@@ -4,6 +4,8 @@
 //! the client nothing. A refusal has the longest retry delay of all failed checks, so that the same
 //! request passes after it. Nothing blocks under the lock.
 
+mod sharing;
+
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -26,6 +28,7 @@ use super::load::Whose;
 use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::AdmissionError;
+use super::usage::UsageOutbox;
 use crate::breaker::{Breaker, BreakerState};
 
 /// How long queue positions are cached, per waiting submission. This is a few hundred times the
@@ -85,6 +88,8 @@ pub struct AdmissionGate {
     clock: Arc<dyn Clock>,
     store: Store,
     checks: Mutex<Checks>,
+    /// Set in a cluster.
+    outbox: OnceLock<Arc<UsageOutbox>>,
     /// The expiry time of the cached queue positions, and the positions.
     line: Mutex<(Duration, HashMap<u128, usize>)>,
     /// Cached counters, by priority and by whether the submission was deferred. Looking up a
@@ -100,6 +105,7 @@ impl AdmissionGate {
             clock,
             store: store.clone(),
             checks: Mutex::default(),
+            outbox: OnceLock::new(),
             line: Mutex::default(),
             admitted: Default::default(),
         };
@@ -124,6 +130,7 @@ impl AdmissionGate {
         submission: &Submission,
         client: &Client,
     ) -> Result<Admitted, AdmissionError> {
+        self.count_log();
         let limits = Limits::of(&self.config, &submission.tenant, &submission.user, client);
         let at = self.moment(&limits);
         if let Some((user, quota)) = limits.quota {
@@ -155,6 +162,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         client: &Client,
         earlier: &[Timestamp],
     ) -> Result<(), AdmissionError> {
+        self.count_log();
         let mut limits = Limits::of(&self.config, tenant, user, client);
         let (at, quota) = (self.moment(&limits), limits.quota.take());
         let id = |number: usize| SubmissionId(uuid::Uuid::from_u128(number as u128));
@@ -179,6 +187,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             .inspect(|it| it.count("workspace"))
             .map_or(Ok(()), Err)?;
         checks.clients.take(&limits, id(0), at);
+        drop(checks);
+        self.report_token(tenant, user, client);
         Ok(())
     }
 
@@ -292,6 +302,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     /// Applies events from the log. A submission accepted by any gateway counts against its user's
     /// quota and is outstanding until its verdict.
     pub fn observe(&self, events: &[Arc<Sequenced>]) {
+        self.count_events(events);
         let now = self.clock.monotonic();
         let Checks { load, clients, .. } = &mut *self.checks.lock();
         for Sequenced { event, .. } in events.iter().map(AsRef::as_ref) {

@@ -58,7 +58,7 @@ impl Reception {
     /// have been stored, so the client should retry with the same idempotency key.
     pub async fn accept(
         &self,
-        submission: Box<Submission>,
+        mut submission: Box<Submission>,
         client: &Client,
     ) -> Result<Receipt, AdmissionError> {
         if let Some(earlier) = self.earlier(&submission)? {
@@ -74,6 +74,7 @@ impl Reception {
             .clone()
             .map(|key| (submission.tenant.clone(), key, content_of(&submission)));
         let admitted = self.gate.check(&submission, client)?;
+        submission.extras.charge = self.gate.charge_of(client).map(Box::new);
         let ticket = Ticket::of(&submission);
         let id = submission.id;
         let seq = self.append(submission, admitted, &ticket, client).await?;

@@ -438,3 +438,24 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
         Some(1)
     );
 }
+
+#[tokio::test]
+async fn gateways_share_a_bucket_and_a_replay_does_not_empty_it() {
+    let (house, client) = (house(AdmissionConfig::default()), bucket_only());
+    let gateways = [(); 3].map(|()| {
+        let clock = Arc::clone(&house.clock);
+        let gate = AdmissionGate::new(AdmissionConfig::default(), &house.store, clock);
+        gate.share_limits(Arc::default());
+        Reception::new(Arc::new(gate), Arc::new(house.store.log()), &house.store)
+    });
+    // The third gateway reads the first round a minute late.
+    for (first, used) in [(0, &gateways[..2]), (20, &gateways[2..])] {
+        for (n, gateway) in (0..12).zip(used.iter().cycle()) {
+            let taken = gateway.accept(house.by(first + n, "ada").into(), &client);
+            assert_eq!(taken.await.is_ok(), n < 10, "{first} + {n}");
+            let events = house.store.log().read(0, 99).expect("it reads");
+            gateway.gate().observe(&events);
+        }
+        house.clock.advance(Duration::from_secs(60));
+    }
+}

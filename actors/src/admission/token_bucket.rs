@@ -28,7 +28,7 @@ impl Default for BucketLimits {
 
 impl BucketLimits {
     /// The time to refill one token, or one hour if the rate is invalid.
-    fn interval(&self) -> Duration {
+    pub(super) fn interval(&self) -> Duration {
         let seconds = 1.0 / self.refill_per_second;
         if seconds.is_finite() && seconds > 0.0 {
             Duration::from_secs_f64(seconds.min(3600.0))
@@ -57,9 +57,14 @@ impl TokenBucket {
             .filter(|wait| !wait.is_zero())
     }
 
-    /// Takes a token. [`TokenBucket::wait`] must have returned `None`.
+    /// Takes a token. If none is available, the wait for the next one grows.
     pub fn take(&mut self, limits: &BucketLimits, now: Duration) {
-        self.full_at = self.full_at.max(now) + limits.interval();
+        self.charge(limits.interval(), now);
+    }
+
+    /// Takes a token that is refilled in `refill`, even from an empty bucket.
+    pub(super) fn charge(&mut self, refill: Duration, at: Duration) {
+        self.full_at = self.full_at.max(at) + refill;
     }
 
     /// Returns how much of the limit remains.

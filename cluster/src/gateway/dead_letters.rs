@@ -18,15 +18,15 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicNackOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 
-use super::Members;
 use super::members::FORGET_AFTER;
 use super::sweeping::publish_end;
+use super::{ClusterLanguages, Members};
 use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number, passed_job};
 use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::delivery::Origin;
 use crate::rules::delivery::dead_lettered_early;
-use crate::rules::passing::{DELIVERIES_EXHAUSTED, Lack, NextStep, Passed, Resting};
+use crate::rules::passing::{DELIVERIES_EXHAUSTED, Lack, NextStep, Passed, Resting, Who};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue};
 
@@ -34,19 +34,19 @@ use crate::topology::{self, JobQueue};
 const PAUSE: Duration = Duration::from_millis(500);
 /// Timeout for one publish.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum number of jobs held here, which is more than ever wait for one package. Further jobs
-/// wait in the queue.
-const PREFETCH: u16 = 512;
+/// Maximum number of jobs held here. By default, admission accepts no more, so the jobs that wait
+/// for one language do not block the others. Further jobs wait in the queue.
+const PREFETCH: u16 = 2000;
 /// Maximum time to hold a delivery. After half an hour the broker requeues it and closes the whole
 /// connection.
 const HELD_AT_MOST: Duration = Duration::from_secs(1200);
 /// How long to wait for this replica to read the submission of a job that was passed on.
 const UNKNOWN_FOR: Millis = 300_000;
 
-pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
+pub(super) async fn run(shared: &Arc<Shared>, members: &Members, languages: &ClusterLanguages) {
     loop {
         let connection = shared.broker.shared().await;
-        if let Err(error) = consume(shared, members, &connection).await {
+        if let Err(error) = consume(shared, members, languages, &connection).await {
             tracing::debug!(%error, "lost the connection to the dead-letter queue");
             // The queue may have been deleted. Dead letters wait in quarantine until it exists
             // again.
@@ -62,6 +62,7 @@ pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
 async fn consume(
     shared: &Arc<Shared>,
     members: &Members,
+    languages: &ClusterLanguages,
     connection: &Connection,
 ) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
@@ -79,7 +80,7 @@ async fn consume(
         tokio::select! {
             delivery = dead.next() => {
                 let Some(delivery) = delivery else { return Ok(()) };
-                handling.push(settle(shared, members, delivery?));
+                handling.push(settle(shared, members, languages, delivery?));
             }
             Some(settled) = handling.next() => settled?,
         }
@@ -90,9 +91,10 @@ async fn consume(
 async fn settle(
     shared: &Arc<Shared>,
     members: &Members,
+    languages: &ClusterLanguages,
     delivery: Delivery,
 ) -> Result<(), lapin::Error> {
-    let handled = handle(shared, members, &delivery);
+    let handled = handle(shared, members, languages, &delivery);
     if tokio::time::timeout(HELD_AT_MOST, handled).await.is_ok() {
         let settled = delivery.acker.ack(BasicAckOptions::default());
         return settled.await.map(drop);
@@ -105,7 +107,12 @@ async fn settle(
 }
 
 /// Returns when the delivery can be acknowledged.
-async fn handle(shared: &Arc<Shared>, members: &Members, delivery: &Delivery) {
+async fn handle(
+    shared: &Arc<Shared>,
+    members: &Members,
+    languages: &ClusterLanguages,
+    delivery: &Delivery,
+) {
     let kind = delivery.properties.kind().as_ref();
     let kind = kind.map_or("", |kind| kind.as_str());
     let Ok(StreamMessage::Accepted(envelope)) = StreamMessage::read(kind, &delivery.data) else {
@@ -127,7 +134,7 @@ async fn handle(shared: &Arc<Shared>, members: &Members, delivery: &Delivery) {
     }
     match known(shared, &envelope).await {
         Known::Accepted => {
-            find_another(shared, members, judgement, *envelope, passed).await;
+            find_another(shared, members, languages, judgement, *envelope, passed).await;
         }
         Known::Superseded => {}
         Known::Unknown => park(shared, delivery).await,
@@ -190,6 +197,7 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
 async fn find_another(
     shared: &Arc<Shared>,
     members: &Members,
+    languages: &ClusterLanguages,
     judgement: JudgementId,
     envelope: Envelope,
     passed: Passed,
@@ -199,7 +207,16 @@ async fn find_another(
     while !shared.store.has_verdict(judgement).unwrap_or(false) {
         let pool = (shared.route)(envelope.head()).pool;
         let unable = &resting.passed.unable;
-        let (who, has_language) = members.who_judges(pool, &language, unable);
+        let (mut who, has_language) = members.who_judges(pool, &language, unable);
+        let table = languages.table();
+        if table.is_away(language.as_str()) {
+            // A judgehost that passed the job on may be the next to get the language.
+            resting.passed.unable.clear();
+            who = who.max(Who::Later);
+        } else if has_language && table.away().next().is_some() {
+            // The problem's own programs may need the language that is away.
+            who = who.max(Who::Later);
+        }
         match resting.next(who, shared.now()) {
             NextStep::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
             NextStep::HandOver => {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::admission::UsageReport;
 use futures_util::StreamExt;
 use judging::events::Event;
 use judging::ids::{JudgementId, Timestamp};
@@ -13,6 +14,7 @@ use lapin::{BasicProperties, Connection};
 use tokio::sync::Notify;
 
 use super::members::{Announcement, Members, key};
+use super::usage::{USED, USED_KEY};
 use crate::broker::Broker;
 use crate::messages::{AT, PROGRESS, StreamMessage, number};
 use crate::publisher::{Message, Publisher};
@@ -47,6 +49,8 @@ pub struct LiveParts {
     pub hears_all: bool,
     /// Called for each update about a judgement.
     pub news: Arc<dyn Fn(News) + Send + Sync>,
+    /// Called for each report of used rate limits.
+    pub usage: Arc<dyn Fn(UsageReport) + Send + Sync>,
 }
 
 /// An update about a judgement.
@@ -190,6 +194,11 @@ async fn listen(
             Some(CANCELLED) if delivery.routing_key.as_str().starts_with("host.gateway.") => {
                 if let Ok(judgement) = serde_json::from_slice(&delivery.data) {
                     (parts.news)(News::Cancelled(judgement));
+                }
+            }
+            Some(USED) if delivery.routing_key.as_str() == USED_KEY => {
+                if let Ok(report) = serde_json::from_slice(&delivery.data) {
+                    (parts.usage)(report);
                 }
             }
             _ => {}

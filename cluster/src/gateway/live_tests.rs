@@ -29,6 +29,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         walls: Vec::new(),
         serves: vec![PoolKind::Container],
         languages: vec!["c".to_owned()],
+        toolchains: Default::default(),
         testing: false,
         running: Vec::new(),
         resting: Vec::new(),
@@ -86,37 +87,6 @@ fn who_can_judge_is_told_from_who_may_later() {
         ..announcement(Role::Judgehost, "new")
     });
     check("d", (Who::Later, false));
-}
-
-/// A language that no judgehost has is rejected. If one may have it, the submission is accepted and
-/// waits.
-#[test]
-fn a_language_is_lacking_only_when_all_judgehosts_have_said_so() {
-    let members = Members::new(SystemClock::shared(), Vec::new());
-    let lacks_d = || members.lack(&"d".into());
-    assert!(!lacks_d(), "nobody has been heard of");
-    members.heard(announcement(Role::Gateway, "one"));
-    assert!(!lacks_d(), "gateways do not judge");
-    let tries = |testing| Announcement {
-        testing,
-        ..announcement(Role::Judgehost, "tries")
-    };
-    members.heard(tries(true));
-    assert!(!lacks_d(), "it may turn out to work");
-    members.heard(tries(false));
-    assert!(lacks_d());
-    assert!(!members.lack(&"c".into()));
-    members.heard(Announcement {
-        languages: vec!["d".to_owned()],
-        draining: true,
-        ..announcement(Role::Judgehost, "ends")
-    });
-    assert!(!lacks_d(), "it may come back");
-    members.heard(Announcement {
-        testing: true,
-        ..announcement(Role::Judgehost, "new")
-    });
-    assert!(!members.lack(&"fortran".into()));
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Tracks the live processes of the cluster through their announcements.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::calibration::Calibration;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use supervision::clock::Clock;
 use tokio::sync::watch;
 
+use super::AnnouncedToolchain;
 use crate::rules::Millis;
 use crate::rules::passing::Who;
 use crate::rules::presence::{Member, Presence, Role};
@@ -88,6 +90,9 @@ pub struct Announcement {
     /// Judgehosts only: the ids of the working languages.
     #[serde(default)]
     pub languages: Vec<String>,
+    /// Judgehosts only: the toolchains of those languages, by id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub toolchains: BTreeMap<String, AnnouncedToolchain>,
     /// Judgehosts only: whether other languages are still being tested.
     #[serde(default)]
     pub testing: bool,
@@ -143,6 +148,8 @@ pub struct Members {
     peers: watch::Sender<Vec<Peer>>,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
+    /// The number of announcements received.
+    pub(super) announcements: AtomicU64,
     /// Judgements whose jobs this process holds.
     pub(super) resting: Mutex<Vec<JudgementId>>,
     /// A digest of this gateway's records, and the checksums of their buckets.
@@ -161,6 +168,7 @@ impl Members {
             gateways: watch::Sender::new(configured.clone()),
             peers: watch::Sender::default(),
             configured,
+            announcements: AtomicU64::new(0),
             resting: Mutex::default(),
             record_buckets: Mutex::default(),
             listening: Mutex::default(),
@@ -173,6 +181,7 @@ impl Members {
 
     /// Records an announcement. Returns whether the process is new.
     pub(super) fn heard(&self, announcement: Announcement) -> bool {
+        let announcement = announcement.with_valid_languages();
         let now = self.now();
         let mut presence = self.presence.lock();
         let (role, name) = (announcement.role, announcement.name.clone());
@@ -187,6 +196,7 @@ impl Members {
         let peers = presence.members(now).filter(|_| by_lists);
         let peers = peers.filter_map(peer).collect();
         drop(presence);
+        self.announcements.fetch_add(1, Ordering::Release);
         urls.sort();
         urls.dedup();
         replace(&self.gateways, urls);
@@ -236,21 +246,6 @@ impl Members {
         let now = self.now();
         let presence = self.presence.lock();
         presence.members(now).for_each(|member| look(&member));
-    }
-
-    /// Returns whether there are judgehosts and none of them has the language or is still testing
-    /// languages.
-    #[must_use]
-    pub fn lack(&self, language: &LanguageId) -> bool {
-        let (mut hosts, mut may_have_it) = (0, false);
-        self.each(|member| {
-            if member.role == Role::Judgehost {
-                hosts += 1;
-                let mut spoken = member.state.languages.iter();
-                may_have_it |= member.state.testing || spoken.any(|id| id == language.as_str());
-            }
-        });
-        hosts > 0 && !may_have_it
     }
 
     /// If every judgehost that could judge this kind of work and language is unfit or has no

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::recipe::{Build, Environment, Recipe};
+use super::recipe::{Build, Environment, MOUNT_POINT, Recipe};
 use crate::languages::Language;
 use crate::root::Host;
 
@@ -74,6 +74,17 @@ pub(crate) fn offer(
         offered.insert(recipe.name.clone(), Arc::new(named(applied, &recipe)));
     }
     offered
+}
+
+/// Describes an environment that only other machines have.
+pub(crate) fn elsewhere(base: &Language, recipe: Recipe) -> Language {
+    let mut language = named(base.clone(), &recipe);
+    language.stand_in = None;
+    language.environment = Some(EnvironmentUse {
+        root: format!("{MOUNT_POINT}/{}.not-built", recipe.name),
+        recipe: Arc::new(recipe),
+    });
+    language
 }
 
 /// Whether a language needs one of the host's Python packages, which the environment hides.

@@ -8,6 +8,6 @@ mod recipe;
 mod store;
 
 pub use applying::EnvironmentUse;
-pub(crate) use applying::offer;
+pub(crate) use applying::{elsewhere, offer};
 pub use recipe::{Build, Environment, Locked, MOUNT_POINT, Recipe};
 pub use store::{EnvironmentStore, Index};

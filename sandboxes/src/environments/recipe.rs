@@ -121,10 +121,7 @@ impl Recipe {
     /// # Errors
     /// A description of the first mistake.
     pub fn check(&self) -> Result<(), String> {
-        if !is_id(&self.name) {
-            let rule = "1 to 36 lower-case letters, digits, '_' and '-', beginning with a letter";
-            return Err(format!("the name must have {rule}"));
-        }
+        self.check_selectors()?;
         let lists = [&self.conda, &self.pip, &self.npm, &self.jar];
         if lists.iter().all(|it| it.is_empty()) && self.path.is_none() {
             return Err("nothing to install: give --pip, --npm, --jar, --conda or --path".into());
@@ -144,6 +141,15 @@ impl Recipe {
             return Err(format!(
                 "the variable {wrong:?} must have the form NAME=value"
             ));
+        }
+        Ok(())
+    }
+
+    /// Validates the name, the ids and the version by which clients select the environment.
+    pub(crate) fn check_selectors(&self) -> Result<(), String> {
+        if !is_id(&self.name) {
+            let rule = "1 to 36 lower-case letters, digits, '_' and '-', beginning with a letter";
+            return Err(format!("the name must have {rule}"));
         }
         // Judge0's plain text, executables and multi-file programs are not languages.
         let is_special = |id: &u32| [0, 43, 44, 89].contains(id);

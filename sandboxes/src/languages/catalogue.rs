@@ -1,6 +1,8 @@
 //! The catalogue of languages: the embedded definitions, plus definitions from a directory, which
 //! may replace embedded ones.
 
+mod learned;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -27,6 +29,8 @@ pub struct Catalogue {
     languages: Languages,
     /// The definitions with the environments, if there is a store of those.
     offered: Option<(EnvironmentStore, Arc<Revisions<Languages>>)>,
+    /// The same with the environments of other machines, on a gateway.
+    learned: Option<Arc<learned::Learned>>,
     /// Maps lower-case ids and aliases to ids.
     names: BTreeMap<String, String>,
 }
@@ -141,6 +145,7 @@ impl Catalogue {
             languages,
             names,
             offered: None,
+            learned: None,
         })
     }
 
@@ -175,6 +180,13 @@ impl Catalogue {
     }
 
     fn current(&self) -> &Languages {
+        match &self.learned {
+            Some(learned) => learned.current(self),
+            None => self.local(),
+        }
+    }
+
+    fn local(&self) -> &Languages {
         self.offered
             .as_ref()
             .map_or(&self.languages, |(_, all)| all.latest())

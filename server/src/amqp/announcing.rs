@@ -1,5 +1,6 @@
 //! Builds the announcements that describe this process to the other cluster members.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use actors::calibration::Calibrations;
@@ -7,12 +8,15 @@ use actors::judge::{misses_language, misses_pool};
 use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
-use cluster::gateway::{Announcement, RECORD_BUCKETS, TESTCASE_SELECTION};
+use cluster::gateway::{
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, RECORD_BUCKETS, TESTCASE_SELECTION,
+};
 use cluster::judgehost::{AmqpJobs, Lacks};
 use cluster::rules::presence::Role;
 use cluster::transfer::builds::{BuildQueue, TRIALS};
 use judging::packages::ProblemPackage;
 use judging::records;
+use sandboxes::environments::Recipe;
 use store::Store;
 use store::event_log::EventLog;
 
@@ -43,6 +47,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         serves: Vec::new(),
         broken: Vec::new(),
         languages: Vec::new(),
+        toolchains: BTreeMap::new(),
         testing: false,
         running: Vec::new(),
         resting: Vec::new(),
@@ -94,6 +99,8 @@ pub(crate) fn host_announcer(
     Box::new(move |draining| {
         let mut empty = empty_announcement(Role::Judgehost, &name);
         empty.reads.extend(tries_uploads.then(|| TRIALS.to_owned()));
+        // In this order, a language whose test ends meanwhile is never missing from both.
+        let (testing, toolchains) = (is_testing(&pools), toolchains(&pools));
         let backends = pools.all().iter();
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
@@ -114,8 +121,9 @@ pub(crate) fn host_announcer(
                     ))
                 })
                 .collect(),
-            languages: languages(&pools),
-            testing: is_testing(&pools),
+            languages: toolchains.keys().cloned().collect(),
+            toolchains,
+            testing,
             running: jobs.running(),
             resting: jobs.preparing(),
             draining,
@@ -123,6 +131,7 @@ pub(crate) fn host_announcer(
             calibration: calibrations.latest(),
             ..empty
         }
+        .with_valid_languages()
     })
 }
 
@@ -157,15 +166,34 @@ fn is_testing(pools: &Pools) -> bool {
     all.any(|language| matches!(pools.language(&language.id), Some(ToolchainState::Testing)))
 }
 
-fn languages(pools: &Pools) -> Vec<String> {
-    let all = pools.catalogue().languages();
-    let on = all.filter(|language| {
-        matches!(
-            pools.language(&language.id),
-            Some(ToolchainState::On { .. })
-        )
+/// Describes the working languages.
+fn toolchains(pools: &Pools) -> BTreeMap<String, AnnouncedToolchain> {
+    let working = pools.catalogue().languages().filter_map(|language| {
+        let ToolchainState::On { toolchain, .. } = pools.language(&language.id)? else {
+            return None;
+        };
+        let used = language.environment.as_ref();
+        let announced = AnnouncedToolchain {
+            version: Some(toolchain.version().to_owned()),
+            variant: Some(toolchain.variant().to_owned()),
+            environment: used.map(|it| environment(&it.recipe)),
+        };
+        Some((language.id.clone(), announced))
     });
-    on.map(|language| language.id.clone()).collect()
+    working.collect()
+}
+
+fn environment(recipe: &Recipe) -> AnnouncedEnvironment {
+    let locked = recipe.locked.as_ref();
+    AnnouncedEnvironment {
+        name: recipe.name.clone(),
+        language: recipe.language.clone(),
+        default: recipe.default,
+        digest: recipe.digest(),
+        judge0_ids: recipe.judge0_ids.clone(),
+        piston_version: recipe.piston_version.clone(),
+        libraries: locked.map(|it| it.libraries.clone()).unwrap_or_default(),
+    }
 }
 
 fn load() -> f64 {

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use actors::admission::AdmissionGate;
+use actors::admission::{AdmissionGate, UsageOutbox};
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
 use cluster::broker::{Broker, BrokerState};
 use cluster::duty::Duty;
 use cluster::gateway::{
-    Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale, StreamRecords,
+    ClusterLanguages, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale, StreamRecords,
 };
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
@@ -36,6 +36,8 @@ pub struct Gateway {
     pub barrier: Arc<ReadBarrier>,
     pub(crate) leading: Leading,
     pub(crate) duty: Duty,
+    pub languages: Arc<ClusterLanguages>,
+    pub(crate) usage: Arc<UsageOutbox>,
     clock: Arc<dyn Clock>,
     store: Store,
     pub(crate) stop_intake: tokio::sync::watch::Sender<bool>,
@@ -71,6 +73,8 @@ impl Gateway {
                 stale_reads: config.cluster.stale_reads,
             }),
             duty: Duty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
+            languages: ClusterLanguages::new(Arc::clone(&link.members), store),
+            usage: Arc::default(),
             link,
             log,
             leading,
@@ -99,6 +103,7 @@ impl Gateway {
             log: self.log.clone(),
             leading: self.leading.clone(),
             members: Arc::clone(&self.link.members),
+            languages: Arc::clone(&self.languages),
             sweep_after: Some(config.debug.sweep_after.0).filter(|after| !after.is_zero()),
             reseed_after: Some(config.debug.reseed_after.0).filter(|after| !after.is_zero()),
         }

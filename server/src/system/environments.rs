@@ -1,4 +1,5 @@
 //! Follows the store of environments, so that `gavel env` takes effect without a restart.
+//! A gateway also learns the environments of its judgehosts.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -9,7 +10,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::toolchains::Toolchains;
-use sandboxes::environments::{EnvironmentStore, Index};
+use cluster::gateway::{ClusterLanguages, LanguageTable};
+use sandboxes::environments::{EnvironmentStore, Index, Recipe};
 use sandboxes::languages::Catalogue;
 
 use super::{Judging, Launch};
@@ -58,6 +60,34 @@ pub(super) fn open(
     };
     follower.offer();
     Ok(Some(Arc::new(Mutex::new(follower))))
+}
+
+/// Returns a catalogue that also has the environments of the judgehosts. It is for the service
+/// layer, and never for pools.
+pub(super) fn learning(catalogue: &Catalogue, languages: Arc<ClusterLanguages>) -> Catalogue {
+    let cache = Mutex::<(Arc<LanguageTable>, Arc<[Recipe]>)>::default();
+    catalogue.learning(move || {
+        let table = languages.table();
+        let (known, recipes) = &mut *cache.lock();
+        if !Arc::ptr_eq(known, &table) {
+            (*recipes, *known) = (recipes_in(&table), table);
+        }
+        Arc::clone(recipes)
+    })
+}
+
+fn recipes_in(table: &LanguageTable) -> Arc<[Recipe]> {
+    let recipes = table.offered().iter().filter_map(|(id, toolchain)| {
+        let announced = toolchain.environment.as_ref().filter(|it| it.name == *id)?;
+        Some(Recipe {
+            name: id.clone(),
+            language: announced.language.clone(),
+            judge0_ids: announced.judge0_ids.clone(),
+            piston_version: announced.piston_version.clone(),
+            ..Recipe::default()
+        })
+    });
+    recipes.collect()
 }
 
 /// Applies changes of the store. Runs forever.

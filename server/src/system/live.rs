@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use actors::admission::{Usage, UsageReport};
 use actors::scheduler::CancelSubmission;
 use cluster::gateway::{LiveParts, News, cancellation};
 use judging::events::Event;
@@ -82,7 +83,25 @@ impl System {
             now: Arc::clone(&link.speak),
             hears_all: self.storage.is_some(),
             news: Arc::new(news),
+            usage: self.usage_handler(),
         }
+    }
+
+    /// Returns a handler that counts what other gateways have used of the rate limits.
+    fn usage_handler(&self) -> Arc<dyn Fn(UsageReport) + Send + Sync> {
+        let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) else {
+            return Arc::new(|_| {});
+        };
+        let (gate, outbox) = (Arc::clone(&storage.gate), Arc::clone(&gateway.usage));
+        let access = Arc::clone(self.service().access());
+        Arc::new(move |report| {
+            for usage in outbox.foreign_uses(report) {
+                match &usage {
+                    Usage::Token(tenant, user, charge) => gate.count_token(tenant, user, charge),
+                    usage => access.count_usage(usage),
+                }
+            }
+        })
     }
 }
 

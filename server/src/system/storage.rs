@@ -24,7 +24,7 @@ use store::{Store, StoreConfig};
 use workspaces::directory::Directory;
 
 use super::judging::{Judging, SubsystemBuilder};
-use super::{live, pools, settings};
+use super::{environments, live, pools, settings};
 use crate::amqp::{ClusterLink, Gateway};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
@@ -182,12 +182,16 @@ impl SubsystemBuilder<'_> {
             boards: Arc::clone(&storage.boards),
             hub: Arc::clone(&storage.hub),
             problems: self.problems.clone(),
-            catalogue: catalogue.clone(),
+            catalogue: gateway.map_or_else(
+                || catalogue.clone(),
+                |it| environments::learning(catalogue, Arc::clone(&it.languages)),
+            ),
             contests: Arc::clone(&storage.contests),
             availability: Arc::new(LanguageAvailability {
                 routing: pools::routing(self.config)?,
                 pools: judging.map(|it| it.pools.clone()),
                 members: gateway.map(|gateway| Arc::clone(&gateway.link.members)),
+                languages: gateway.map(|gateway| Arc::clone(&gateway.languages)),
             }),
             is_judging: self.config.pools.judging || gateway.is_some(),
             stop: gateway.map_or_else(

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use cluster::duty::Duty;
-use cluster::gateway::{Housekeeping, announce_and_listen, roster};
+use cluster::gateway::{Housekeeping, announce_and_listen, report_usage, roster};
 use cluster::stream_log::{self, HistorySource};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
@@ -55,6 +55,7 @@ impl System {
                 .actor("environments", follower, environments::follow);
         }
         if let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) {
+            self.share_limits_and_languages(storage, gateway);
             self.start_gateway_tasks(config, storage, gateway)?;
             self.start_housekeeping(config, gateway)?;
         }
@@ -286,6 +287,22 @@ impl System {
                     .while_complete(move || intake.clone().run(broker.clone(), stop.clone()))
             })?,
         )
+    }
+
+    fn share_limits_and_languages(&self, storage: &Storage, gateway: &Gateway) {
+        let (link, outbox) = (&gateway.link, Arc::clone(&gateway.usage));
+        storage.gate.share_limits(Arc::clone(&outbox));
+        self.service().access().share_limits(&outbox);
+        let state = (outbox, link.publisher.clone(), link.topology.clone());
+        self.tasks
+            .cluster
+            .actor("limit-reports", state, report_usage);
+        let state = (Arc::clone(&gateway.languages), storage.records.clone());
+        self.tasks
+            .service
+            .actor("language-records", state, |(languages, records)| {
+                languages.record(records)
+            });
     }
 
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {

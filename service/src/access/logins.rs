@@ -6,10 +6,10 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use actors::admission::{BucketLimits, TokenBucket, network};
+use actors::admission::{BucketLimits, TokenBucket, Usage, UsageOutbox, network};
 use argon2::{Argon2, Params, PasswordHasher, PasswordVerifier};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -52,6 +52,8 @@ pub(super) struct Logins {
     /// Makes the cached password hashes useless outside this process.
     salt: String,
     began: Instant,
+    /// Set in a cluster.
+    outbox: OnceLock<Arc<UsageOutbox>>,
 }
 
 /// Tracks login attempts. The time is always passed as an argument.
@@ -65,7 +67,7 @@ struct Tries {
     known: HashMap<u64, (Hash, Duration)>,
 }
 
-/// A login name and the network that the attempt comes from.
+/// The [`digest`] of a login name, and the network that the attempt comes from.
 type Who<'a> = (&'a str, Option<IpAddr>);
 
 impl Tries {
@@ -130,6 +132,7 @@ impl Default for Logins {
             tries: Mutex::default(),
             salt: random(32),
             began: Instant::now(),
+            outbox: OnceLock::new(),
         }
     }
 }
@@ -151,8 +154,35 @@ impl Logins {
 
     /// Counts an action against the limits, like a wrong password.
     pub(super) fn charge(&self, name: &str, from: Option<IpAddr>) {
-        let who = (name, from.map(network));
+        self.note((&digest(name), from.map(network)), None);
+    }
+
+    /// Reports each further attempt to `outbox`.
+    pub(super) fn share(&self, outbox: Arc<UsageOutbox>) {
+        self.outbox.get_or_init(|| outbox);
+    }
+
+    /// Counts a wrong password at another gateway.
+    pub(super) fn count_failure(&self, who: Who<'_>) {
         self.tries.lock().note(who, None, self.began.elapsed());
+    }
+
+    /// Remembers a login at another gateway. This caches no password.
+    pub(super) fn count_success(&self, who: Who<'_>) {
+        let mut tries = self.tries.lock();
+        if !tries.known.contains_key(&tries.places.hash_one(who)) {
+            tries.note(who, Some(Hash::of("")), self.began.elapsed());
+        }
+    }
+
+    fn note(&self, who: Who<'_>, right: Option<Hash>) {
+        self.tries.lock().note(who, right, self.began.elapsed());
+        if let Some(outbox) = self.outbox.get() {
+            outbox.add(match right {
+                Some(_) => Usage::Login(who.0.to_owned(), who.1),
+                None => Usage::FailedLogin(who.0.to_owned(), who.1),
+            });
+        }
     }
 
     /// Checks a password against the `stored` hash, which is `None` for an unknown name.
@@ -163,26 +193,22 @@ impl Logins {
         password: Secret,
         stored: Option<String>,
     ) -> Result<bool, Refusal> {
-        let from = from.map(network);
+        let (name, from) = (digest(name), from.map(network));
         let tried = Hash::of(&format!("{}{stored:?}{}", self.salt, password.0));
-        if self.remembers((name, from), tried)? {
+        if self.remembers((&name, from), tried)? {
             return Ok(true);
         }
         let queue = self.tries.lock().places.hash_one(from) as u8;
         let _first = self.address_queues[usize::from(queue)].lock().await;
         let turn = self.turn().await?;
-        if self.remembers((name, from), tried)? {
+        if self.remembers((&name, from), tried)? {
             return Ok(true);
         }
-        let (own, name) = (Arc::clone(self), name.to_owned());
+        let own = Arc::clone(self);
         // The attempt is counted even if the client disconnects.
         let checked = in_turn(turn, move || {
             let is_right = verify(&password, stored.as_deref());
-            own.tries.lock().note(
-                (&name, from),
-                is_right.then_some(tried),
-                own.began.elapsed(),
-            );
+            own.note((&name, from), is_right.then_some(tried));
             is_right
         });
         checked.await
@@ -201,6 +227,11 @@ impl Logins {
         let turn = Arc::clone(&self.turn).acquire_owned().await;
         turn.map_err(|error| Refusal::failed("wait for a hash", &error))
     }
+}
+
+/// Hashes a login name for the reports to other gateways. It may be a misplaced password.
+fn digest(name: &str) -> String {
+    blake3::hash(name.as_bytes()).to_hex()[..32].to_owned()
 }
 
 async fn in_turn<T: Send + 'static>(

@@ -12,11 +12,11 @@ use actors::admission;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::codes::Code;
-use judging::records::{RUN_FILE, RecordType, TypedKey};
+use judging::records::{Aggregate, RUN_FILE, RecordType, TypedKey};
 use judging::snippets::MOST_FILE_BYTES;
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
 
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -33,8 +33,6 @@ const PART_BYTES: usize = 45 << 10;
 /// The least that an upload counts, which bounds the number of records.
 const LEAST_CHARGE: u64 = 4 << 10;
 const DAY_MS: i64 = 86_400_000;
-/// How long a gateway waits for a file that another one may just have stored.
-const REPLICATION: Duration = Duration::from_secs(1);
 
 /// An uploaded file, without its content.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +77,7 @@ impl Service {
         {
             return Ok(());
         }
-        self.charge(caller, &file, daily_bytes).await?;
+        retrying(|| self.charge(caller, &file, daily_bytes)).await?;
         let parts = content.chunks(PART_BYTES).enumerate();
         let parts = parts.map(|(index, part)| file.part_key(index).write(&STANDARD.encode(part)));
         records.write_all(parts.collect()).await?;
@@ -87,16 +85,9 @@ impl Service {
     }
 
     /// Looks up a file of the caller.
-    pub async fn run_file(&self, caller: &Caller, id: &str) -> Result<Option<RunFile>, Refusal> {
+    pub fn run_file(&self, caller: &Caller, id: &str) -> Result<Option<RunFile>, Refusal> {
         caller.needs(Scope::Submit)?;
-        let (key, deadline) = (key_of(caller, id), Instant::now() + REPLICATION);
-        loop {
-            let found = self.runs.records.get(&key)?;
-            if found.is_some() || !self.is_replica() || Instant::now() >= deadline {
-                return Ok(found);
-            }
-            tokio::time::sleep(REPLICATION / 40).await;
-        }
+        Ok(self.runs.records.get(&key_of(caller, id))?)
     }
 
     /// Returns the content of a file, or `None` if it has expired.
@@ -113,11 +104,14 @@ impl Service {
         Ok(Some(content))
     }
 
-    /// Counts an upload. Concurrent uploads at different gateways may count as one.
+    /// Counts an upload.
     async fn charge(&self, caller: &Caller, file: &RunFile, most: u64) -> Result<(), Refusal> {
         let group = if is_user(caller) { "users" } else { "services" };
         let key = UPLOADED_BYTES.key([&file.day, &group, &caller.tenant.as_str()]);
-        let _turn = self.runs.counting_uploads.lock().await;
+        // Aggregates are permanent, and a tenant may be a user. Tenants therefore share 256.
+        let shard = blake3::hash(caller.tenant.as_str().as_bytes()).as_bytes()[0].to_string();
+        let totals = Aggregate::new("run-files", &shard);
+        let mut tx = self.runs.records.begin([totals]).await?;
         let before: u64 = self.runs.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
@@ -128,7 +122,9 @@ impl Service {
                 retry_after: Some(Duration::from_millis(until_midnight)),
             }));
         }
-        Ok(self.runs.records.set(&key, &used).await?)
+        tx.set(&key, &used);
+        tx.commit().await?;
+        Ok(())
     }
 }
 

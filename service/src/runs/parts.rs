@@ -7,22 +7,17 @@ use actors::sessions::Hub;
 use judging::snippets::MaxLimits;
 use sandboxes::languages::Catalogue;
 use store::Store;
-use store::event_log::EventLog;
 use store::records::Records;
-use tokio::sync::Mutex;
 
 use crate::Parts;
 
 pub(crate) struct RunParts {
     pub(super) reception: Arc<Reception>,
     pub(super) store: Store,
-    pub(super) log: Arc<dyn EventLog>,
     pub(super) hub: Arc<Hub>,
     pub(super) catalogue: Catalogue,
     pub(super) ceilings: MaxLimits,
     pub(super) records: Records,
-    /// Guards the daily totals of the files that are uploaded for runs.
-    pub(super) counting_uploads: Mutex<()>,
 }
 
 impl RunParts {
@@ -30,12 +25,10 @@ impl RunParts {
         Self {
             reception: Arc::clone(&parts.reception),
             store: parts.store.clone(),
-            log: Arc::clone(&parts.log),
             hub: Arc::clone(&parts.hub),
             catalogue: parts.catalogue.clone(),
             ceilings: parts.ceilings,
             records: parts.records.clone(),
-            counting_uploads: Mutex::default(),
         }
     }
 }

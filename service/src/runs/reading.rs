@@ -85,21 +85,6 @@ impl Service {
         self.with_report(found, audience).await
     }
 
-    /// Waits briefly for runs that another gateway may just have accepted. This serves clients that
-    /// cannot send `min_offset`.
-    pub async fn arrival_of(&self, ids: impl IntoIterator<Item = &SubmissionId>) {
-        let mut grown = self.runs.log.watch();
-        let arrived = async {
-            for &id in ids {
-                while self.is_replica()
-                    && matches!(self.runs.store.view(id), Ok(None))
-                    && grown.changed().await.is_ok()
-                {}
-            }
-        };
-        let _ = tokio::time::timeout(Duration::from_secs(1), arrived).await;
-    }
-
     /// Returns the submitted content of a run.
     pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<Snippet, Refusal> {
         self.find_run(caller, id)?;

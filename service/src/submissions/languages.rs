@@ -6,7 +6,7 @@ use std::time::Duration;
 use actors::judge::ANSWERS;
 use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
-use cluster::gateway::Members;
+use cluster::gateway::{ClusterLanguages, Members};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::LanguageId;
@@ -31,8 +31,7 @@ pub(crate) struct ResolvedLanguage {
 /// An available language.
 pub struct Offered {
     pub language: Arc<sandboxes::languages::Language>,
-    /// The toolchain version, such as `3.11.2`. It is unknown on a gateway and before the
-    /// self-test.
+    /// The toolchain version, such as `3.11.2`. It is unknown before the self-test.
     pub version: Option<String>,
 }
 
@@ -58,6 +57,7 @@ impl Service {
             pools,
             members,
             routing,
+            ..
         } = &*self.submissions.availability;
         if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
             return None;
@@ -145,8 +145,13 @@ impl Service {
             .pools
             .as_ref()
             .and_then(|pools| pools.language(name));
+        let announced = self
+            .submissions
+            .availability
+            .announced_version(&language.id);
         let version = match state {
             Some(ToolchainState::On { toolchain, .. }) => number_in(toolchain.version()),
+            _ if announced.is_some() => announced,
             _ => language
                 .environment
                 .as_ref()
@@ -222,13 +227,20 @@ pub struct LanguageAvailability {
     pub pools: Option<Pools>,
     /// The judgehosts of the cluster.
     pub members: Option<Arc<Members>>,
+    /// The languages of those judgehosts.
+    pub languages: Option<Arc<ClusterLanguages>>,
     /// Chooses the pool for a submission.
     pub routing: Routing,
 }
 
 impl LanguageAvailability {
-    /// Rejects a language that no judgehost supports. While a self-test is running or no judgehost
-    /// is known, submissions are accepted and queued.
+    fn announced_version(&self, id: &str) -> Option<String> {
+        let table = self.languages.as_ref()?.table();
+        number_in(table.offered().get(id)?.version.as_ref()?)
+    }
+
+    /// Rejects a language that no judgehost has or recently had. While a self-test is running or no
+    /// judgehost is known, submissions are accepted and queued.
     ///
     /// # Errors
     /// [`Code::LanguageUnavailable`], with the reason if it is known.
@@ -240,7 +252,7 @@ impl LanguageAvailability {
                 reason => reason,
             },
         };
-        let elsewhere = self.members.as_ref().map(|members| members.lack(language));
+        let elsewhere = self.languages.as_ref().map(|it| it.table().lacks(language));
         let reason = match (here, elsewhere) {
             (_, Some(false)) | (None, None) => return Ok(()),
             (Some(reason), _) => reason,

@@ -115,7 +115,7 @@ async fn a_sweep_reads_only_the_workspaces_that_changed() {
     let (records, mut cursor) = (Records::new(&store, store.clone()), None);
     for number in 0..3_u8 {
         records.set(&NUMBERS.key([&number]), &number).await.unwrap();
-        let (changed, next) = records.changed_workspaces(&NUMBERS, cursor).unwrap();
+        let (changed, _, next) = records.changed_workspaces(&NUMBERS, cursor).unwrap();
         assert_eq!(changed, [number]);
         cursor = Some(next);
     }

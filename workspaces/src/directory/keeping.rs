@@ -150,10 +150,18 @@ impl Directory {
     /// Applies the records that were written since the last call.
     pub(super) fn read_records(&self) -> Result<(), RecordError> {
         let mut cursor = self.cursor.lock();
-        let (changed, next) = self.records.changed_workspaces(&WORKSPACES, *cursor)?;
+        let (changed, deleted, next) = self.records.changed_workspaces(&WORKSPACES, *cursor)?;
         changed.into_iter().for_each(|it| self.take_record(it));
+        for id in deleted.iter().filter_map(|key| key.parse::<Uuid>().ok()) {
+            self.entries.lock().remove(&id);
+        }
         *cursor = Some(next);
         Ok(())
+    }
+
+    /// Applies what other gateways have stored before a read. The sweep reports errors.
+    pub(super) fn catch_up(&self) {
+        drop(self.read_records());
     }
 
     async fn sweep(self: &Arc<Self>, keep: Duration) -> Result<(), RecordError> {

@@ -45,7 +45,7 @@ pub(super) async fn check(
     id: web::Path<String>,
 ) -> CompatResult {
     let caller = foreign.caller(API, &request).await?;
-    found(foreign.service().run_file(&caller, &id).await)?;
+    found(foreign.service().run_file(&caller, &id))?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -59,7 +59,7 @@ pub(super) async fn add(
 ) -> Result<(), Failure> {
     let mut total = 0;
     for (name, id) in listed {
-        let file = found(service.run_file(caller, &id).await)?;
+        let file = found(service.run_file(caller, &id))?;
         total += file.bytes as u64;
         if total > MOST_FILE_BYTES {
             return Err(invalid(format!(

@@ -18,7 +18,6 @@ const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 pub(super) async fn one(call: Call, token: web::Path<String>) -> CompatResult {
     let wanted = Wanted::by(&call)?;
-    call.foreign.service().arrival_of(&token.parse()).await;
     let ran = find(&call, token.parse().ok())
         .await?
         .ok_or_else(not_found)?;
@@ -110,10 +109,6 @@ async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<RunState>,
 
 async fn many(call: &Call, ids: Vec<Option<SubmissionId>>) -> Result<Vec<Value>, Failure> {
     let (wanted, mut all, mut bytes) = (Wanted::by(call)?, Vec::new(), 0);
-    call.foreign
-        .service()
-        .arrival_of(ids.iter().flatten())
-        .await;
     for id in ids {
         let one = match find(call, id).await? {
             Some(ran) => wanted

@@ -1,10 +1,11 @@
 //! Lists the languages and their availability.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use actix_web::web;
 use actors::pool::Pools;
 use actors::toolchains::ToolchainState;
+use cluster::gateway::{AnnouncedEnvironment, AnnouncedToolchain};
 use gavel_server::system::System;
 use sandboxes::languages::Language;
 use serde::Serialize;
@@ -74,6 +75,16 @@ pub(crate) struct EnvironmentView {
 }
 
 impl EnvironmentView {
+    fn announced(environment: AnnouncedEnvironment) -> Self {
+        Self {
+            name: environment.name,
+            language: environment.language,
+            default: environment.default,
+            digest: environment.digest,
+            libraries: environment.libraries,
+        }
+    }
+
     fn of(language: &Language) -> Option<Self> {
         let recipe = &language.environment.as_ref()?.recipe;
         Some(Self {
@@ -108,14 +119,22 @@ pub(crate) async fn list(
     system: web::Data<System>,
     Authenticated(_counted): Authenticated,
 ) -> web::Json<Languages> {
-    let spoken = spoken(&system);
+    let table = system.gateway().map(|it| it.languages.table());
     let views = |runs_tests: bool| {
-        let languages = system.catalogue.languages();
+        let languages = system.service().catalogue().languages();
         languages
             .filter(|language| language.runs_tests() == runs_tests)
-            .map(|language| match system.judging() {
-                Some(half) => view(&half.pools, language),
-                None => elsewhere(&spoken, language),
+            .map(|language| {
+                let announced = table.as_ref().and_then(|it| it.offered().get(&language.id));
+                let here = system.judging().map(|it| view(&it.pools, language));
+                match here {
+                    Some(here) if here.state == "on" || announced.is_none() => here,
+                    Some(here) => LanguageView {
+                        pools: here.pools,
+                        ..elsewhere(announced, language)
+                    },
+                    None => elsewhere(announced, language),
+                }
             })
             .collect()
     };
@@ -125,20 +144,13 @@ pub(crate) async fn list(
     })
 }
 
-/// Returns the languages that the live judgehosts support.
-fn spoken(system: &System) -> BTreeSet<String> {
-    let mut spoken = BTreeSet::new();
-    if let Some(gateway) = system.gateway() {
-        gateway.link.members.each(|member| {
-            spoken.extend(member.state.languages.iter().cloned());
-        });
-    }
-    spoken
-}
-
-/// Describes a language on a gateway, which has no pools of its own.
-fn elsewhere(spoken: &BTreeSet<String>, language: &Language) -> LanguageView {
-    let on = spoken.contains(&language.id);
+/// Describes a language by what the judgehosts have announced.
+fn elsewhere(announced: Option<&AnnouncedToolchain>, language: &Language) -> LanguageView {
+    let on = announced.is_some();
+    let toolchain = announced.cloned().unwrap_or_default();
+    let mut variants = language.variants.iter().map(|it| it.name.as_str());
+    let variant = variants.find(|it| toolchain.variant.as_deref() == Some(it));
+    let environment = toolchain.environment.map(EnvironmentView::announced);
     let reason = "no live judgehost supports this language";
     LanguageView {
         id: language.id.clone(),
@@ -147,13 +159,13 @@ fn elsewhere(spoken: &BTreeSet<String>, language: &Language) -> LanguageView {
         extensions: language.extensions.clone(),
         detected: language.detect,
         state: if on { "on" } else { "off" },
-        version: None,
+        version: toolchain.version,
         reason: (!on).then(|| reason.to_owned()),
         time_factor: language.time_factor,
-        compile_command: compile_command(language, None),
-        run_command: command(language, None, &language.run.args),
+        compile_command: compile_command(language, variant),
+        run_command: command(language, variant, &language.run.args),
         pools: Vec::new(),
-        environment: EnvironmentView::of(language),
+        environment: environment.or_else(|| EnvironmentView::of(language)),
     }
 }
 

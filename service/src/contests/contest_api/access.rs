@@ -53,7 +53,7 @@ pub(super) fn properties(kind: Kind, contest: &Contest, viewer: &Viewer) -> Vec<
         Kind::JudgementTypes => "id name penalty solved",
         Kind::Languages => {
             "id name entry_point_required entry_point_name extensions compiler compiler.command \
-             runner runner.command"
+             compiler.version runner runner.command runner.version"
         }
         Kind::Problems => {
             "id label name ordinal rgb color time_limit test_data_count max_score memory_limit \

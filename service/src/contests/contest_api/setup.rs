@@ -143,6 +143,7 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
     }
     let object = |name: &String| {
         let (id, known) = (identifier(name), catalogue.get(name));
+        let version = service.offered(name).and_then(|it| it.version);
         let extensions = known.iter().flat_map(|it| &it.extensions);
         let data = json!({
             "id": id,
@@ -150,8 +151,8 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
             // Gavel detects the entry point.
             "entry_point_required": false,
             "extensions": Vec::from_iter(extensions.map(|it| it.trim_start_matches('.'))),
-            "compiler": known.and_then(|it| command(it, &it.compile.first()?.args)),
-            "runner": known.and_then(|it| command(it, &it.run.args)),
+            "compiler": known.and_then(|it| command(it, &it.compile.first()?.args, version.as_deref())),
+            "runner": known.and_then(|it| command(it, &it.run.args, version.as_deref())),
         });
         Object::new(Kind::Languages, &id, without_nulls(data))
     };
@@ -159,11 +160,14 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
 }
 
 /// Names the program of the toolchain that a command starts, if it starts one.
-fn command(language: &Language, args: &[String]) -> Option<Value> {
+fn command(language: &Language, args: &[String], version: Option<&str>) -> Option<Value> {
     let candidates = language
         .programs
         .get(args.first()?.trim_matches(['{', '}']))?;
-    Some(json!({"command": candidates.first()?.rsplit('/').next()?}))
+    Some(without_nulls(json!({
+        "command": candidates.first()?.rsplit('/').next()?,
+        "version": version.filter(|_| args.first() == language.version.args.first()),
+    })))
 }
 
 /// Returns the groups, organisations and teams.

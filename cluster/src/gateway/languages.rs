@@ -1,0 +1,301 @@
+//! The languages of a cluster: those that judgehosts announce, and those that they announced
+//! recently. Gateways store them as records, so that one that has just started knows them too.
+//!
+//! **Invariant**: a gateway deletes a record only after it has itself listened for [`AWAY_FOR`]
+//! without hearing of the language. No wall clock is involved.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use judging::ids::LanguageId;
+use judging::records::{CLUSTER, RecordType};
+use parking_lot::Mutex;
+use store::Store;
+use store::records::{RecordError, Records};
+use tokio::sync::watch;
+
+use super::toolchains::{AnnouncedToolchain, MAX_LANGUAGES};
+use super::{Announcement, Members};
+use crate::rules::Millis;
+use crate::rules::presence::Role;
+
+/// The languages that a judgehost has or recently had.
+const LANGUAGES: RecordType<AnnouncedToolchain, 1> = RecordType::new(CLUSTER, "language/{id}");
+
+/// How long submissions wait for a language while only judgehosts without it are live. A machine
+/// reboots within this time.
+const AWAY_FOR: Millis = 600_000;
+/// The interval at which the records are compared with the announcements.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+type Toolchains = BTreeMap<String, AnnouncedToolchain>;
+
+/// The languages of a cluster at one time.
+#[derive(Debug, Default)]
+pub struct LanguageTable {
+    recorded: Arc<Toolchains>,
+    /// The recorded languages, updated by the announcements.
+    offered: Toolchains,
+    /// The ids that live judgehosts announce.
+    live: BTreeSet<String>,
+    has_hosts: bool,
+    /// Whether a self-test, or a judgehost that has not been heard yet, may add a language.
+    may_grow: bool,
+}
+
+impl LanguageTable {
+    fn new(recorded: Arc<Toolchains>, members: &Members) -> Self {
+        let mut table = Self {
+            offered: Toolchains::clone(&recorded),
+            may_grow: recorded.is_empty() && !members.are_known(),
+            recorded,
+            ..Self::default()
+        };
+        members.each(|member| {
+            if member.role == Role::Judgehost && !member.state.serves.is_empty() {
+                table.add(member.state);
+            }
+        });
+        table
+    }
+
+    /// Where judgehosts differ, the recorded toolchain stays for as long as one of them has it.
+    fn add(&mut self, host: &Announcement) {
+        self.has_hosts = true;
+        self.may_grow |= host.testing;
+        let unknown = AnnouncedToolchain::default();
+        for id in &host.languages {
+            let new = host.toolchains.get(id).unwrap_or(&unknown);
+            let is_first = !self.live.contains(id) && self.live.insert(id.clone());
+            let replaces = match self.offered.get(id) {
+                None => self.offered.len() < MAX_LANGUAGES,
+                Some(old) if old == new => false,
+                Some(old) if is_first || *old == unknown => true,
+                Some(_) => *new != unknown && self.recorded.get(id) == Some(new),
+            };
+            if replaces {
+                self.offered.insert(id.clone(), new.clone());
+            }
+        }
+    }
+
+    /// Returns the toolchains that judgehosts have or recently had, by language id.
+    #[must_use]
+    pub fn offered(&self) -> &BTreeMap<String, AnnouncedToolchain> {
+        &self.offered
+    }
+
+    /// Whether there are judgehosts, and none has the language, recently had it or may turn out to
+    /// have it.
+    #[must_use]
+    pub fn lacks(&self, language: &LanguageId) -> bool {
+        let id = language.as_str();
+        let is_known = self.offered.contains_key(id) || self.live.contains(id);
+        self.has_hosts && !self.may_grow && !is_known
+    }
+
+    /// Whether only judgehosts that are away have the language.
+    pub(super) fn is_away(&self, id: &str) -> bool {
+        self.recorded.contains_key(id) && !self.live.contains(id)
+    }
+
+    /// Returns the languages that only judgehosts that are away have.
+    pub(super) fn away(&self) -> impl Iterator<Item = &String> {
+        self.recorded.keys().filter(|id| self.is_away(id))
+    }
+
+    /// Updates the times since which languages are away, and returns those to forget. Without any
+    /// judgehost, all submissions wait and nothing is forgotten.
+    fn expired(&self, since: &mut BTreeMap<String, Millis>, now: Millis) -> Vec<&String> {
+        since.retain(|id, _| self.has_hosts && self.is_away(id));
+        self.away()
+            .filter(|id| now - *since.entry((*id).clone()).or_insert(now) >= AWAY_FOR)
+            .collect()
+    }
+}
+
+/// A gateway's view of the languages of its cluster.
+pub struct ClusterLanguages {
+    members: Arc<Members>,
+    /// Only for reading.
+    records: Records,
+    changes: watch::Receiver<u64>,
+    cache: Mutex<Cache>,
+}
+
+#[derive(Clone, Default)]
+struct Cache {
+    /// The count of record changes at which the records were read.
+    changes: Option<u64>,
+    /// The count of announcements, and the second, at which the table was built.
+    heard: (u64, u64),
+    table: Arc<LanguageTable>,
+}
+
+impl ClusterLanguages {
+    /// Creates the view of the gateway with this store.
+    #[must_use]
+    pub fn new(members: Arc<Members>, store: &Store) -> Arc<Self> {
+        let records = Records::new(store, store.clone());
+        Arc::new(Self {
+            members,
+            changes: records.watch(),
+            records,
+            cache: Mutex::default(),
+        })
+    }
+
+    /// Returns the table, with every record and announcement that this gateway has received.
+    #[must_use]
+    pub fn table(&self) -> Arc<LanguageTable> {
+        let changes = Some(*self.changes.borrow());
+        let count = self.members.announcements.load(Ordering::Acquire);
+        let heard = (count, self.now() / 1000);
+        let mut cache = self.cache.lock().clone();
+        if (cache.changes, cache.heard) == (changes, heard) {
+            return cache.table;
+        }
+        let mut recorded = Arc::clone(&cache.table.recorded);
+        if cache.changes != changes {
+            match self.read() {
+                Ok(all) => (recorded, cache.changes) = (Arc::new(all), changes),
+                Err(error) => tracing::debug!(%error, "failed to read the cluster's languages"),
+            }
+        }
+        cache.heard = heard;
+        cache.table = Arc::new(LanguageTable::new(recorded, &self.members));
+        self.cache.lock().clone_from(&cache);
+        cache.table
+    }
+
+    /// Keeps the records up to date. Runs forever. Every gateway does this, because the leader may
+    /// have an older version.
+    pub async fn record(self: Arc<Self>, records: Records) {
+        let mut away_since = BTreeMap::new();
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            if !self.members.are_known() {
+                away_since.clear();
+            } else if let Err(error) = self.update(&records, &mut away_since).await {
+                tracing::warn!(%error, "failed to store the cluster's languages; retrying");
+                tokio::time::sleep(CHECK_INTERVAL * 10).await;
+            }
+        }
+    }
+
+    async fn update(
+        &self,
+        records: &Records,
+        away_since: &mut BTreeMap<String, Millis>,
+    ) -> Result<(), RecordError> {
+        let table = self.table();
+        for id in table.expired(away_since, self.now()) {
+            tracing::warn!(language = id, "no judgehost has a language any more");
+            records.delete(&LANGUAGES.key([id])).await?;
+        }
+        let mut writes = Vec::new();
+        for (id, toolchain) in &table.offered {
+            if table.recorded.get(id) != Some(toolchain) {
+                writes.push(LANGUAGES.key([id]).write(toolchain));
+            }
+        }
+        if writes.is_empty() {
+            return Ok(());
+        }
+        records.write_all(writes).await
+    }
+
+    fn read(&self) -> Result<Toolchains, RecordError> {
+        let all = self.records.all(&LANGUAGES.all())?.into_iter();
+        Ok(all
+            .filter_map(|(key, it)| Some((key.split_once('/')?.1.to_owned(), it)))
+            .collect())
+    }
+
+    fn now(&self) -> Millis {
+        self.records.store().clock().monotonic_ms()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use supervision::clock::SystemClock;
+
+    use super::*;
+
+    /// Returns the table for these judgehosts, if version 1 of `c` and of `d` are recorded.
+    fn table(hosts: &[Value]) -> LanguageTable {
+        let members = Members::new(SystemClock::shared(), Vec::new());
+        for (number, host) in hosts.iter().enumerate() {
+            let mut all = json!({"role": "judgehost", "name": format!("j{number}"), "version": "",
+                "serves": ["container"]});
+            let more = host.as_object().unwrap().clone();
+            all.as_object_mut().unwrap().extend(more);
+            members.heard(serde_json::from_value(all).unwrap());
+        }
+        let recorded = json!({"c": {"version": "1"}, "d": {"version": "1"}});
+        LanguageTable::new(
+            Arc::new(serde_json::from_value(recorded).unwrap()),
+            &members,
+        )
+    }
+
+    fn with_c(version: &str) -> Value {
+        json!({"languages": ["c"], "toolchains": {"c": {"version": version}}})
+    }
+
+    #[test]
+    fn a_language_is_lacking_only_if_no_judgehost_has_had_or_may_have_it() {
+        let lacks = |hosts: &[Value], id: &str| table(hosts).lacks(&id.into());
+        assert!(!lacks(&[], "go"));
+        assert!(!lacks(&[json!({"role": "gateway"})], "go"));
+        assert!(lacks(&[with_c("1")], "go"));
+        assert!(!lacks(&[with_c("1")], "d"));
+        assert!(!lacks(&[with_c("1"), json!({"testing": true})], "go"));
+        assert!(!lacks(&[json!({"languages": ["go"]})], "go"));
+        let only_workspaces = json!({"languages": ["go"], "serves": []});
+        assert!(lacks(&[with_c("1"), only_workspaces], "go"));
+    }
+
+    #[test]
+    fn a_language_is_forgotten_after_ten_minutes_beside_other_judgehosts() {
+        let (nobody, only_c, since) = (table(&[]), table(&[with_c("1")]), &mut BTreeMap::new());
+        assert!(nobody.expired(since, 0).is_empty());
+        assert!(nobody.expired(since, AWAY_FOR).is_empty());
+        assert!(only_c.expired(since, 2 * AWAY_FOR - 1).is_empty());
+        assert_eq!(only_c.expired(since, 2 * AWAY_FOR), ["d"]);
+        let both = table(&[json!({"languages": ["c", "d"]})]);
+        assert!(both.expired(since, 3 * AWAY_FOR).is_empty());
+        assert!(only_c.expired(since, 4 * AWAY_FOR).is_empty());
+    }
+
+    #[test]
+    fn the_recorded_version_stays_while_a_judgehost_has_it() {
+        let version = |hosts: &[Value]| table(hosts).offered["c"].version.clone().unwrap();
+        assert_eq!(version(&[with_c("2"), with_c("1"), with_c("3")]), "1");
+        let older = || json!({"languages": ["c"]});
+        assert_eq!(version(&[older(), with_c("2"), older()]), "2");
+    }
+
+    #[test]
+    fn announcements_are_limited() {
+        let ids = (0..999).map(|n| format!("l{n}"));
+        let libraries = BTreeMap::from_iter(ids.clone().map(|id| (id, "\"".repeat(99))));
+        let ids = Vec::from_iter(["../x".to_owned()].into_iter().chain(ids));
+        let table = table(&[json!({"languages": ids, "toolchains": {
+            "l0": {"version": "ä\n".repeat(999), "environment": {"name": "A B", "language": "c"}},
+            "l1": {"environment": {"name": "l1", "language": "c", "libraries": libraries}},
+        }})]);
+        assert_eq!(table.offered.len(), MAX_LANGUAGES);
+        assert!(table.lacks(&"../x".into()));
+        assert_eq!(
+            json!(table.offered["l0"]),
+            json!({"version": "ä ".repeat(85)})
+        );
+        let bytes = json!(table.offered["l1"]).to_string().len();
+        assert!((16_000..33_000).contains(&bytes), "{bytes}");
+    }
+}
