@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::backends::break_and_restore_pool;
-use crate::common::people::Caller;
+use crate::common::people::{Caller, admin};
 use crate::common::waiting::within;
 
 #[test]
@@ -27,6 +27,47 @@ fn a_quota_counts_at_all_gateways() {
         ada.offer(gateway.url(), &json!({}))
             .refused(429, "quota_minute");
     }
+}
+
+#[test]
+fn no_rate_limit_is_multiplied_or_divided_by_the_number_of_gateways() {
+    let fixture = Fixture::new();
+    let both = ["g1", "g2"].map(|name| {
+        let mut start = fixture.member("gateway", name);
+        for (bucket, burst) in [("user_bucket", 3), ("address_bucket", 30)] {
+            start = start
+                .set(&format!("admission.{bucket}.burst={burst}"))
+                .set(&format!("admission.{bucket}.refill_per_second=0.001"));
+        }
+        fixture.start(start)
+    });
+    both.iter().for_each(|gateway| gateway.ready());
+    let (urls, data) = (both.each_ref().map(|it| it.url()), &both[0].start.data);
+    let admits_three = |caller: &Caller, gateways: usize| {
+        let statuses = [0, 1, 2, 3, 4].map(|n| caller.offer(urls[n % gateways], &json!({})).status);
+        assert_eq!(statuses, [202, 202, 202, 429, 429]);
+    };
+    admits_three(&Caller::default().with("x-gavel-user", "ada"), 2);
+    admits_three(&Caller::default().with("x-gavel-user", "bob"), 1);
+    admin(data, "init");
+    admin(data, "tenant add a");
+    for limit in ["--burst 3 --per-second 0.001", "--per-day 3"] {
+        let key = admin(
+            data,
+            &format!("key add --tenant a --name k{} {limit}", limit.len()),
+        );
+        admits_three(&Caller::of(&key), 2);
+    }
+
+    // The report of the last requests may still be on its way.
+    let allowed = |caller: &Caller, code: &str| {
+        urls.map(|url| (0..99).take_while(|_| caller.role(url) != code).count())
+    };
+    let guesses = allowed(&Caller::basic("nobody", "wrong"), "too_many_logins");
+    assert!(matches!(guesses, [5, 0..=1]), "{guesses:?}");
+    // Each wrong password was an unauthenticated request too.
+    let requests = allowed(&Caller::default(), "rate_limited_address");
+    assert!(matches!(requests, [24..=25, 0..=12]), "{requests:?}");
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod feeds;
 mod gateways;
 mod imports;
 mod judgehosts;
+mod languages;
 mod leaders;
 mod looks;
 mod object_storage;

@@ -135,7 +135,9 @@ fn server(fixture: &Fixture) -> Member {
     let server = fixture.start(start);
     server.ready();
     within("all languages are tried out", WAIT_TIMEOUT * 5, || {
-        super::looks::system(&server)["cluster"]["members"][1]["testing"] == false
+        !get(server.url(), "/piston/api/v2/runtimes")
+            .text
+            .contains("absent")
     });
     server
 }

@@ -114,15 +114,16 @@ fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
 #[test]
 fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
     let (fixture, dir) = (Fixture::new(), module_folder(7));
-    let gateway = fixture.gateway("g1");
-    let hosts = ["j1", "j2"].map(|name| fixture.judgehost(name));
+    // This gateway judges too, but must not run what it has only learned.
+    let gateway = fixture.start(fixture.member("serve", "s1"));
+    gateway.ready();
+    let host = fixture.judgehost("j1");
     let gavel = |data: &Path, line| env(dir.path(), data, line).unwrap();
     gavel(Path::new("first"), "add lib -l python3 --path modules");
     let exported = gavel(Path::new("first"), "export");
     std::fs::write(dir.path().join("lock.toml"), &exported).unwrap();
-    gavel(&hosts[1].start.data, "add --file lock.toml");
-    assert_eq!(gavel(&hosts[1].start.data, "export"), exported);
-    gavel(&gateway.start.data, "add --file lock.toml --no-build");
+    gavel(&host.start.data, "add --file lock.toml");
+    assert_eq!(gavel(&host.start.data, "export"), exported);
     within(
         "the environment is announced",
         crate::cluster::fixture::WAIT_TIMEOUT,
@@ -133,7 +134,10 @@ fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
         },
     );
     let body = json!({"language": "lib", "source": "import answer; print(answer.VALUE)"});
-    for _ in 0..3 {
+    for round in 0..4 {
+        if round == 3 {
+            gavel(&gateway.start.data, "add --file lock.toml --no-build");
+        }
         let ran = post(gateway.url(), "/api/v1/runs?wait=25", &body, &[]);
         assert_eq!(ran.json()["stdout"], "7\n", "{ran:?}");
     }

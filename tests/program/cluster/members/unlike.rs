@@ -107,12 +107,12 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
     let start = fixture.member("gateway", "g1").set("languages.only=");
     let gateway = fixture.start(start.set(&format!("languages.dir={}", languages.display())));
     gateway.ready();
-    let _host = fixture.judgehost("j1");
     let unspoken = fixture.submit(&Program {
         language: "klingon",
         verdict: "JE",
         ..Program::right("nuqneH")
     });
+    let _host = fixture.judgehost("j1");
     let beside = fixture.submit(&Program::right("beside"));
     assert_eq!(verdict(&gateway, &beside.id, WAIT_TIMEOUT), "AC");
     assert_eq!(verdict(&gateway, &unspoken.id, WAIT_TIMEOUT * 2), "JE");

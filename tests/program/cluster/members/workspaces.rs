@@ -12,19 +12,12 @@ use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
     let fixture = Fixture::new();
     let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    // No host can reach this gateway, so it knows workspaces only from their records.
+    let apart = gateway_without_listener(&fixture);
     post(gateways[0].url(), ALL, &json!({}), &[]).refused(503, "workspaces_unavailable");
     let mut hosts = ["j1", "j2"].map(|name| {
-        let mut start = fixture.member("judgehost", name);
-        start.arguments.extend(
-            [
-                "--set",
-                "workspaces.host=true",
-                "--set",
-                "languages.only=bash",
-            ]
-            .map(str::to_owned),
-        );
-        fixture.start(start)
+        let start = fixture.member("judgehost", name);
+        fixture.start(start.set("workspaces.host=true").set("languages.only=bash"))
     });
     within("all tunnels stand", WAIT_TIMEOUT, || {
         gateways
@@ -39,6 +32,7 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
         )
     });
     let shell = make(gateways[0].url(), &json!({"sharedInput": true}));
+    assert!(get(apart.url(), ALL).text.contains(&shell));
     for (gateway, count) in gateways.iter().zip(["1", "2"]) {
         for app in &apps {
             assert!(
@@ -66,8 +60,23 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
         delete(gateways[1].url(), &format!("{ALL}/{shell}")).json()["reason"],
         "cancelled"
     );
+    let seen = get(apart.url(), &format!("{ALL}/{shell}"));
+    assert_eq!(seen.json()["reason"], "cancelled");
 
     a_judgehost_dies(&mut gateways, &mut hosts, &apps);
+}
+
+fn gateway_without_listener(fixture: &Fixture) -> Member {
+    let mut apart = fixture.member("gateway", "g3");
+    let listener = apart
+        .arguments
+        .iter()
+        .position(|it| it.starts_with("cluster.listen="))
+        .unwrap();
+    apart.arguments.drain(listener - 1..=listener);
+    let apart = fixture.start(apart);
+    apart.ready();
+    apart
 }
 
 fn transfers_files(base: &str, id: &str, text: &str) {
