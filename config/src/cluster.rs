@@ -74,6 +74,11 @@ pub struct Cluster {
     /// Gateways: file containing a second secret, unknown to judgehosts, that protects snapshots.
     /// Empty: use the shared secret.
     pub gateway_secret_file: PathBuf,
+    /// Gateways: file containing the next or the previous shared secret during a rotation. It is
+    /// accepted, but never sent.
+    pub accepted_secret_file: PathBuf,
+    /// Gateways: the same for a rotation of `cluster.gateway_secret_file`.
+    pub accepted_gateway_secret_file: PathBuf,
     /// Judgehosts: gateway URLs (`http://host:port`) to use in addition to those that are
     /// announced.
     #[serde(deserialize_with = "one_or_many")]
@@ -99,6 +104,8 @@ impl Default for Cluster {
             advertise: String::new(),
             secret_file: PathBuf::new(),
             gateway_secret_file: PathBuf::new(),
+            accepted_secret_file: PathBuf::new(),
+            accepted_gateway_secret_file: PathBuf::new(),
             gateways: Vec::new(),
             package_cache: Size(20 << 30),
             health: None,
@@ -191,11 +198,23 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         "must be set when cluster.listen is set: without a secret, anyone who can connect could read the problems",
     );
     let is_named = |file: &PathBuf| !file.as_os_str().is_empty();
-    found.must(
-        !is_named(&cluster.gateway_secret_file) || is_named(&cluster.secret_file),
-        "cluster.gateway_secret_file",
-        "requires cluster.secret_file, the secret shared with judgehosts",
-    );
+    for (file, key) in [
+        (&cluster.gateway_secret_file, "cluster.gateway_secret_file"),
+        (
+            &cluster.accepted_secret_file,
+            "cluster.accepted_secret_file",
+        ),
+        (
+            &cluster.accepted_gateway_secret_file,
+            "cluster.accepted_gateway_secret_file",
+        ),
+    ] {
+        found.must(
+            !is_named(file) || is_named(&cluster.secret_file),
+            key,
+            "requires cluster.secret_file, the secret shared with judgehosts",
+        );
+    }
     let is_url = |url: &String| url.starts_with("http://");
     found.must(
         cluster.gateways.iter().all(is_url),

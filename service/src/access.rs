@@ -7,6 +7,7 @@
 mod account_states;
 pub mod accounts;
 pub mod admin_requests;
+pub(crate) mod aggregates;
 mod authentication;
 pub(crate) mod caller;
 pub mod feeds;
@@ -74,8 +75,6 @@ pub struct Access {
     /// A cache of callers by key hash, with the record change count at which it is valid. It has at
     /// most one entry per existing key.
     keys: RwLock<(u64, HashMap<secrets::Hash, Caller>)>,
-    /// Serialises changes, so that this process never assigns a name twice.
-    changing: tokio::sync::Mutex<()>,
     logins: Arc<Logins>,
     sign_ins_due: Arc<account_states::SignInsDue>,
     /// Rate limits per IP address. `None` behind an authenticating proxy, whose address all clients
@@ -99,7 +98,6 @@ impl Access {
             marker,
             open_at: u64::MAX.into(),
             keys: RwLock::default(),
-            changing: tokio::sync::Mutex::default(),
             logins: Arc::default(),
             sign_ins_due: Arc::default(),
             addresses: (!config.http.behind_access_control)

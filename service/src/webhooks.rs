@@ -9,6 +9,7 @@ mod disabling;
 mod endpoints;
 mod following;
 mod guard;
+mod keyring;
 pub(crate) mod parts;
 mod records;
 mod sealing;
@@ -21,17 +22,20 @@ use gavel_config::model::Config;
 use gavel_config::runs;
 use judging::drafts::{self, Fields};
 use judging::ids::Timestamp;
+use judging::records::Aggregate;
 use judging::webhooks::{Form, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
 use self::guard::Guard;
-use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS};
+use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
+use self::sealing::ConfiguredKeys;
 pub(crate) use self::sealing::KEY_FILE;
 pub use self::sealing::KeySource;
-use self::sealing::Sealer;
 use super::access::{Secret, random_bytes};
+use super::commands::retrying;
+use super::operations::audit::{self, Subject};
 use super::views::times;
 use super::{Caller, Refusal, Role, RunState, Scope, Service};
 
@@ -43,7 +47,7 @@ pub struct Webhooks {
     config: runs::Webhooks,
     public_url: String,
     guard: Guard,
-    sealer: Sealer,
+    keys: ConfiguredKeys,
     agent: OnceLock<ureq::Agent>,
     /// Builds the body of a Judge0 callback.
     callback: fn(&RunState) -> Value,
@@ -55,7 +59,7 @@ impl Webhooks {
             config: config.webhooks.clone(),
             public_url: config.http.public_url.trim_end_matches('/').to_owned(),
             guard: Guard::new(&config.webhooks.allow),
-            sealer: Sealer::new(key),
+            keys: ConfiguredKeys::new(key),
             agent: OnceLock::new(),
             callback,
         }
@@ -104,6 +108,9 @@ pub struct WebhookView {
     /// When the receiver disabled the webhook by responding with status 410.
     #[serde(rename = "disabledAt", skip_serializing_if = "Option::is_none")]
     disabled_at: Option<String>,
+    /// Why its events cannot be signed. They are retried, and then become dead letters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
 }
 
 /// The record of a tenant's webhook.
@@ -130,6 +137,7 @@ impl TenantWebhook {
             fields,
             secret,
             disabled_at: None,
+            error: None,
         }
     }
 }
@@ -149,6 +157,7 @@ impl Service {
         let view = |one: TenantWebhook| {
             Ok(WebhookView {
                 disabled_at: self.webhook_disabled_at(&one.id)?.map(times::iso),
+                error: self.webhook_error(&one.webhook),
                 ..one.view(None)
             })
         };
@@ -162,11 +171,6 @@ impl Service {
         mut asked: WebhookRequest,
     ) -> Result<WebhookView, Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
-        if self.registered(tenant)?.len() >= MOST {
-            return Err(Refusal::Conflict(format!(
-                "a tenant can have at most {MOST} webhooks; remove one first"
-            )));
-        }
         let secret = asked
             .secret
             .get_or_insert_with(|| sealing::spelled(&random_bytes::<32>()))
@@ -178,10 +182,24 @@ impl Service {
         };
         self.check_events(&one.webhook).await?;
         self.begin_delivering().await?;
-        self.webhooks
-            .records
-            .set(&TENANT_WEBHOOKS.key([&tenant, &one.id]), &one)
-            .await?;
+        retrying(|| async {
+            let mut tx = self.webhooks.records.begin([webhooks_of(tenant)]).await?;
+            if self.registered(tenant)?.len() >= MOST {
+                return Err(Refusal::Conflict(format!(
+                    "a tenant can have at most {MOST} webhooks; remove one first"
+                )));
+            }
+            tx.set(&TENANT_WEBHOOKS.key([&tenant, &one.id]), &one);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(tenant),
+                "webhook.add",
+                &one.id,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await?;
         Ok(one.view(Some(secret)))
     }
 
@@ -195,25 +213,32 @@ impl Service {
 
     /// Removes a webhook and drops its pending deliveries.
     pub async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
-        let key = TENANT_WEBHOOKS.key([&managed_tenant(caller, Scope::Admin)?, &id]);
-        self.webhooks
-            .records
-            .get(&key)?
-            .ok_or(Refusal::NoSuch("webhook"))?;
-        self.webhooks.records.delete(&key).await?;
-        self.clear_disabled_webhook(id).await
+        let tenant = managed_tenant(caller, Scope::Admin)?;
+        let (records, key) = (&self.webhooks.records, TENANT_WEBHOOKS.key([&tenant, &id]));
+        retrying(|| async {
+            let mut tx = records.begin([webhooks_of(tenant)]).await?;
+            records.get(&key)?.ok_or(Refusal::NoSuch("webhook"))?;
+            tx.delete(&key);
+            if self.webhook_disabled_at(id)?.is_some() {
+                tx.delete(&WEBHOOK_DISABLED_AT.key([&id]));
+            }
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(tenant),
+                "webhook.remove",
+                id,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Returns the tenant's default signing secret, which is used for per-request webhooks without
     /// their own.
     pub fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
-        Ok(sealing::spelled(
-            &self
-                .webhooks
-                .settings
-                .sealer
-                .of_tenant(managed_tenant(caller, Scope::Admin)?)?,
-        ))
+        let tenant = managed_tenant(caller, Scope::Admin)?;
+        Ok(sealing::spelled(&self.keyring()?.of_tenant(tenant)))
     }
 
     /// Validates a webhook URL as far as possible without a DNS lookup.
@@ -243,18 +268,19 @@ impl Service {
     /// Starts following the log for deliveries. The log is not followed until the first webhook
     /// exists, so the feature costs nothing when unused.
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
-        static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
-        let _alone = ALONE.lock().await;
-        if self.webhooks.records.get(&IN_USE_SINCE.key([]))?.is_none() {
-            self.webhooks
-                .records
-                .set(
-                    &IN_USE_SINCE.key([]),
-                    &self.webhooks.log.last_seq().saturating_sub(MARGIN),
-                )
-                .await?;
+        let (records, key) = (&self.webhooks.records, IN_USE_SINCE.key([]));
+        if records.get(&key)?.is_some() {
+            return Ok(());
         }
-        Ok(())
+        // The allocation keeps the future of every submission small.
+        Box::pin(retrying(|| async {
+            let mut tx = records.begin([Aggregate::new("deliveries", "")]).await?;
+            if records.get(&key)?.is_none() {
+                tx.set(&key, &self.webhooks.log.last_seq().saturating_sub(MARGIN));
+            }
+            Ok(tx.commit().await?)
+        }))
+        .await
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
@@ -274,9 +300,9 @@ impl Service {
                 "a webhook must list each event only once, and at most 32 top-level fields",
             ));
         }
-        let sealer = &self.webhooks.settings.sealer;
+        let keys = &self.webhooks.settings.keys;
         if !asked.is_callback {
-            sealer.key()?;
+            keys.current()?;
         }
         Ok(Webhook {
             url: self.check_receiver(&asked.url)?,
@@ -291,7 +317,7 @@ impl Service {
                 true => Form::Staff,
                 false => Form::Owner,
             },
-            sealed: asked.secret.map(|it| sealer.seal(&it)).transpose()?,
+            sealed: asked.secret.map(|it| keys.seal(&it)).transpose()?,
         })
     }
 }

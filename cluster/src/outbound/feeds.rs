@@ -14,7 +14,7 @@ use actors::in_full;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
-use judging::records::{DELIVERY, FEED, RecordType, TypedKey};
+use judging::records::{Aggregate, DELIVERY, FEED, RecordType, TypedKey};
 use lapin::options::QueueDeleteOptions;
 use serde::{Deserialize, Serialize};
 use store::event_log::EventLog;
@@ -163,7 +163,12 @@ impl FeedTask {
         let records = &self.outbound.records;
         let deleted = async {
             records.delete(&self.feed.cursor_key()).await?;
-            records.delete(&FEEDS.key([&self.user])).await
+            let mut tx = records.begin([Aggregate::site()]).await?;
+            let key = FEEDS.key([&self.user]);
+            if records.get(&key)?.as_ref() == Some(&self.feed) {
+                tx.delete(&key);
+            }
+            tx.commit().await
         };
         Ok(deleted.await.map_err(FollowError::from)?)
     }

@@ -1,5 +1,6 @@
 //! The secret that gateways and judgehosts share, and the optional secret that only gateways have.
-//! They are read once, sent as bearer tokens, and never printed.
+//! They are read once, sent as bearer tokens, and never printed. During a rotation, a member also
+//! accepts a second value of each, which it never sends.
 
 use std::fmt;
 use std::io;
@@ -19,6 +20,9 @@ pub struct Secret {
     shared: Arc<str>,
     /// The secret with which gateways authenticate to each other.
     gateways: Arc<str>,
+    /// The other value of each during a rotation. Otherwise it is the same.
+    accepted_shared: Arc<str>,
+    accepted_gateways: Arc<str>,
 }
 
 /// Why the secret is unusable. Never contains any part of the secret.
@@ -87,6 +91,8 @@ impl Secret {
         let shared: Arc<str> = text.into();
         Ok(Self {
             gateways: Arc::clone(&shared),
+            accepted_shared: Arc::clone(&shared),
+            accepted_gateways: Arc::clone(&shared),
             shared,
         })
     }
@@ -95,25 +101,48 @@ impl Secret {
     #[must_use]
     pub fn with_gateways(self, gateways: &Self) -> Self {
         let gateways = Arc::clone(&gateways.shared);
-        Self { gateways, ..self }
+        Self {
+            accepted_gateways: Arc::clone(&gateways),
+            gateways,
+            ..self
+        }
     }
 
-    /// Derives a key for `purpose` from the gateways' secret.
+    /// Also accepts the secrets of `other`, which members have before or after a rotation.
     #[must_use]
-    pub fn key_for(&self, purpose: &str) -> [u8; 32] {
-        blake3::derive_key(purpose, self.gateways.as_bytes())
+    pub fn accepting(self, other: Self) -> Self {
+        Self {
+            accepted_shared: other.shared,
+            accepted_gateways: other.gateways,
+            ..self
+        }
+    }
+
+    /// Derives a key for `purpose` from each secret. The first is that of the gateways' current
+    /// secret, and the others are only for decrypting.
+    #[must_use]
+    pub fn keys_for(&self, purpose: &str) -> [[u8; 32]; 4] {
+        [
+            &self.gateways,
+            &self.accepted_gateways,
+            &self.shared,
+            &self.accepted_shared,
+        ]
+        .map(|secret| blake3::derive_key(purpose, secret.as_bytes()))
     }
 
     /// Returns whether an `Authorization` header authenticates a member of the cluster.
     #[must_use]
     pub fn authenticates_member(&self, authorization: &[u8]) -> bool {
-        is_bearer(authorization, &self.shared) | is_bearer(authorization, &self.gateways)
+        is_bearer(authorization, &self.shared)
+            | is_bearer(authorization, &self.accepted_shared)
+            | self.authenticates_gateway(authorization)
     }
 
     /// Returns whether an `Authorization` header authenticates a gateway.
     #[must_use]
     pub fn authenticates_gateway(&self, authorization: &[u8]) -> bool {
-        is_bearer(authorization, &self.gateways)
+        is_bearer(authorization, &self.gateways) | is_bearer(authorization, &self.accepted_gateways)
     }
 
     /// Returns the `Authorization` header value, marked as sensitive so that it is not logged.

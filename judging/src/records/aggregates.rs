@@ -42,7 +42,7 @@ impl Aggregate {
         Self::new("problems", owner)
     }
 
-    /// The accounts and keys of a tenant.
+    /// The accounts of a tenant.
     #[must_use]
     pub fn accounts_of(tenant: impl Display) -> Self {
         Self::new("accounts", tenant)

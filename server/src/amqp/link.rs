@@ -156,7 +156,8 @@ impl Drop for ClusterLink {
     }
 }
 
-/// Loads the cluster secret, if configured, together with the gateway-only secret.
+/// Loads the cluster secret, if configured, together with the gateway-only secret and those that
+/// are accepted during a rotation.
 ///
 /// # Errors
 /// Fails if a secret file cannot be used.
@@ -167,12 +168,27 @@ pub fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
         let secret = is_named.then(|| transfer::Secret::from_file(file));
         secret.transpose().context(key)
     };
-    let shared = read(&cluster.secret_file, "cluster.secret_file")?;
+    let Some(shared) = read(&cluster.secret_file, "cluster.secret_file")? else {
+        return Ok(None);
+    };
     let gateways = read(&cluster.gateway_secret_file, "cluster.gateway_secret_file")?;
-    Ok(match (shared, gateways) {
-        (Some(shared), Some(gateways)) => Some(shared.with_gateways(&gateways)),
-        (shared, _) => shared,
-    })
+    let other = read(
+        &cluster.accepted_secret_file,
+        "cluster.accepted_secret_file",
+    )?;
+    let other_gateways = read(
+        &cluster.accepted_gateway_secret_file,
+        "cluster.accepted_gateway_secret_file",
+    )?;
+    let pair = |shared: transfer::Secret, gateways: Option<&transfer::Secret>| match gateways {
+        Some(gateways) => shared.with_gateways(gateways),
+        None => shared,
+    };
+    let accepted = pair(
+        other.unwrap_or_else(|| shared.clone()),
+        other_gateways.as_ref().or(gateways.as_ref()),
+    );
+    Ok(Some(pair(shared, gateways.as_ref()).accepting(accepted)))
 }
 
 /// Builds the broker configuration, including credentials and certificates.

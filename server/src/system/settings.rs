@@ -198,7 +198,7 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLi
 pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<Webhooks> {
     let key = match config.amqp.is_on() {
         true => crate::amqp::secret(config)?.map_or(KeySource::Nowhere, |it| {
-            KeySource::Known(it.key_for("gavel webhooks 1"))
+            KeySource::Cluster(it.keys_for("gavel webhooks 1"))
         }),
         false => KeySource::Directory(config.paths.data.clone()),
     };

@@ -85,6 +85,9 @@ impl System {
                 duty.run("webhooks", || service.deliver_webhooks()).await;
             },
         );
+        tasks.actor("webhook-keys", service(), |service| async move {
+            service.reseal_webhook_keys().await;
+        });
         tasks.actor(
             "rejudgings",
             (service(), duty()),

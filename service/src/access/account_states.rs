@@ -1,19 +1,24 @@
-//! What happens to an account after its creation: it signs in, changes its own password, and is
-//! disabled or enabled.
+//! What happens to an account after its creation: it signs in, gets a new password, and is disabled
+//! or enabled.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use judging::ids::Timestamp;
+use judging::records::Aggregate;
 use parking_lot::Mutex;
+use store::records::Transaction;
 
-use super::accounts::{Account, UserView, check_password};
-use super::records::{ACCOUNTS, DISABLED_AT, SESSIONS, SIGNED_IN_AT};
+use super::accounts::{Account, UserView, check_password, generated_password};
+use super::aggregates::{sessions_of, validity_of};
+use super::authentication::IS_DISABLED;
+use super::records::{ACCOUNTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
+use super::sessions::account_of;
 use super::{Access, Grant, Secret};
-use crate::operations::audit;
-use crate::operations::audit::Subject;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
-use crate::{Caller, Refusal, Rights};
+use crate::{Caller, Refusal, Rights, Role};
 
 /// Basic credentials come with every request, so most sign-ins are not recorded.
 const RECORD_INTERVAL: Duration = Duration::from_secs(600);
@@ -41,7 +46,7 @@ impl Access {
     ) -> Result<(), Refusal> {
         let key = match grant {
             Grant::Password(key, _) => key.as_str(),
-            Grant::Session(key, _) => key.rsplit_once('/').unwrap_or_default().0,
+            Grant::Session(key, _) => account_of(key),
             _ => return Err(caller.may_not("change a password without signing in with it")),
         };
         check_password(Some(&new))?;
@@ -56,19 +61,61 @@ impl Access {
             return Err(Refusal::Forbidden("the old password is wrong".to_owned()));
         }
         self.logins.charge(&name, caller.address);
-        let _alone = self.changing.lock().await;
-        let current = self
-            .account(key)?
-            .filter(|it| it.stamp() == account.stamp());
-        let changed = || Refusal::Conflict("the password has just been changed".to_owned());
-        self.write_with(current.ok_or_else(changed)?, Some(new))
-            .await?;
-        if let (Grant::Session(session, _), Some(account)) = (grant, self.account(key)?) {
-            self.keep_session(session, &account).await?;
-        }
-        self.note(caller, &account.tenant, "user.password", &account.name)
-            .await;
-        Ok(())
+        let changed = Account {
+            password: self.logins.hash(&new).await?,
+            ..account.clone()
+        };
+        retrying(|| async {
+            let mut tx = self
+                .records
+                .begin([Aggregate::accounts_of(&account.tenant)])
+                .await?;
+            if self
+                .of_account(key, |it| it.stamp() == account.stamp())?
+                .is_none()
+            {
+                return Err(Refusal::Conflict(
+                    "the account or its password has just been changed".to_owned(),
+                ));
+            }
+            write_password(&mut tx, caller, &changed)?;
+            if let Grant::Session(session, hash) = grant {
+                self.keep_session(&mut tx, session, *hash, &changed)?;
+            }
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+
+    /// Sets or generates a password, which ends the account's sessions.
+    pub async fn set_password(
+        &self,
+        caller: &Caller,
+        login: &str,
+        password: Option<Secret>,
+    ) -> Result<UserView, Refusal> {
+        self.managed_account(caller, login)?;
+        check_password(password.as_ref())?;
+        let (hash, generated) = self.hash_or_generate(password).await?;
+        retrying(|| async {
+            let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
+            account.password.clone_from(&hash);
+            write_password(&mut tx, caller, &account)?;
+            tx.commit().await?;
+            self.view(account, generated.clone())
+        })
+        .await
+    }
+
+    /// Returns the hash of a password, and the password itself if it had to be generated.
+    pub(super) async fn hash_or_generate(
+        &self,
+        given: Option<Secret>,
+    ) -> Result<(String, Option<Secret>), Refusal> {
+        let is_generated = given.is_none();
+        let password = given.unwrap_or_else(generated_password);
+        let hash = self.logins.hash(&password).await?;
+        Ok((hash, is_generated.then_some(password)))
     }
 
     /// Disables or enables an account. Its sessions do not come back when it is enabled.
@@ -78,32 +125,48 @@ impl Access {
         login: &str,
         disabled: bool,
     ) -> Result<UserView, Refusal> {
-        let _alone = self.changing.lock().await;
-        let mut account = self.managed_account(caller, login)?;
-        if disabled && account.is(caller) {
+        retrying(|| async {
+            let (mut tx, account) = self.begin_on(caller, login, None).await?;
+            let (key, subject) = (
+                DISABLED_AT.key([&account.id]),
+                Subject::Tenant(&account.tenant),
+            );
+            if disabled && !account.disabled {
+                self.check_may_disable(caller, &account)?;
+                tx.claim(validity_of(&account))?;
+                tx.set(&key, &times::now());
+                audit::add(&mut tx, caller, subject, "user.disable", &account.name);
+            } else if !disabled && account.disabled {
+                tx.claim(sessions_of(&account.key()))?;
+                tx.write_all(self.records.deletions(&SESSIONS.below([&account.key()]))?);
+                tx.delete(&key);
+                audit::add(&mut tx, caller, subject, "user.enable", &account.name);
+            }
+            tx.commit().await?;
+            self.view(
+                Account {
+                    disabled,
+                    ..account
+                },
+                None,
+            )
+        })
+        .await
+    }
+
+    /// Admins can disable neither themselves nor each other at the same moment, so one remains.
+    fn check_may_disable(&self, caller: &Caller, account: &Account) -> Result<(), Refusal> {
+        if account.is(caller) {
             return Err(Refusal::Conflict(
                 "you cannot disable your own account".to_owned(),
             ));
         }
-        if account.disabled != disabled {
-            if disabled {
-                self.records
-                    .set(&DISABLED_AT.key([&account.id]), &times::now())
-                    .await?;
-            } else {
-                self.end_sessions(&account).await?;
-                self.records.delete(&DISABLED_AT.key([&account.id])).await?;
+        match self.account(&Account::key_of(&account.tenant, caller.user.as_str()))? {
+            Some(own) if own.is(caller) && own.disabled && own.rights.role >= Role::Admin => {
+                Err(IS_DISABLED)
             }
-            let action = if disabled {
-                "user.disable"
-            } else {
-                "user.enable"
-            };
-            self.note(caller, &account.tenant, action, &account.name)
-                .await;
+            _ => Ok(()),
         }
-        account.disabled = disabled;
-        self.view(account, None)
     }
 
     /// Lists the enabled accounts of the tenants for which `wants` holds. Blocks.
@@ -132,18 +195,14 @@ impl Access {
         wants: impl Fn(&str) -> bool,
     ) -> Result<Vec<Account>, Refusal> {
         let all = self.records.all(&ACCOUNTS.all())?.into_iter();
+        // One consistent read of all would start again with every sign-in.
         all.filter(|(_, it)| wants(&it.tenant))
-            .map(|(_, it)| self.current(it))
+            .filter_map(|(key, _)| self.records.consistently(|| self.account(&key)).transpose())
             .collect()
     }
 
     pub(super) fn signed_in_at(&self, account: &Account) -> Result<Option<Timestamp>, Refusal> {
         Ok(self.records.get(&SIGNED_IN_AT.key([&account.id]))?)
-    }
-
-    pub(super) async fn end_sessions(&self, account: &Account) -> Result<(), Refusal> {
-        let deletions = self.records.deletions(&SESSIONS.below([&account.key()]))?;
-        Ok(self.records.write_all(deletions).await?)
     }
 
     /// Records a sign-in in the background. The request works even if that fails.
@@ -162,16 +221,17 @@ impl Access {
             }
         });
     }
+}
 
-    /// Writes an entry into a tenant's audit log. `detail` must contain no secret.
-    pub(super) async fn note(&self, caller: &Caller, tenant: &str, action: &str, detail: &str) {
-        audit::note(
-            &self.records,
-            caller,
-            Subject::Tenant(tenant),
-            action,
-            detail,
-        )
-        .await;
-    }
+fn write_password(tx: &mut Transaction, caller: &Caller, account: &Account) -> Result<(), Refusal> {
+    tx.claim(validity_of(account))?;
+    tx.set(&PASSWORDS.key([&account.id]), &account.password);
+    audit::add(
+        tx,
+        caller,
+        Subject::Tenant(&account.tenant),
+        "user.password",
+        &account.name,
+    );
+    Ok(())
 }

@@ -1,17 +1,22 @@
 //! User accounts, each with a name and a password within a tenant.
 //!
 //! **Invariant**: an account's record is written only once. Later rights and passwords are separate
-//! records, so a change at one gateway cannot undo a different change or a removal at another.
+//! records.
 
 use judging::ids::Timestamp;
+use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
+use super::aggregates::{credentials, validity_of};
 use super::records::{ACCOUNTS, CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SITE_STATE};
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Site};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -159,24 +164,42 @@ impl Access {
         name: String,
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
-        let _alone = self.changing.lock().await;
-        if self.site()?.is_some() {
-            let sentence =
-                "there are accounts already; gavel admin password NAME sets a new password";
-            return Err(Refusal::Conflict(sentence.to_owned()));
-        }
         check_password(password.as_ref())?;
-        let account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
-        self.write_tenant(OPERATOR, false).await?;
-        let made = self.write_with(account, password).await?;
-        // Written last, so that a failed initialisation can be repeated.
-        let site = Site {
-            since: times::now(),
-            heir: None,
-        };
-        self.records.set(&SITE_STATE.key([]), &site).await?;
+        let mut account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
+        let (hash, generated) = self.hash_or_generate(password).await?;
+        account.password = hash;
+        let caller = &Caller::command("admin");
+        retrying(|| async {
+            let all = [
+                Aggregate::site(),
+                Aggregate::accounts_of(OPERATOR),
+                credentials(),
+            ];
+            let mut tx = self.records.begin(all).await?;
+            if self.site()?.is_some() {
+                let sentence =
+                    "there are accounts already; gavel admin password NAME sets a new password";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
+            self.write_tenant(&mut tx, OPERATOR, false)?;
+            tx.set(&ACCOUNTS.stored_key(account.key()), &account);
+            let site = Site {
+                since: times::now(),
+                heir: None,
+            };
+            tx.set(&SITE_STATE.key([]), &site);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "user.add",
+                &account.describe(),
+            );
+            Ok(tx.commit().await?)
+        })
+        .await?;
         self.closed().await;
-        Ok(made)
+        self.view(account, generated)
     }
 
     /// Lists the accounts of the tenants that the caller manages.
@@ -188,12 +211,25 @@ impl Access {
 
     /// Creates an account.
     pub async fn add_user(&self, caller: &Caller, new: NewUser) -> Result<UserView, Refusal> {
-        let _alone = self.changing.lock().await;
-        let account = self.check_user(caller, new.clone())?;
-        let detail = account.describe();
-        let made = self.write_with(account, new.password).await?;
-        self.note(caller, &made.tenant, "user.add", &detail).await;
-        Ok(made)
+        let tenant = self.check_user(caller, new.clone())?.tenant;
+        let (hash, generated) = self.hash_or_generate(new.password.clone()).await?;
+        retrying(|| async {
+            let all = [Aggregate::accounts_of(&tenant), credentials()];
+            let mut tx = self.records.begin(all).await?;
+            let mut account = self.after_namesakes(self.check_user(caller, new.clone())?)?;
+            account.password.clone_from(&hash);
+            tx.set(&ACCOUNTS.stored_key(account.key()), &account);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(&tenant),
+                "user.add",
+                &account.describe(),
+            );
+            tx.commit().await?;
+            self.view(account, generated.clone())
+        })
+        .await
     }
 
     /// Changes an account's rights.
@@ -203,49 +239,73 @@ impl Access {
         login: &str,
         new: NewRights,
     ) -> Result<UserView, Refusal> {
-        let _alone = self.changing.lock().await;
-        let mut account = self.managed_account(caller, login)?;
-        account.rights = new.over(account.rights)?;
-        self.managed(caller, Some(&account.tenant), account.rights.role)?;
-        self.records
-            .set(&CHANGED_RIGHTS.key([&account.id]), &account.rights)
-            .await?;
-        self.note(caller, &account.tenant, "user.set", &account.describe())
-            .await;
-        self.view(account, None)
+        retrying(|| async {
+            let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
+            account.rights = new.clone().over(account.rights)?;
+            self.managed(caller, Some(&account.tenant), account.rights.role)?;
+            tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(&account.tenant),
+                "user.set",
+                &account.describe(),
+            );
+            tx.commit().await?;
+            self.view(account, None)
+        })
+        .await
     }
 
-    /// Sets or generates a password, which ends the account's sessions.
-    pub async fn set_password(
+    /// Removes an account and its keys, which ends its sessions. Its submissions are kept.
+    pub async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
+        retrying(|| async {
+            let (mut tx, account) = self.begin_on(caller, login, Some(credentials())).await?;
+            self.write_removal(&mut tx, caller, &account)?;
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+
+    pub(super) fn write_removal(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        account: &Account,
+    ) -> Result<(), Refusal> {
+        tx.claim(validity_of(account))?;
+        self.revoke_keys_of(tx, &account.id)?;
+        tx.delete(&ACCOUNTS.stored_key(account.key()));
+        tx.delete(&CHANGED_RIGHTS.key([&account.id]));
+        tx.delete(&PASSWORDS.key([&account.id]));
+        if account.disabled {
+            tx.delete(&DISABLED_AT.key([&account.id]));
+        }
+        audit::add(
+            tx,
+            caller,
+            Subject::Tenant(&account.tenant),
+            "user.remove",
+            &account.name,
+        );
+        Ok(())
+    }
+
+    /// Begins a change to an account that the caller manages, and returns its current state.
+    pub(super) async fn begin_on(
         &self,
         caller: &Caller,
         login: &str,
-        password: Option<Secret>,
-    ) -> Result<UserView, Refusal> {
-        let _alone = self.changing.lock().await;
-        let account = self.managed_account(caller, login)?;
-        check_password(password.as_ref())?;
-        let made = self.write_with(account, password).await?;
-        self.note(caller, &made.tenant, "user.password", &made.name)
-            .await;
-        Ok(made)
-    }
-
-    /// Removes an account and its keys. Its submissions are kept.
-    pub async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
-        let _alone = self.changing.lock().await;
-        let account = self.managed_account(caller, login)?;
-        self.revoke_keys_of(&account.id).await?;
-        self.records
-            .delete(&ACCOUNTS.stored_key(account.key()))
-            .await?;
-        self.records
-            .delete(&CHANGED_RIGHTS.key([&account.id]))
-            .await?;
-        self.records.delete(&PASSWORDS.key([&account.id])).await?;
-        self.note(caller, &account.tenant, "user.remove", &account.name)
-            .await;
-        Ok(())
+        also: Option<Aggregate>,
+    ) -> Result<(Transaction, Account), Refusal> {
+        let Account { tenant, name, .. } = self.managed_account(caller, login)?;
+        let mut all = vec![Aggregate::accounts_of(&tenant)];
+        all.extend(also);
+        let tx = self.records.begin(all).await?;
+        Ok((
+            tx,
+            self.managed_account(caller, &format!("{tenant}/{name}"))?,
+        ))
     }
 
     /// Validates a new account and returns it, without a password and without storing it.
@@ -335,25 +395,12 @@ impl Access {
         Ok(account)
     }
 
-    pub(super) async fn write_with(
-        &self,
-        mut account: Account,
-        given: Option<Secret>,
-    ) -> Result<UserView, Refusal> {
-        let is_made = given.is_none();
-        let password = given.unwrap_or_else(generated_password);
-        let is_new = account.password.is_empty();
-        account.password = self.logins.hash(&password).await?;
-        if is_new {
-            self.records
-                .set(&ACCOUNTS.stored_key(account.key()), &account)
-                .await?;
-        } else {
-            self.records
-                .set(&PASSWORDS.key([&account.id]), &account.password)
-                .await?;
+    /// Dates a new account after those with its name, so that a slow clock cannot take a login.
+    pub(super) fn after_namesakes(&self, mut new: Account) -> Result<Account, Refusal> {
+        for older in self.namesakes(&new.name)? {
+            new.created_at = new.created_at.max(Timestamp(older.created_at.0 + 1));
         }
-        self.view(account, is_made.then_some(password))
+        Ok(new)
     }
 
     /// Returns the shortest login of an account, which need not be stored yet.

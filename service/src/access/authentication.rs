@@ -16,8 +16,8 @@ use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role};
 
 const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
-const NO_LOGIN: Refusal = Refusal::Unauthorized("the name or the password is wrong");
-const IS_DISABLED: Refusal = Refusal::Unauthorized("this account is disabled");
+pub(super) const NO_LOGIN: Refusal = Refusal::Unauthorized("the name or the password is wrong");
+pub(super) const IS_DISABLED: Refusal = Refusal::Unauthorized("this account is disabled");
 /// The minimum interval between rechecks of credentials. When a whole contest hall signs in, every
 /// new session changes the records and wakes every open WebSocket.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -83,7 +83,10 @@ impl Access {
     /// Returns the caller for requests without a key, when the configuration names an account for
     /// them. Anyone can act as this account, so it gets only user rights regardless of its role.
     pub fn stand_in(&self, name: &str) -> Result<Caller, Refusal> {
-        let account = self.account_named(name)?.filter(|it| !it.disabled);
+        let account = self
+            .records
+            .consistently(|| self.account_named(name))?
+            .filter(|it| !it.disabled);
         let caller = account.map(|it| self.inside(&it.tenant, &it.name, Role::User.into()));
         caller.transpose()?.flatten().ok_or(Refusal::Unauthorized(
             "the account configured for requests without a key does not exist",
@@ -156,7 +159,7 @@ impl Access {
         password: Secret,
         from: Option<IpAddr>,
     ) -> Result<Account, Refusal> {
-        let account = self.account_named(name)?;
+        let account = self.records.consistently(|| self.account_named(name))?;
         let stored = account.as_ref().map(|account| account.password.clone());
         let checked = self.logins.check(name, from, password, stored).await;
         let account = checked.and_then(|is_right| account.filter(|_| is_right).ok_or(NO_LOGIN));
@@ -202,9 +205,13 @@ impl Access {
             }),
             Grant::Public => Some(public(address)),
             Grant::Key(hash) => self.of_key(*hash)?,
-            Grant::Token(bearer) => self.of_token(bearer)?,
-            Grant::Password(key, stamp) => self.of_account(key, |it| it.stamp() == *stamp)?,
-            Grant::Session(key, hash) => self.of_session(key, *hash)?,
+            Grant::Token(bearer) => self.records.consistently(|| self.of_token(bearer))?,
+            Grant::Password(key, stamp) => self
+                .records
+                .consistently(|| self.of_account(key, |it| it.stamp() == *stamp))?,
+            Grant::Session(key, hash) => {
+                self.records.consistently(|| self.of_session(key, *hash))?
+            }
         };
         let caller = caller.filter(|it| it.expires_at.is_none_or(|at| times::now() < at));
         Ok(caller.map(|caller| Caller { address, ..caller }))
@@ -248,6 +255,18 @@ impl Access {
         {
             return Ok(Some(caller.clone()));
         }
+        let Some(caller) = self.records.consistently(|| self.of_stored_key(hash))? else {
+            return Ok(None);
+        };
+        let (at, known) = &mut *self.keys.write();
+        if std::mem::replace(at, changes) != changes {
+            known.clear();
+        }
+        known.insert(hash, caller.clone());
+        Ok(Some(caller))
+    }
+
+    fn of_stored_key(&self, hash: Hash) -> Result<Option<Caller>, Refusal> {
         let Some(key) = self.records.get(&API_KEYS.key([&hash]))? else {
             return Ok(None);
         };
@@ -257,15 +276,7 @@ impl Access {
             }
             None => self.inside(&key.tenant, &format!("key:{}", key.name), key.role.into())?,
         };
-        let Some(caller) = caller.map(|caller| key.narrow(caller)) else {
-            return Ok(None);
-        };
-        let (at, known) = &mut *self.keys.write();
-        if std::mem::replace(at, changes) != changes {
-            known.clear();
-        }
-        known.insert(hash, caller.clone());
-        Ok(Some(caller))
+        Ok(caller.map(|caller| key.narrow(caller)))
     }
 
     /// Returns a caller in `tenant`, if that tenant exists.

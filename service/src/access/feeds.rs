@@ -7,10 +7,14 @@
 use std::time::Duration;
 
 use cluster::outbound::{FEEDS, Feed};
+use judging::records::Aggregate;
+use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::Access;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role, Scope};
 
 /// The maximum number of feeds. Each reads the whole event log.
@@ -76,7 +80,17 @@ impl Access {
     /// Creates a feed, and waits briefly until its queue exists.
     pub async fn add_feed(&self, caller: &Caller, new: NewFeed) -> Result<FeedView, Refusal> {
         caller.operates(Scope::Admin)?;
-        let alone = self.changing.lock().await;
+        let (user, feed) = retrying(|| self.try_adding_feed(caller, new.clone())).await?;
+        wait_until(|| feed.has_started(&self.records).unwrap_or(false)).await;
+        self.feed_view(user, feed)
+    }
+
+    async fn try_adding_feed(
+        &self,
+        caller: &Caller,
+        new: NewFeed,
+    ) -> Result<(String, Feed), Refusal> {
+        let mut tx = self.records.begin([Aggregate::site()]).await?;
         let tenant = self.managed(caller, Some(&new.tenant), Role::Admin)?;
         let max_messages = new.max_messages.unwrap_or(MESSAGES.0);
         if !(1..=MESSAGES.1).contains(&max_messages) {
@@ -101,23 +115,40 @@ impl Access {
             max_messages,
             is_removed: false,
         };
-        self.records.set(&FEEDS.key([&user]), &feed).await?;
-        drop(alone);
-        wait_until(|| feed.has_started(&self.records).unwrap_or(false)).await;
-        self.feed_view(user, feed)
+        tx.set(&FEEDS.key([&user]), &feed);
+        let detail = format!("{user} of {}", feed.tenant);
+        audit::add(
+            &mut tx,
+            caller,
+            Subject::Tenant(OPERATOR),
+            "feed.add",
+            &detail,
+        );
+        tx.commit().await?;
+        Ok((user, feed))
     }
 
     /// Removes a feed, and waits briefly until its queue is deleted with the verdicts in it.
     pub async fn remove_feed(&self, caller: &Caller, broker_user: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
-        let alone = self.changing.lock().await;
-        let feed = self.records.get(&FEEDS.key([&broker_user]))?;
-        let feed = Feed {
-            is_removed: true,
-            ..feed.ok_or(Refusal::NoSuch("feed"))?
-        };
-        self.records.set(&FEEDS.key([&broker_user]), &feed).await?;
-        drop(alone);
+        retrying(|| async {
+            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let feed = self.records.get(&FEEDS.key([&broker_user]))?;
+            let feed = Feed {
+                is_removed: true,
+                ..feed.ok_or(Refusal::NoSuch("feed"))?
+            };
+            tx.set(&FEEDS.key([&broker_user]), &feed);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "feed.remove",
+                broker_user,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await?;
         wait_until(|| self.check_has_no_feed(broker_user).is_ok()).await;
         Ok(())
     }

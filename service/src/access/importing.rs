@@ -9,12 +9,16 @@ use std::collections::{HashMap, HashSet};
 use contests::Teams;
 use contests::imports::{AccountKind, ListedAccount, Notes};
 use judging::ids::ContestId;
+use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::accounts::{Account, blank, check_password, generated_password};
+use super::aggregates::{credentials, validity_of};
 use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS, SESSIONS};
 use super::{Access, Secret};
+use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
 /// The most passwords from a file. Each takes about 20 ms to hash.
@@ -188,19 +192,24 @@ impl Access {
         Ok(plan)
     }
 
-    /// Carries out a plan. Afterwards, it has the new passwords.
-    pub(crate) async fn create_accounts(
+    /// Adds a plan to a transaction, after [`Access::hash_passwords`].
+    pub(crate) fn create_accounts(
         &self,
+        tx: &mut Transaction,
         caller: &Caller,
         contest: &ContestId,
-        plan: &mut [PlannedAccount],
+        plan: &[PlannedAccount],
     ) -> Result<(), Refusal> {
-        self.hash_passwords(plan).await?;
-        let _alone = self.changing.lock().await;
+        let Some(tenant) = plan.first().map(|it| &it.account.tenant) else {
+            return Ok(());
+        };
+        tx.claim(Aggregate::accounts_of(tenant))?;
+        tx.claim(credentials())?;
+        self.managed(caller, Some(tenant), Role::Admin)?;
         let (mut accounts, mut rights, mut passwords) = (Vec::new(), Vec::new(), Vec::new());
         let mut changed = Vec::new();
-        for one in plan.iter_mut() {
-            let account = &mut one.account;
+        for one in plan {
+            let mut account = one.account.clone();
             let current = self.account(&account.key())?;
             if current.map(|it| (it.rights.clone(), it.stamp())) != one.before {
                 let name = &account.name;
@@ -217,9 +226,11 @@ impl Access {
             }
             match one.state {
                 AccountState::Created => {
-                    accounts.push(ACCOUNTS.stored_key(account.key()).write(account))
+                    account = self.after_namesakes(account)?;
+                    accounts.push(ACCOUNTS.stored_key(account.key()).write(&account));
                 }
                 AccountState::Reset => {
+                    tx.claim(validity_of(&account))?;
                     passwords.push(PASSWORDS.key([&account.id]).write(&account.password));
                 }
                 AccountState::Kept if !has_new_rights => continue,
@@ -233,17 +244,17 @@ impl Access {
             .iter()
             .map(|(role, name)| format!("{name} ({role:?})"));
         let (new, reset, names) = (accounts.len(), passwords.len(), Vec::from_iter(names));
-        if let Some(first) = plan.first().filter(|_| !names.is_empty()) {
+        if !names.is_empty() {
             let detail = format!(
                 "{contest}: {new} created, {reset} reset: {}",
                 names.join(", ")
             );
-            self.note(caller, &first.account.tenant, "user.import", &detail)
-                .await;
+            audit::add(tx, caller, Subject::Tenant(tenant), "user.import", &detail);
         }
-        self.records.write_all(rights).await?;
-        self.records.write_all(accounts).await?;
-        Ok(self.records.write_all(passwords).await?)
+        tx.write_all(rights);
+        tx.write_all(accounts);
+        tx.write_all(passwords);
+        Ok(())
     }
 
     /// Describes the accounts of a plan. Blocks.
@@ -316,8 +327,9 @@ impl Access {
         Ok(planned)
     }
 
-    /// Each given password waits for its own turn, so that logins go on meanwhile.
-    async fn hash_passwords(&self, plan: &mut [PlannedAccount]) -> Result<(), Refusal> {
+    /// Gives a plan its new passwords and their hashes. Each given password waits for its own turn,
+    /// so that logins go on meanwhile.
+    pub(crate) async fn hash_passwords(&self, plan: &mut [PlannedAccount]) -> Result<(), Refusal> {
         for one in plan.iter_mut().filter(|it| it.state != AccountState::Kept) {
             one.account.password = match &one.password {
                 Some(given) => self.logins.hash(given).await?,

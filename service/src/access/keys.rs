@@ -6,12 +6,16 @@ use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
 use judging::times::parse_time;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::accounts::check_name;
+use super::aggregates::credentials;
 use super::records::API_KEYS;
 use super::secrets::{Hash, Secret, random};
 use super::{Access, after};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
@@ -199,7 +203,12 @@ impl Access {
 
     /// Creates a key.
     pub async fn add_key(&self, caller: &Caller, new: NewKey) -> Result<KeyView, Refusal> {
-        let _alone = self.changing.lock().await;
+        caller.needs(Scope::Admin)?;
+        retrying(|| self.try_adding_key(caller, new.clone())).await
+    }
+
+    async fn try_adding_key(&self, caller: &Caller, new: NewKey) -> Result<KeyView, Refusal> {
+        let mut tx = self.records.begin([credentials()]).await?;
         let tenant = new.tenant.as_deref().or(caller.tenant.name());
         let login = new.user.as_ref().map(|user| match tenant {
             Some(tenant) if !user.contains('/') => format!("{tenant}/{user}"),
@@ -240,29 +249,48 @@ impl Access {
             created_at: times::now(),
             expires_at: new.expires.as_deref().map(end).transpose()?,
         };
-        self.records.set(&API_KEYS.key([&hash]), &key).await?;
-        self.note(caller, &key.tenant, "key.add", &key.describe())
-            .await;
+        tx.set(&API_KEYS.key([&hash]), &key);
+        audit::add(
+            &mut tx,
+            caller,
+            Subject::Tenant(&key.tenant),
+            "key.add",
+            &key.describe(),
+        );
+        tx.commit().await?;
         Ok(key.view(new.token.is_none().then_some(made)))
     }
 
     /// Revokes a key and closes the WebSockets that were opened with it.
     pub async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         caller.needs(Scope::Admin)?;
-        let mut all = self.records.all(&API_KEYS.all())?.into_iter();
-        let found = all.find(|(_, key)| key.id == id && caller.is_of(&key.tenant));
-        let (hash, key) = found.ok_or(Refusal::NoSuch("key"))?;
-        self.managed(caller, Some(&key.tenant), key.role)?;
-        self.records.delete(&API_KEYS.key([&hash])).await?;
-        self.note(caller, &key.tenant, "key.revoke", &key.describe())
-            .await;
-        Ok(())
+        retrying(|| async {
+            let mut tx = self.records.begin([credentials()]).await?;
+            let mut all = self.records.all(&API_KEYS.all())?.into_iter();
+            let found = all.find(|(_, key)| key.id == id && caller.is_of(&key.tenant));
+            let (hash, key) = found.ok_or(Refusal::NoSuch("key"))?;
+            self.managed(caller, Some(&key.tenant), key.role)?;
+            tx.delete(&API_KEYS.key([&hash]));
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(&key.tenant),
+                "key.revoke",
+                &key.describe(),
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
-    pub(super) async fn revoke_keys_of(&self, account: &str) -> Result<(), Refusal> {
+    pub(super) fn revoke_keys_of(
+        &self,
+        tx: &mut Transaction,
+        account: &str,
+    ) -> Result<(), Refusal> {
         for (hash, key) in self.records.all(&API_KEYS.all())? {
             if key.account.as_deref() == Some(account) {
-                self.records.delete(&API_KEYS.key([&hash])).await?;
+                tx.delete(&API_KEYS.key([&hash]));
             }
         }
         Ok(())

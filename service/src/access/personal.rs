@@ -4,10 +4,12 @@ use std::ops::Range;
 
 use judging::ids::Timestamp;
 use judging::tenants::OPERATOR;
+use store::records::Transaction;
 
 use super::Access;
 use super::accounts::{Account, UserView};
-use super::records::{DISABLED_AT, SIGNED_IN_AT, TENANTS};
+use super::aggregates::sessions_of;
+use super::records::{SESSIONS, SIGNED_IN_AT, TENANTS};
 use crate::{Caller, Refusal};
 
 impl Access {
@@ -41,41 +43,31 @@ impl Access {
         account.map(|it| self.view(it, None)).transpose()
     }
 
-    /// Fails if the user has an account that the caller may not erase.
-    pub(crate) fn check_may_erase(
+    /// Removes the user's account with its keys and sessions. Returns its id if it existed.
+    pub(super) fn erase_account(
         &self,
+        tx: &mut Transaction,
         caller: &Caller,
         tenant: &str,
         name: &str,
-    ) -> Result<(), Refusal> {
-        match self.account(&Account::key_of(tenant, name))? {
-            Some(account) if account.is(caller) => Err(Refusal::Conflict(
+    ) -> Result<Option<String>, Refusal> {
+        let Some(account) = self.account(&Account::key_of(tenant, name))? else {
+            return Ok(None);
+        };
+        if account.is(caller) {
+            return Err(Refusal::Conflict(
                 "you cannot erase your own account".to_owned(),
-            )),
-            Some(account) => self
-                .managed(caller, Some(tenant), account.rights.role)
-                .map(drop),
-            None => Ok(()),
+            ));
         }
+        self.managed(caller, Some(tenant), account.rights.role)?;
+        tx.claim(sessions_of(&account.key()))?;
+        tx.write_all(self.records.deletions(&SESSIONS.below([&account.key()]))?);
+        self.write_removal(tx, caller, &account)?;
+        Ok(Some(account.id))
     }
 
-    /// Removes an account with its keys, sessions and time of sign-in. Returns whether it existed.
-    pub(crate) async fn erase_account(
-        &self,
-        caller: &Caller,
-        tenant: &str,
-        name: &str,
-    ) -> Result<bool, Refusal> {
-        let Some(account) = self.account(&Account::key_of(tenant, name))? else {
-            return Ok(false);
-        };
-        self.end_sessions(&account).await?;
-        self.records
-            .delete(&SIGNED_IN_AT.key([&account.id]))
-            .await?;
-        self.remove_user(caller, &format!("{tenant}/{name}"))
-            .await?;
-        self.records.delete(&DISABLED_AT.key([&account.id])).await?;
-        Ok(true)
+    /// Deletes the time of an account's last sign-in, which belongs to no aggregate.
+    pub(super) async fn forget_sign_in(&self, id: &str) -> Result<(), Refusal> {
+        Ok(self.records.delete(&SIGNED_IN_AT.key([&id])).await?)
     }
 }

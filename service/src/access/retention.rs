@@ -6,6 +6,7 @@ use std::sync::Arc;
 use actors::janitor;
 use gavel_config::model::Config;
 use gavel_config::workspaces::Workspaces;
+use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use judging::units::Span;
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,8 @@ use supervision::clock::Clock;
 use utoipa::ToSchema;
 
 use super::Access;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role, Scope};
 
 const SHORTEST: Span = Span::secs(1);
@@ -200,17 +203,27 @@ impl Access {
                 "give at least one of practice, contests and outputs",
             ));
         }
-        for (index, period) in changes {
-            let name = PERIOD_NAMES[index];
-            let key = TENANT_PERIODS.key([&tenant, &name]);
-            match period {
-                Some(period) => self.records.set(&key, &period).await?,
-                None => self.records.delete(&key).await?,
+        retrying(|| async {
+            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            for &(index, period) in &changes {
+                let name = PERIOD_NAMES[index];
+                let key = TENANT_PERIODS.key([&tenant, &name]);
+                match period {
+                    Some(period) => tx.set(&key, &period),
+                    None => tx.delete(&key),
+                }
+                let value = period.map_or("default".to_owned(), String::from);
+                audit::add(
+                    &mut tx,
+                    caller,
+                    Subject::Tenant(tenant),
+                    "retention.set",
+                    &format!("{name}: {value}"),
+                );
             }
-            let value = period.map_or("default".to_owned(), String::from);
-            self.note(caller, tenant, "retention.set", &format!("{name}: {value}"))
-                .await;
-        }
+            Ok(tx.commit().await?)
+        })
+        .await?;
         self.retention(caller)
     }
 
@@ -253,8 +266,8 @@ impl Access {
         caller.operates(Scope::Admin)?;
         let guard = Arc::clone(self.guard()?);
         for reason in guard.holds() {
-            self.note(caller, OPERATOR, "retention.confirm", &reason)
-                .await;
+            let subject = Subject::Tenant(OPERATOR);
+            audit::note(&self.records, caller, subject, "retention.confirm", &reason).await;
         }
         let confirmed = supervision::blocking(move || guard.confirm()).await;
         confirmed.map_err(|error| Refusal::failed("confirm retention", &error))?;

@@ -6,12 +6,16 @@ use std::time::Duration;
 
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use url::form_urlencoded;
 
 use super::accounts::Account;
+use super::aggregates::{sessions_of, validity_of};
+use super::authentication::NO_LOGIN;
 use super::records::SESSIONS;
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Grant, after};
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal};
 
@@ -38,41 +42,61 @@ impl Access {
     ) -> Result<(Caller, Secret, Duration), Refusal> {
         let account = self.login(name, password, from).await?;
         let secret = random(32);
-        let hash = Hash::of(&secret);
         let session = Session {
-            hash: hash.to_string(),
+            hash: Hash::of(&secret).to_string(),
             stamp: account.stamp(),
             expires_at: after(self.session_lifetime),
         };
-        let _alone = self.changing.lock().await;
-        let key = self.place_for(&account.key())?;
-        self.records
-            .set(&SESSIONS.stored_key(&key), &session)
-            .await?;
-        let cookie = Secret(format!("{}/{secret}", escaped(&key)));
-        let caller = self.granted(&Grant::Session(key, hash), from)?;
-        Ok((
-            caller.ok_or(Refusal::Unconfirmed)?,
-            cookie,
-            self.session_lifetime,
-        ))
+        retrying(|| async {
+            let mut tx = self.records.begin([sessions_of(&account.key())]).await?;
+            tx.rely_on(validity_of(&account))?;
+            let caller = self
+                .records
+                .consistently(|| self.caller_of(&account.key(), &session))?;
+            let caller = Caller {
+                address: from,
+                ..caller.ok_or(NO_LOGIN)?
+            };
+            let key = self.place_for(&account.key())?;
+            tx.set(&SESSIONS.stored_key(&key), &session);
+            tx.commit().await?;
+            let cookie = Secret(format!("{}/{secret}", escaped(&key)));
+            Ok((caller, cookie, self.session_lifetime))
+        })
+        .await
     }
 
     /// Ends the session, if `grant` is a session.
     pub async fn sign_out(&self, grant: &Grant) -> Result<(), Refusal> {
-        if let Grant::Session(key, _) = grant {
-            self.records.delete(&SESSIONS.stored_key(key)).await?;
-        }
-        Ok(())
+        let Grant::Session(key, hash) = grant else {
+            return Ok(());
+        };
+        retrying(|| async {
+            let mut tx = self.records.begin([sessions_of(account_of(key))]).await?;
+            if self.session(key, *hash)?.is_some() {
+                tx.delete(&SESSIONS.stored_key(key));
+            }
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Lets a session outlive the change of its account's password.
-    pub(super) async fn keep_session(&self, key: &str, account: &Account) -> Result<(), Refusal> {
-        if let Some(mut session) = self.records.get(&SESSIONS.stored_key(key))? {
+    pub(super) fn keep_session(
+        &self,
+        tx: &mut Transaction,
+        key: &str,
+        hash: Hash,
+        account: &Account,
+    ) -> Result<(), Refusal> {
+        // A flood of sign-ins replaces the session, and then no longer delays the change.
+        if self.session(key, hash)?.is_none() {
+            return Ok(());
+        }
+        tx.claim(sessions_of(&account.key()))?;
+        if let Some(mut session) = self.session(key, hash)? {
             session.stamp = account.stamp();
-            self.records
-                .set(&SESSIONS.stored_key(key), &session)
-                .await?;
+            tx.set(&SESSIONS.stored_key(key), &session);
         }
         Ok(())
     }
@@ -86,11 +110,17 @@ impl Access {
     }
 
     pub(super) fn of_session(&self, key: &str, hash: Hash) -> Result<Option<Caller>, Refusal> {
+        let session = self.session(key, hash)?;
+        session.map_or(Ok(None), |it| self.caller_of(account_of(key), &it))
+    }
+
+    /// Returns a session, unless it was deleted or replaced.
+    fn session(&self, key: &str, hash: Hash) -> Result<Option<Session>, Refusal> {
         let session = self.records.get(&SESSIONS.stored_key(key))?;
-        let Some(session) = session.filter(|it| it.hash == hash.to_string()) else {
-            return Ok(None);
-        };
-        let (account, _) = key.rsplit_once('/').unwrap_or_default();
+        Ok(session.filter(|it| it.hash == hash.to_string()))
+    }
+
+    fn caller_of(&self, account: &str, session: &Session) -> Result<Option<Caller>, Refusal> {
         let caller = self.of_account(account, |it| it.stamp() == session.stamp)?;
         Ok(caller.map(|caller| Caller {
             expires_at: Some(session.expires_at),
@@ -99,7 +129,7 @@ impl Access {
     }
 
     /// Returns a free session key, or else that of the oldest session. The choice is random so that
-    /// two gateways rarely pick the same key concurrently.
+    /// an older gateway rarely picks the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
         let taken = self.records.all(&SESSIONS.below([&account]))?;
         let ends = |key: &String| {
@@ -113,6 +143,11 @@ impl Access {
             .min_by_key(|key| (ends(key), random(4)))
             .unwrap_or_default())
     }
+}
+
+/// Returns the key of the account in the key of a session.
+pub(super) fn account_of(session: &str) -> &str {
+    session.rsplit_once('/').unwrap_or_default().0
 }
 
 /// Escapes a session's key for a cookie, because a name may contain characters such as `;`. Older

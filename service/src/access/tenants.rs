@@ -1,12 +1,17 @@
 //! Manages tenants and their broker users.
 
 use judging::ids::Timestamp;
+use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
+use super::aggregates::credentials;
 use super::records::{PRODUCERS, SITE_STATE, TENANTS};
 use super::{Access, Site};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
@@ -32,6 +37,15 @@ pub struct TenantView {
     pub broker_users: Vec<String>,
 }
 
+impl TenantView {
+    fn describe(&self) -> String {
+        format!(
+            "{} with the broker users {:?}",
+            self.name, self.broker_users
+        )
+    }
+}
+
 impl Access {
     /// Lists the tenants that the caller manages.
     pub fn tenants(&self, caller: &Caller) -> Result<Vec<TenantView>, Refusal> {
@@ -54,7 +68,6 @@ impl Access {
         new: TenantView,
     ) -> Result<TenantView, Refusal> {
         caller.operates(Scope::Admin)?;
-        let _alone = self.changing.lock().await;
         self.begun()?;
         let name = &new.name;
         let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-');
@@ -66,14 +79,27 @@ impl Access {
                 "a tenant's name must be 1 to 36 lowercase letters, digits, '_' or '-'",
             ));
         }
-        if self.records.get(&TENANTS.key([&name]))?.is_some() {
-            return Err(Refusal::Conflict(format!(
-                "tenant {name} exists or was removed; choose another name"
-            )));
-        }
-        self.check_producers(&new)?;
-        self.write_tenant(name, false).await?;
-        self.name_producers(new).await
+        retrying(|| async {
+            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            if self.had_tenant(name)? {
+                return Err(Refusal::Conflict(format!(
+                    "tenant {name} exists or was removed; choose another name"
+                )));
+            }
+            self.check_producers(&new)?;
+            self.write_tenant(&mut tx, name, false)?;
+            self.name_producers(&mut tx, &new)?;
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "tenant.add",
+                &new.describe(),
+            );
+            Ok(tx.commit().await?)
+        })
+        .await?;
+        Ok(new)
     }
 
     /// Replaces a tenant's broker users.
@@ -83,41 +109,79 @@ impl Access {
         new: TenantView,
     ) -> Result<TenantView, Refusal> {
         caller.operates(Scope::Admin)?;
-        let _alone = self.changing.lock().await;
-        self.managed(caller, Some(&new.name), Role::Admin)?;
-        self.check_producers(&new)?;
-        self.name_producers(new).await
+        retrying(|| async {
+            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            self.managed(caller, Some(&new.name), Role::Admin)?;
+            self.check_producers(&new)?;
+            self.name_producers(&mut tx, &new)?;
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "tenant.set",
+                &new.describe(),
+            );
+            Ok(tx.commit().await?)
+        })
+        .await?;
+        Ok(new)
     }
 
     /// Removes a tenant that has no accounts or keys. Its submissions remain visible to operators.
     pub async fn remove_tenant(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
-        let _alone = self.changing.lock().await;
-        let name = self.managed(caller, Some(name), Role::Admin)?;
-        if name == OPERATOR
-            || self.users(caller)?.iter().any(|user| user.tenant == name)
-            || self.keys(caller)?.iter().any(|key| key.tenant == name)
-        {
-            return Err(Refusal::Conflict(format!(
-                "tenant {name} has accounts or keys; remove them first"
-            )));
-        }
-        let bare = TenantView {
-            name,
-            broker_users: Vec::new(),
-        };
-        self.write_tenant(&self.name_producers(bare).await?.name, true)
-            .await
+        retrying(|| async {
+            let mut tx = self
+                .records
+                .begin([Aggregate::site(), credentials()])
+                .await?;
+            let name = self.managed(caller, Some(name), Role::Admin)?;
+            if name == OPERATOR
+                || self.users(caller)?.iter().any(|user| user.tenant == name)
+                || self.keys(caller)?.iter().any(|key| key.tenant == name)
+            {
+                return Err(Refusal::Conflict(format!(
+                    "tenant {name} has accounts or keys; remove them first"
+                )));
+            }
+            let bare = TenantView {
+                name,
+                broker_users: Vec::new(),
+            };
+            self.name_producers(&mut tx, &bare)?;
+            self.write_tenant(&mut tx, &bare.name, true)?;
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "tenant.remove",
+                &bare.name,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Assigns the data stored before the first account to a tenant, replacing any previous owner.
     pub async fn adopt(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
-        let site = Site {
-            heir: Some(self.managed(caller, Some(name), Role::Admin)?),
-            ..self.begun()?
-        };
-        Ok(self.records.set(&SITE_STATE.key([]), &site).await?)
+        retrying(|| async {
+            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let site = Site {
+                heir: Some(self.managed(caller, Some(name), Role::Admin)?),
+                ..self.begun()?
+            };
+            tx.set(&SITE_STATE.key([]), &site);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "tenant.adopt",
+                name,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Returns the `named` tenant, or else the caller's own, if the caller may manage users with
@@ -150,19 +214,30 @@ impl Access {
         Ok(tenant.is_some_and(|tenant| !tenant.removed))
     }
 
-    pub(super) async fn write_tenant(&self, name: &str, removed: bool) -> Result<(), Refusal> {
-        let known = self.records.get(&TENANTS.key([&name]))?;
+    /// Returns the names of all tenants that can own data, including removed ones.
+    pub(crate) fn tenant_names(&self) -> Result<Vec<String>, Refusal> {
+        let all = self.records.all(&TENANTS.all())?.into_iter();
+        let others = all.map(|it| it.0).filter(|it| it != OPERATOR);
+        Ok(others.chain([OPERATOR.to_owned()]).collect())
+    }
+
+    pub(super) fn write_tenant(
+        &self,
+        tx: &mut Transaction,
+        name: &str,
+        removed: bool,
+    ) -> Result<(), Refusal> {
+        let key = TENANTS.key([&name]);
+        let known = self.records.get(&key)?;
         let created_at = known.map_or_else(times::now, |known| known.created_at);
-        Ok(self
-            .records
-            .set(
-                &TENANTS.key([&name]),
-                &Tenant {
-                    created_at,
-                    removed,
-                },
-            )
-            .await?)
+        tx.set(
+            &key,
+            &Tenant {
+                created_at,
+                removed,
+            },
+        );
+        Ok(())
     }
 
     /// Fails until the first account exists. Before that every caller is an operator, so management
@@ -195,18 +270,16 @@ impl Access {
         Ok(())
     }
 
-    async fn name_producers(&self, new: TenantView) -> Result<TenantView, Refusal> {
+    fn name_producers(&self, tx: &mut Transaction, new: &TenantView) -> Result<(), Refusal> {
         let mut leaving = self.producers_of(&new.name)?;
         leaving.retain(|user| !new.broker_users.contains(user));
         for user in &leaving {
             self.check_has_no_feed(user)?;
-        }
-        for user in &leaving {
-            self.records.delete(&PRODUCERS.key([&user])).await?;
+            tx.delete(&PRODUCERS.key([&user]));
         }
         for user in &new.broker_users {
-            self.records.set(&PRODUCERS.key([&user]), &new.name).await?;
+            tx.set(&PRODUCERS.key([&user]), &new.name);
         }
-        Ok(new)
+        Ok(())
     }
 }

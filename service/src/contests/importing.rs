@@ -181,7 +181,18 @@ impl Service {
             prepared.new = self.store_import(caller, &mut prepared).await?;
             let (id, plan) = (&prepared.new.id, &mut prepared.accounts);
             if !plan.is_empty() {
-                self.access().create_accounts(caller, id, plan).await?;
+                self.access().hash_passwords(plan).await?;
+                let plan = &*plan;
+                crate::commands::retrying(|| async {
+                    let mut tx = self
+                        .contests
+                        .records
+                        .begin([crate::access::aggregates::credentials()])
+                        .await?;
+                    self.access().create_accounts(&mut tx, caller, id, plan)?;
+                    Ok(tx.commit().await?)
+                })
+                .await?;
             }
         }
         let access = Arc::clone(self.access());

@@ -121,6 +121,15 @@ impl Delivery {
             match sent {
                 Ok(()) | Err(SendError::Gone) => return Ok(()),
                 Err(error @ SendError::Disabled) => return Err(error.to_string()),
+                Err(error @ SendError::Key) if reason != error.to_string() => {
+                    let Letter {
+                        submission,
+                        webhook,
+                        ..
+                    } = &self.letter;
+                    tracing::error!(%submission, webhook, %error, "an event cannot be signed");
+                    reason = error.to_string();
+                }
                 Err(error) => reason = error.to_string(),
             }
             if Instant::now() >= deadline {

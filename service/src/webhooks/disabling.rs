@@ -1,50 +1,59 @@
 //! Disables a tenant's webhook when its receiver responds with 410, and enables it again.
-//!
-//! **Invariant**: the state is a separate record, so writing it cannot restore a deleted webhook.
 
 use judging::ids::Timestamp;
 
-use super::records::WEBHOOK_DISABLED_AT;
+use super::records::{TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use super::{WebhookView, managed_tenant};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 impl Service {
     /// Lets a webhook receive future events again.
     pub async fn enable_webhook(&self, caller: &Caller, id: &str) -> Result<WebhookView, Refusal> {
-        let all = self.registered(managed_tenant(caller, Scope::Admin)?)?;
-        let webhook = all.into_iter().find(|it| it.id == id);
-        let webhook = webhook.ok_or(Refusal::NoSuch("webhook"))?;
-        self.clear_disabled_webhook(id).await?;
-        Ok(webhook.view(None))
+        let tenant = managed_tenant(caller, Scope::Admin)?;
+        let records = &self.webhooks.records;
+        retrying(|| async {
+            let mut tx = records.begin([webhooks_of(tenant)]).await?;
+            let one = records.get(&TENANT_WEBHOOKS.key([&tenant, &id]))?;
+            let one = one.ok_or(Refusal::NoSuch("webhook"))?;
+            if self.webhook_disabled_at(id)?.is_some() {
+                tx.delete(&WEBHOOK_DISABLED_AT.key([&id]));
+                audit::add(
+                    &mut tx,
+                    caller,
+                    Subject::Tenant(tenant),
+                    "webhook.enable",
+                    id,
+                );
+            }
+            tx.commit().await?;
+            Ok(WebhookView {
+                error: self.webhook_error(&one.webhook),
+                ..one.view(None)
+            })
+        })
+        .await
     }
 
     pub(super) fn webhook_disabled_at(&self, id: &str) -> Result<Option<Timestamp>, Refusal> {
         Ok(self.webhooks.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
     }
 
-    pub(super) async fn disable_webhook(&self, id: &str) -> Result<(), Refusal> {
-        // Concurrent deliveries get their 410 together.
-        static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
-        let _alone = ALONE.lock().await;
-        if self.webhook_disabled_at(id)?.is_none() {
-            self.webhooks
-                .records
-                .set(&WEBHOOK_DISABLED_AT.key([&id]), &times::now())
-                .await?;
-            metrics::counter!("gavel_webhooks_disabled_total").increment(1);
-            tracing::warn!(webhook = id, "disabled a webhook after status 410");
-        }
-        Ok(())
-    }
-
-    pub(super) async fn clear_disabled_webhook(&self, id: &str) -> Result<(), Refusal> {
-        if self.webhook_disabled_at(id)?.is_some() {
-            self.webhooks
-                .records
-                .delete(&WEBHOOK_DISABLED_AT.key([&id]))
-                .await?;
-        }
-        Ok(())
+    pub(super) async fn disable_webhook(&self, tenant: &str, id: &str) -> Result<(), Refusal> {
+        let records = &self.webhooks.records;
+        retrying(|| async {
+            let mut tx = records.begin([webhooks_of(tenant)]).await?;
+            let exists = records.get(&TENANT_WEBHOOKS.key([&tenant, &id]))?.is_some();
+            if exists && self.webhook_disabled_at(id)?.is_none() {
+                tx.set(&WEBHOOK_DISABLED_AT.key([&id]), &times::now());
+                tx.commit().await?;
+                metrics::counter!("gavel_webhooks_disabled_total").increment(1);
+                tracing::warn!(webhook = id, "disabled a webhook after status 410");
+            }
+            Ok(())
+        })
+        .await
     }
 }

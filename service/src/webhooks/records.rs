@@ -2,10 +2,11 @@
 
 use cluster::cursor::Cursor;
 use judging::ids::Timestamp;
-use judging::records::{DELIVERY, RecordType, WEBHOOK};
+use judging::records::{Aggregate, DELIVERY, RecordType, WEBHOOK};
 
 use super::TenantWebhook;
 use super::dead_letters::DeadLetter;
+use super::keyring::Generation;
 
 /// The registered webhooks.
 pub(super) const TENANT_WEBHOOKS: RecordType<TenantWebhook, 2> =
@@ -20,3 +21,10 @@ pub(super) const WEBHOOK_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVER
 /// A tenant has a fixed number of places for its dead letters.
 pub(super) const DEAD_LETTERS: RecordType<DeadLetter, 2> =
     RecordType::new(DELIVERY, "{tenant}/{place}");
+/// The keys of the cluster's secrets, oldest first. It has room for 500 rotations.
+pub(super) const KEY_HISTORY: RecordType<Vec<Generation>, 0> = RecordType::new(WEBHOOK, "~keys");
+
+/// The aggregate of a tenant's webhooks and their states.
+pub(super) fn webhooks_of(tenant: &str) -> Aggregate {
+    Aggregate::new("webhooks", tenant)
+}

@@ -20,83 +20,117 @@ const PREFIX: &str = "whsec_";
 
 /// The source of the encryption key.
 pub enum KeySource {
-    Known([u8; 32]),
+    /// The keys of the cluster's secrets, with the current one first.
+    Cluster([[u8; 32]; 4]),
     /// A key file in this directory, created on first use.
     Directory(PathBuf),
     /// No key is available, because the gateways share no secret.
     Nowhere,
 }
 
-pub(super) struct Sealer(Mutex<KeySource>);
+/// The keys that this server has without reading the store.
+pub(super) struct ConfiguredKeys {
+    source: KeySource,
+    /// The content of the key file, once it has been read.
+    of_file: Mutex<Option<[u8; 32]>>,
+}
 
-impl Sealer {
+/// A key from which the cipher and the tenants' default secrets derive.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Key(pub(super) [u8; 32]);
+
+impl ConfiguredKeys {
     pub(super) fn new(source: KeySource) -> Self {
         if let KeySource::Directory(dir) = &source {
             checksummed::verify(&dir.join(KEY_FILE));
         }
-        Self(Mutex::new(source))
+        Self {
+            source,
+            of_file: Mutex::default(),
+        }
     }
 
-    pub(super) fn key(&self) -> Result<[u8; 32], Refusal> {
-        let mut source = self.0.lock();
-        let key = match &*source {
-            KeySource::Known(key) => *key,
+    pub(super) fn are_of_cluster(&self) -> bool {
+        matches!(self.source, KeySource::Cluster(_))
+    }
+
+    /// Returns the key that seals new secrets.
+    pub(super) fn current(&self) -> Result<Key, Refusal> {
+        match &self.source {
+            KeySource::Cluster([current, ..]) => Ok(Key(*current)),
             KeySource::Directory(dir) => {
-                kept_in(dir).map_err(|error| Refusal::failed("keep webhooks.key", &error))?
+                let mut known = self.of_file.lock();
+                let key = known.map_or_else(|| kept_in(dir), Ok);
+                let key = key.map_err(|error| Refusal::failed("keep webhooks.key", &error))?;
+                Ok(Key(*known.insert(key)))
             }
-            KeySource::Nowhere => {
-                return Err(Refusal::invalid(
-                    "webhooks in a cluster need cluster.gateway_secret_file",
-                ));
-            }
-        };
-        *source = KeySource::Known(key);
-        Ok(key)
+            KeySource::Nowhere => Err(Refusal::invalid(
+                "webhooks in a cluster need cluster.gateway_secret_file",
+            )),
+        }
     }
 
-    /// Derives a tenant's default signing secret, which does not need to be stored.
-    pub(super) fn of_tenant(&self, tenant: &str) -> Result<Vec<u8>, Refusal> {
-        Ok(self.derived(&format!("tenant {tenant}"))?.to_vec())
+    /// Returns the current key, followed by the others.
+    pub(super) fn all(&self) -> Result<Vec<Key>, Refusal> {
+        match &self.source {
+            KeySource::Cluster(keys) => Ok(keys.map(Key).to_vec()),
+            _ => Ok(vec![self.current()?]),
+        }
     }
 
+    /// Validates and encrypts a signing secret.
     pub(super) fn seal(&self, secret: &Secret) -> Result<String, Refusal> {
         let bytes = secret
             .0
             .strip_prefix(PREFIX)
             .and_then(|it| from_base64(it).ok());
         let bytes = bytes.filter(|it| (24..=64).contains(&it.len()));
-        let mut bytes = bytes.ok_or_else(|| {
+        let bytes = bytes.ok_or_else(|| {
             Refusal::invalid("the secret must be whsec_ followed by 24 to 64 bytes in base64")
         })?;
-        let nonce = random_bytes();
-        let sealed = self.cipher()?.seal_in_place_append_tag(
+        Ok(self.current()?.seal(&bytes))
+    }
+}
+
+impl Key {
+    /// Identifies the key without revealing it.
+    pub(super) fn fingerprint(&self) -> String {
+        STANDARD.encode(&self.derived("fingerprint")[..9])
+    }
+
+    /// Derives a tenant's default signing secret, which does not need to be stored.
+    pub(super) fn of_tenant(&self, tenant: &str) -> Vec<u8> {
+        self.derived(&format!("tenant {tenant}")).to_vec()
+    }
+
+    pub(super) fn seal(&self, secret: &[u8]) -> String {
+        let (nonce, mut bytes) = (random_bytes(), secret.to_vec());
+        let sealed = self.cipher().seal_in_place_append_tag(
             Nonce::assume_unique_for_key(nonce),
             Aad::empty(),
             &mut bytes,
         );
         sealed.expect("only gigabytes are too long");
-        Ok(STANDARD.encode([&nonce, &bytes[..]].concat()))
+        STANDARD.encode([&nonce, &bytes[..]].concat())
     }
 
     /// Decrypts a secret. Returns `None` if it was encrypted with another key.
     pub(super) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
         let mut bytes = from_base64(sealed).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut()?;
-        let opened = self.cipher().ok()?.open_in_place(
-            Nonce::assume_unique_for_key(*nonce),
-            Aad::empty(),
-            rest,
-        );
+        let opened =
+            self.cipher()
+                .open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::empty(), rest);
         Some(opened.ok()?.to_vec())
     }
 
-    fn cipher(&self) -> Result<LessSafeKey, Refusal> {
-        let key = UnboundKey::new(&CHACHA20_POLY1305, &self.derived("sealing")?);
-        Ok(LessSafeKey::new(key.expect("its keys have 32 bytes")))
+    fn cipher(&self) -> LessSafeKey {
+        let key = UnboundKey::new(&CHACHA20_POLY1305, &self.derived("sealing"));
+        LessSafeKey::new(key.expect("its keys have 32 bytes"))
     }
 
-    fn derived(&self, purpose: &str) -> Result<[u8; 32], Refusal> {
-        Ok(blake3::keyed_hash(&self.key()?, purpose.as_bytes()).into())
+    fn derived(&self, purpose: &str) -> [u8; 32] {
+        blake3::keyed_hash(&self.0, purpose.as_bytes()).into()
     }
 }
 

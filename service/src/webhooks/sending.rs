@@ -71,10 +71,7 @@ impl Service {
         let mut found = found
             .filter(|_| !self.is_withdrawn(letter.submission))
             .ok_or(SendError::Gone)?;
-        let (tenant, sealer) = (
-            found.submission.tenant.owner(),
-            &self.webhooks.settings.sealer,
-        );
+        let tenant = &found.submission.tenant.owner().to_owned();
         let webhook = match &letter.webhook {
             Some(id) if self.webhook_disabled_at(id)?.is_some() => return Err(SendError::Disabled),
             Some(id) => self
@@ -85,11 +82,7 @@ impl Service {
             None => found.submission.extras.webhook.take().map(|it| *it),
         };
         let webhook = webhook.ok_or(SendError::Gone)?;
-        let secret = match (&webhook.sealed, webhook.form) {
-            (Some(sealed), _) => Some(sealer.open(sealed).ok_or(SendError::Key)?),
-            (None, Form::Judge0) => sealer.of_tenant(tenant).ok(),
-            (None, _) => Some(sealer.of_tenant(tenant)?),
-        };
+        let secret = self.signing_secret(tenant, &webhook)?;
         if letter.event == Stage::Accepted {
             found.state = State::Queued;
         }
@@ -99,9 +92,33 @@ impl Service {
         let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
         let sent = sent.map_err(|error| Refusal::failed("send a webhook", &error))?;
         if let (Err(SendError::Disabled), Some(id)) = (&sent, &letter.webhook) {
-            self.disable_webhook(id).await?;
+            self.disable_webhook(tenant, id).await?;
         }
         sent
+    }
+
+    /// Returns why this server cannot sign the events of a tenant's webhook.
+    pub(super) fn webhook_error(&self, webhook: &Webhook) -> Option<String> {
+        let error = self.unseal(webhook.sealed.as_ref()?).err()?;
+        Some(error.to_string())
+    }
+
+    fn unseal(&self, sealed: &str) -> Result<Vec<u8>, SendError> {
+        let opened = self.keyring().ok().and_then(|it| it.open(sealed));
+        opened.ok_or(SendError::Key)
+    }
+
+    fn signing_secret(
+        &self,
+        tenant: &str,
+        webhook: &Webhook,
+    ) -> Result<Option<Vec<u8>>, SendError> {
+        let has_key = || self.webhooks.settings.keys.current().is_ok();
+        Ok(match (&webhook.sealed, webhook.form) {
+            (Some(sealed), _) => Some(self.unseal(sealed)?),
+            (None, Form::Judge0) if !has_key() => None,
+            (None, _) => Some(self.keyring()?.of_tenant(tenant)),
+        })
     }
 
     async fn body(&self, found: Stored, webhook: &Webhook) -> Result<Value, Refusal> {

@@ -6,7 +6,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use judging::bytes::from_base64;
 use parking_lot::Mutex;
+use ring::hmac;
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
 use serde_json::Value;
 
@@ -21,8 +23,20 @@ pub(crate) struct ReceivedRequest {
     pub(crate) line: String,
     pub(crate) headers: HashMap<String, String>,
     pub(crate) body: Value,
+    bytes: Vec<u8>,
     pub(crate) answer: &'static str,
     pub(crate) at: Instant,
+}
+
+impl ReceivedRequest {
+    /// Whether it has a valid signature for a `whsec_` secret.
+    pub(crate) fn is_signed_with(&self, secret: &str) -> bool {
+        let [id, at, signature] =
+            ["id", "timestamp", "signature"].map(|it| &self.headers[&format!("webhook-{it}")]);
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &from_base64(&secret[6..]).unwrap());
+        let signed = [format!("{id}.{at}.").as_bytes(), &self.bytes].concat();
+        hmac::verify(&key, &signed, &from_base64(&signature[3..]).unwrap()).is_ok()
+    }
 }
 
 #[derive(Default)]
@@ -116,12 +130,15 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
     let length = headers
         .get("content-length")
         .map_or(0, |it| it.parse().unwrap());
-    let body = serde_json::from_reader(reader.by_ref().take(length)).unwrap_or_default();
+    let mut bytes = Vec::new();
+    reader.by_ref().take(length).read_to_end(&mut bytes).ok()?;
+    let body = serde_json::from_slice(&bytes).unwrap_or_default();
     let answer = state.lock().answer?;
     state.lock().heard.push(ReceivedRequest {
         line,
         headers,
         body,
+        bytes,
         answer,
         at: Instant::now(),
     });

@@ -1,15 +1,19 @@
-//! Erases a user's data. This gateway writes the decision as a record, and then the janitor of
-//! every gateway deletes the submissions. Each step can be repeated after a failure.
+//! Erases a user's data. This gateway commits the decision, and then the janitor of every gateway
+//! deletes the submissions.
 
 use std::time::Duration;
 
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
+use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
 use super::{Person, TenantQuery};
+use crate::access::aggregates::{credentials, erasures};
+use crate::commands::retrying;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
 use crate::views::times;
@@ -45,28 +49,34 @@ impl Service {
     ) -> Result<ErasureView, Refusal> {
         let person = self.person(caller, Scope::Admin, user, query)?;
         let (tenant, counted) = (&person.owner.name, person.clone());
-        self.access().check_may_erase(caller, tenant, user)?;
         let submissions = self
             .blocking(move |store| counted.submissions(store))
             .await?
             .len();
         let workspaces = self.workspaces_of(&person).len();
-        audit::write(
-            &self.users.records,
-            caller,
-            Subject::Tenant(tenant),
-            "user.erase",
-            user,
-        )
+        let records = &self.users.records;
+        let (keys, account, questions) = retrying(|| async {
+            let all = [Aggregate::accounts_of(tenant), credentials(), erasures()];
+            let mut tx = records.begin(all).await?;
+            audit::add(&mut tx, caller, Subject::Tenant(tenant), "user.erase", user);
+            // This comes first, because a cluster with an older gateway refuses it.
+            let keys = self.write_erasures(&mut tx, &person)?;
+            let account = self.access().erase_account(&mut tx, caller, tenant, user)?;
+            let questions = self.erase_questions(tenant, user).await?;
+            tx.commit().await?;
+            Ok((keys, account, questions))
+        })
         .await?;
-        // This comes first, because a cluster with an older gateway refuses it.
-        let keys = self.write_erasures(&person).await?;
-        let account = self.access().erase_account(caller, tenant, user).await?;
-        if account {
-            // The account could submit until now.
-            self.write_erasures(&person).await?;
+        if let Some(id) = &account {
+            // The account could submit until that commit, so the erasure is extended.
+            retrying(|| async {
+                let mut tx = records.begin([erasures()]).await?;
+                self.write_erasures(&mut tx, &person)?;
+                Ok(tx.commit().await?)
+            })
+            .await?;
+            self.access().forget_sign_in(id).await?;
         }
-        let questions = self.erase_questions(tenant, user).await?;
         let deadline = Instant::now() + WAIT;
         let forgotten = tokio::time::timeout_at(deadline, self.directory().forget_erased()).await;
         forgotten.unwrap_or(Ok(()))?;
@@ -74,7 +84,7 @@ impl Service {
         Ok(ErasureView {
             tenant: tenant.clone(),
             user: user.to_owned(),
-            account,
+            account: account.is_some(),
             submissions,
             questions,
             workspaces,
@@ -83,8 +93,9 @@ impl Service {
     }
 
     /// Writes one record for the tenant's data, and one for tenantless data. Returns the keys.
-    async fn write_erasures(
+    fn write_erasures(
         &self,
+        tx: &mut Transaction,
         Person { owner, user }: &Person,
     ) -> Result<Vec<String>, Refusal> {
         let always = Timestamp(i64::MIN)..Timestamp(i64::MAX);
@@ -97,10 +108,7 @@ impl Service {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
                 let erasure = Erasure::new(within, times::now(), self.users.store.erasure(&key)?);
-                self.users
-                    .records
-                    .set(&ERASURES.stored_key(&key), &erasure)
-                    .await?;
+                tx.set(&ERASURES.stored_key(&key), &erasure);
                 keys.push(key);
             }
         }

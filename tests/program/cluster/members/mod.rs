@@ -1,6 +1,7 @@
 //! Failure matrix rows for gateways and judgehosts, and other tests of their cooperation.
 
 mod access;
+mod access_races;
 mod admission;
 mod backups;
 mod cancelling;
@@ -27,6 +28,7 @@ mod released;
 mod replicas;
 mod replies;
 mod runs;
+mod secret_rotation;
 mod secrets;
 mod socket;
 mod staleness;

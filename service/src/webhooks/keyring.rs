@@ -1,0 +1,201 @@
+//! Keeps the webhook keys of earlier cluster secrets, so that a secret can be replaced.
+//!
+//! Each secret yields one key. Old keys stay necessary: submissions contain secrets that they
+//! sealed, and tenants hold signing secrets that derive from the first. So the history stores them,
+//! sealed with the key that replaced them.
+//!
+//! **Invariant**: a key never opens a later one, so a leaked secret reveals no key after it.
+
+use std::time::Duration;
+
+use cluster::gateway::roster::commits_started;
+use judging::records::Aggregate;
+use serde::{Deserialize, Serialize};
+
+use super::records::KEY_HISTORY;
+use super::sealing::Key;
+use crate::{Refusal, Service};
+
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// A key that a gateway has used for sealing.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Generation {
+    fingerprint: String,
+    /// Earlier keys, sealed with this one.
+    earlier: Vec<String>,
+}
+
+/// The keys that this server can use.
+pub(super) struct Keyring {
+    /// The current key comes first.
+    keys: Vec<Key>,
+    /// The oldest generation comes first.
+    history: Vec<Generation>,
+}
+
+impl Keyring {
+    fn new(keys: Vec<Key>, history: Vec<Generation>) -> Self {
+        let keys = with_earlier(keys, &history);
+        Self { keys, history }
+    }
+
+    /// Decrypts a secret. Returns `None` if its key is unknown.
+    pub(super) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
+        self.keys.iter().find_map(|key| key.open(sealed))
+    }
+
+    /// Derives a tenant's default signing secret from the oldest known key.
+    pub(super) fn of_tenant(&self, tenant: &str) -> Vec<u8> {
+        let oldest = self.history.iter().find_map(|it| it.key_among(&self.keys));
+        oldest.unwrap_or(self.keys[0]).of_tenant(tenant)
+    }
+
+    /// Returns a history in which the current key opens all known earlier keys, or `None` if the
+    /// stored one has that property. Keys that are older than the history are recognised by the
+    /// `sealed` secrets that they open.
+    fn resealed(&self, sealed: &[&str]) -> Option<Vec<Generation>> {
+        let (current, mut history) = (self.keys[0], self.history.clone());
+        let place_of = |key: Key| {
+            self.history
+                .iter()
+                .position(|it| it.fingerprint == key.fingerprint())
+        };
+        let place = place_of(current).unwrap_or(history.len());
+        let mut has_changed = place == history.len();
+        if has_changed {
+            history.push(Generation {
+                fingerprint: current.fingerprint(),
+                earlier: Vec::new(),
+            });
+        }
+        let listed = self.history[..place]
+            .iter()
+            .rev()
+            .filter_map(|it| it.key_among(&self.keys));
+        let unlisted = self.keys.iter().copied().filter(|key| {
+            place_of(*key).is_none() && sealed.iter().any(|it| key.open(it).is_some())
+        });
+        let mut reached = with_earlier(vec![current], &history);
+        for key in listed.chain(unlisted) {
+            if !reached.contains(&key) {
+                history[place].earlier.push(current.seal(&key.0));
+                reached = with_earlier(vec![current], &history);
+                has_changed = true;
+            }
+        }
+        has_changed.then_some(history)
+    }
+}
+
+impl Generation {
+    fn key_among(&self, keys: &[Key]) -> Option<Key> {
+        keys.iter()
+            .copied()
+            .find(|key| key.fingerprint() == self.fingerprint)
+    }
+}
+
+/// Appends the keys that `keys` open, directly or through others.
+fn with_earlier(mut keys: Vec<Key>, history: &[Generation]) -> Vec<Key> {
+    for generation in history.iter().rev() {
+        if let Some(key) = generation.key_among(&keys) {
+            let opened = generation.earlier.iter().filter_map(|it| key.open(it));
+            keys.extend(opened.filter_map(|it| it.try_into().ok()).map(Key));
+        }
+    }
+    keys
+}
+
+impl Service {
+    /// Seals the earlier keys with the current one, and logs what no key opens.
+    pub async fn reseal_webhook_keys(&self) {
+        while let Err(error) = self.try_resealing().await {
+            tracing::debug!(%error, "failed to reseal the webhook keys; retrying");
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+    }
+
+    pub(super) fn keyring(&self) -> Result<Keyring, Refusal> {
+        let history = self.webhooks.records.get(&KEY_HISTORY.key([]))?;
+        let keys = self.webhooks.settings.keys.all()?;
+        Ok(Keyring::new(keys, history.unwrap_or_default()))
+    }
+
+    async fn try_resealing(&self) -> Result<(), Refusal> {
+        self.access().catch_up().await?;
+        let mut webhooks = Vec::new();
+        for tenant in self.access().tenant_names()? {
+            webhooks.extend(self.registered(&tenant)?);
+        }
+        if self.webhooks.settings.keys.are_of_cluster() {
+            let sealed: Vec<_> = webhooks
+                .iter()
+                .filter_map(|it| it.webhook.sealed.as_deref())
+                .collect();
+            self.store_key_history(&sealed).await?;
+        }
+        for one in &webhooks {
+            if let Some(error) = self.webhook_error(&one.webhook) {
+                tracing::error!(webhook = one.id, error, "a webhook cannot be signed");
+            }
+        }
+        Ok(())
+    }
+
+    async fn store_key_history(&self, sealed: &[&str]) -> Result<(), Refusal> {
+        let records = &self.webhooks.records;
+        let mut tx = records.begin([Aggregate::new("webhook-keys", "")]).await?;
+        let keyring = self.keyring()?;
+        if let Some(history) = keyring.resealed(sealed) {
+            // A gateway that merely starts must not begin commits: an older one may still return.
+            match commits_started(records)? {
+                true => tx.set(&KEY_HISTORY.key([]), &history),
+                false => records.set(&KEY_HISTORY.key([]), &history).await?,
+            }
+        }
+        tx.commit().await?;
+        match keyring.history.first() {
+            Some(first) if first.key_among(&keyring.keys).is_none() => tracing::error!(
+                "the cluster's secret was replaced without a rotation, so the tenants' webhook \
+                 secrets have changed; set cluster.accepted_gateway_secret_file to the previous one"
+            ),
+            _ => tracing::info!("the webhook keys are sealed with the current secret"),
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts a gateway with the given keys.
+    fn start(keys: &[u8], sealed: &[&str], history: &mut Vec<Generation>) -> Keyring {
+        let keys = || keys.iter().map(|it| Key([*it; 32])).collect();
+        if let Some(new) = Keyring::new(keys(), history.clone()).resealed(sealed) {
+            *history = new;
+        }
+        let keyring = Keyring::new(keys(), history.clone());
+        assert!(keyring.resealed(sealed).is_none());
+        keyring
+    }
+
+    #[test]
+    fn a_key_opens_earlier_keys_and_no_later_ones() {
+        let [zero, one, two] = [0, 1, 2].map(|it| Key([it; 32]).seal(b"secret"));
+        let history = &mut Vec::new();
+        // Key 0 was replaced before there was a history.
+        let held = start(&[1, 0], &[&zero], history).of_tenant("a");
+        for keys in [&[1, 2][..], &[2, 1], &[2], &[3, 2], &[3]] {
+            let keyring = start(keys, &[&zero, &one], history);
+            assert_eq!(keyring.of_tenant("a"), held, "{keys:?}");
+            for sealed in [&zero, &one, &two] {
+                assert_eq!(keyring.open(sealed).unwrap(), b"secret", "{keys:?}");
+            }
+        }
+        start(&[1, 2], &[&two], history);
+        assert_eq!(start(&[1], &[], history).open(&two), None);
+        assert!(history.iter().all(|it| it.earlier.len() == 1));
+    }
+}
