@@ -6,6 +6,7 @@
 //! Memory use does not grow with the response size. Only the one thread that exports a snapshot
 //! blocks on a slow reader.
 
+mod auth;
 mod builds;
 mod packages;
 mod snapshots;
@@ -112,6 +113,8 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
     let routes = web::scope(wire::BASE)
         .app_data(state)
         .wrap(from_fn(authorize))
+        .route("/auth/member", web::get().to(auth::member))
+        .route("/auth/gateway", web::get().to(auth::gateway))
         .route("/problems", web::get().to(problems))
         .route("/replica", web::get().to(replica))
         .route("/workspaces", web::get().to(super::tunnels::open))

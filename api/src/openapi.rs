@@ -13,7 +13,7 @@ use crate::v1::contests::{
     balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
-use crate::v1::operations::{audit, retention, system};
+use crate::v1::operations::{audit, members, retention, system};
 use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
 use crate::v1::submissions::{batches, create, languages};
 use crate::v1::webhooks::feeds;
@@ -138,6 +138,9 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         retention::confirm,
         retention::set,
         system::read,
+        members::drain,
+        members::resume,
+        members::remove,
         workspaces::profiles,
         workspaces::list,
         workspaces::create,

@@ -11,7 +11,7 @@ use crate::v1::contests::{
     balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
-use crate::v1::operations::{audit, retention, system};
+use crate::v1::operations::{audit, members, retention, system};
 use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
 use crate::v1::submissions::{batches, create, languages};
 use crate::v1::webhooks::feeds;
@@ -73,6 +73,12 @@ fn of_judging(all: &mut Routes) {
     all.add("GET /api/v1/languages", languages::list);
     all.add("GET /api/v1/system", system::read);
     all.add("POST /api/v1/system/faults", system::plant);
+    all.add("POST /api/v1/cluster/members/{name}/drain", members::drain);
+    all.add(
+        "POST /api/v1/cluster/members/{name}/resume",
+        members::resume,
+    );
+    all.add("DELETE /api/v1/cluster/gateways/{name}", members::remove);
 }
 
 fn of_contests(all: &mut Routes) {

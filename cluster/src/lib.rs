@@ -14,6 +14,7 @@ pub mod gateway;
 pub mod intake;
 pub mod judgehost;
 pub mod messages;
+pub mod operating;
 pub mod outbound;
 pub mod publisher;
 pub mod rules;

@@ -7,11 +7,8 @@ use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
 use actors::judge::Environment;
-use actors::pool::Pools;
 use actors::problems::ProblemLibrary;
-use actors::toolchains::ToolchainState;
 use anyhow::Context;
-use cluster::broker::BrokerState;
 use gavel_config::access::network;
 use gavel_config::model::{Config, Http, WebSocket};
 use gavel_service::{RunState, Service};
@@ -29,6 +26,7 @@ mod environments;
 mod judging;
 mod live;
 pub mod pools;
+mod readiness;
 mod settings;
 mod storage;
 mod tasks;
@@ -248,27 +246,6 @@ impl System {
         Some(&self.storage.as_ref()?.store)
     }
 
-    /// Returns the reason why this process is not ready, if any.
-    pub fn why_not_ready(&self) -> Option<String> {
-        if self.is_draining() {
-            return Some("the server is stopping".to_owned());
-        }
-        if self.judging().is_some_and(|it| all_off(&it.pools)) {
-            return Some("no language works here; run gavel doctor for details".to_owned());
-        }
-        if let Some(gateway) = self.gateway() {
-            if gateway.log.lacks_history() {
-                let sentence = "this gateway lacks older events and is waiting for a snapshot";
-                return Some(sentence.to_owned());
-            }
-            return gateway.why_stale().map(|it| it.to_string());
-        }
-        if let BrokerState::Down { reason } = &*self.link.as_ref()?.broker.state().borrow() {
-            return Some(format!("the broker is unreachable: {reason}"));
-        }
-        self.judging()?.jobs.as_ref()?.unfit()
-    }
-
     /// Records that shutdown was requested, so that interrupted attempts do not count against their
     /// submissions.
     pub fn note_shutdown(&self) {
@@ -368,12 +345,4 @@ async fn link(
     let clock = Arc::clone(clock);
     let link = ClusterLink::open(config, role, name(config), clock, supervision, problems).await?;
     Ok(Some(Arc::new(link)))
-}
-
-/// Whether every language is disabled in every pool of this machine.
-fn all_off(pools: &Pools) -> bool {
-    let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
-    languages
-        .into_iter()
-        .all(|(_, state)| matches!(state, ToolchainState::Off { .. }))
 }

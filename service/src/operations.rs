@@ -3,6 +3,8 @@
 pub mod audit;
 pub mod backup;
 pub(crate) mod canary;
+pub mod cluster_status;
 pub(crate) mod maintenance;
+pub mod members;
 pub(crate) mod parts;
 pub(crate) mod status;

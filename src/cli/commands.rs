@@ -9,8 +9,9 @@ use store::StoreError;
 
 use super::doctor::command as doctor;
 use super::{
-    admin, app, cancel, contest, decide, demo, env, evidence, judge, lint, manual, problem, race,
-    rejudge, run, scoreboard, serve, submit, user, validate_output, verify, watch, workspace,
+    admin, app, cancel, cluster, contest, decide, demo, env, evidence, judge, lint, manual,
+    problem, race, rejudge, run, scoreboard, serve, submit, user, validate_output, verify, watch,
+    workspace,
 };
 
 /// Exit code for usage errors and failures of Gavel itself.
@@ -43,6 +44,9 @@ enum Command {
     Gateway(serve::Args),
     /// Runs a cluster judgehost, which judges submissions
     Judgehost(serve::Args),
+    /// Shows the members of a cluster, and drains, resumes or removes them
+    #[command(subcommand)]
+    Cluster(cluster::Args),
     /// Manages accounts and keys, and backs up, restores, checks and recovers data
     Admin(admin::Args),
     /// Adds libraries and other versions to languages
@@ -107,6 +111,7 @@ pub(crate) fn run() -> ExitCode {
         Command::Serve(args) => serve::run(&args, Role::Serve),
         Command::Gateway(args) => serve::run(&args, Role::Gateway),
         Command::Judgehost(args) => serve::run(&args, Role::Judgehost),
+        Command::Cluster(args) => cluster::run(&args),
         Command::Admin(args) => admin::run(args),
         Command::Env(args) => env::run(*args),
         Command::Judge(args) => judge::run(&args),

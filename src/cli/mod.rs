@@ -8,6 +8,7 @@ pub(crate) mod board;
 mod built_in;
 mod cache;
 pub(crate) mod cancel;
+mod cluster;
 pub(crate) mod commands;
 mod contest;
 mod decide;

@@ -87,7 +87,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn encoded(text: &str) -> String {
+/// Encodes text for a path segment or a query.
+pub(super) fn encoded(text: &str) -> String {
     String::from_iter(byte_serialize(text.as_bytes())).replace('+', "%20")
 }
 

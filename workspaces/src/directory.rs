@@ -178,8 +178,13 @@ impl Directory {
 
     /// Chooses a host that has all `profiles`: the `preferred` one if possible, otherwise the one
     /// with the fewest workspaces. Hosts that lack a program come last. The returned greeting lists
-    /// only these profiles.
-    pub fn place(&self, profiles: &[String], preferred: Option<&str>) -> Result<Greeting, Refused> {
+    /// only these profiles. The `drained` hosts are never chosen.
+    pub fn place(
+        &self,
+        profiles: &[String],
+        preferred: Option<&str>,
+        drained: &[String],
+    ) -> Result<Greeting, Refused> {
         let living = self.select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let mut hosts = Vec::from_iter(self.hosts.lock().values().map(|it| it.greeting().clone()));
         hosts.sort_by_cached_key(|host| {
@@ -196,6 +201,7 @@ impl Directory {
             "no workspace host is available; in a cluster, set workspaces.host on at least one machine"
                 .to_owned(),
         );
+        let mut could_later = false;
         for host in hosts {
             let offer = |name: &String| match host.profiles.iter().find(|it| it.name == *name) {
                 Some(offer) => offer.unavailable.clone().map_or(Ok(offer.clone()), Err),
@@ -206,7 +212,13 @@ impl Directory {
                 )),
             };
             match profiles.iter().map(offer).collect() {
+                Ok(_) if drained.contains(&host.name) => {
+                    refusal =
+                        Refused::NotNow("the suitable workspace hosts are drained".to_owned());
+                    could_later = true;
+                }
                 Ok(profiles) => return Ok(Greeting { profiles, ..host }),
+                Err(_) if could_later => {}
                 Err(why) => refusal = Refused::Never(why),
             }
         }

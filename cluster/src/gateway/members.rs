@@ -15,9 +15,10 @@ use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use super::AnnouncedToolchain;
+use crate::operating::{MemberStatus, OwnStatus};
 use crate::rules::Millis;
 use crate::rules::passing::Who;
-use crate::rules::presence::{Member, Presence, Role};
+use crate::rules::presence::{Heard, Member, Presence, Role};
 
 /// A process that has been silent for this long is considered gone.
 pub(super) const FORGET_AFTER: Millis = 15_000;
@@ -43,6 +44,9 @@ pub struct Announcement {
     pub name: String,
     /// The version of the program.
     pub version: String,
+    /// Its readiness and the results of its checks. Absent if it is older than 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<MemberStatus>,
     /// Gateways only: the URL at which judgehosts and other gateways reach it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
@@ -106,7 +110,7 @@ pub struct Announcement {
     /// The machine's one-minute load average.
     #[serde(default)]
     pub load: f64,
-    /// Whether the process is shutting down and accepts no more work.
+    /// Whether the process accepts no more work: it is shutting down, or is a drained judgehost.
     #[serde(default)]
     pub draining: bool,
     /// Judgehosts only: the reason why it accepts no work, if any.
@@ -145,6 +149,7 @@ pub struct Members {
     clock: Arc<dyn Clock>,
     presence: Mutex<Presence<Announcement>>,
     gateways: watch::Sender<Vec<String>>,
+    own: Mutex<OwnStatus>,
     peers: watch::Sender<Vec<Peer>>,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
@@ -166,6 +171,7 @@ impl Members {
             clock,
             presence: Mutex::new(Presence::new(FORGET_AFTER)),
             gateways: watch::Sender::new(configured.clone()),
+            own: Mutex::new(OwnStatus::starting()),
             peers: watch::Sender::default(),
             configured,
             announcements: AtomicU64::new(0),
@@ -185,8 +191,11 @@ impl Members {
         let now = self.now();
         let mut presence = self.presence.lock();
         let (role, name) = (announcement.role, announcement.name.clone());
-        let is_new = !presence.is_there(role, &name, now);
-        presence.heard(role, &name, announcement, now);
+        let instance = announcement.status.as_ref().map(|it| it.instance);
+        let heard = presence.heard(role, &name, instance.unwrap_or_default(), announcement, now);
+        if heard == Heard::Duplicate {
+            tracing::error!(?role, name, "two members have the same cluster.name");
+        }
         let announced = presence
             .members(now)
             .filter_map(|member| member.state.url.clone());
@@ -201,7 +210,17 @@ impl Members {
         urls.dedup();
         replace(&self.gateways, urls);
         replace(&self.peers, peers);
-        is_new
+        heard == Heard::New
+    }
+
+    /// Returns what this process has found out about itself.
+    #[must_use]
+    pub fn own_status(&self) -> OwnStatus {
+        self.own.lock().clone()
+    }
+
+    pub(crate) fn set_own_status(&self, status: OwnStatus) {
+        *self.own.lock() = status;
     }
 
     /// Returns the gateway URLs from the configuration.
@@ -296,6 +315,15 @@ impl Members {
         language: &LanguageId,
         unable: &BTreeSet<String>,
     ) -> (Who, bool) {
+        // A host that lacks the language says nothing about another one with the same name.
+        let mut unable = unable.clone();
+        self.each(|member| {
+            let state = member.state;
+            let speaks = state.languages.iter().any(|id| id == language.as_str());
+            if member.role == Role::Judgehost && !speaks && !state.testing {
+                unable.remove(member.name);
+            }
+        });
         let (mut who, mut has_language) = (Who::Nobody, false);
         self.each(|member| {
             let state = member.state;
@@ -406,9 +434,6 @@ fn replace<T: PartialEq>(sender: &watch::Sender<T>, new: T) {
 /// Returns the routing key of an announcement. The broker does not let judgehosts use a gateway's
 /// key.
 pub(super) fn key(announcement: &Announcement) -> String {
-    let role = match announcement.role {
-        Role::Gateway => "gateway",
-        Role::Judgehost => "judgehost",
-    };
+    let role = announcement.role.name();
     format!("host.{role}.{}", announcement.name)
 }

@@ -128,6 +128,14 @@ impl AmqpJobs {
         self.shared.wake.notify_one();
     }
 
+    /// Pauses or resumes pulling. The jobs that this host already holds are still judged.
+    pub fn set_paused(&self, is_paused: bool) {
+        let was_paused = std::mem::replace(&mut self.shared.state.lock().is_paused, is_paused);
+        if was_paused && !is_paused {
+            self.shared.wake.notify_one();
+        }
+    }
+
     /// Stops pulling and requeues the jobs that have not started, so that other hosts need not wait
     /// for this one to exit.
     pub fn stop_pulling(&self) {

@@ -83,6 +83,8 @@ pub(super) struct State {
     /// Judgements that hold no slot: their package is being fetched, or they are being passed on.
     pub(super) preparing: Vec<JudgementId>,
     pub(super) health: HostHealth,
+    /// Whether the host pulls no jobs, for example because it is drained.
+    pub(super) is_paused: bool,
     /// Whether a self-test is running.
     pub(super) testing: bool,
     /// The time at which the host became unfit.

@@ -3,10 +3,15 @@
 //!
 //! Every process announces itself over the live exchange, and is forgotten after a period of
 //! silence. The table is bounded, so that a flood of names cannot exhaust memory.
+//!
+//! A new process replaces the one that had its name, because that is usually a restart. If the
+//! replaced process announces itself again, the name is a duplicate and both are listed.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use serde::Serialize;
+use uuid::Uuid;
 
 use super::Millis;
 
@@ -37,6 +42,17 @@ pub enum Role {
     Judgehost,
 }
 
+impl Role {
+    /// Returns the role's name in lower case.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Gateway => "gateway",
+            Self::Judgehost => "judgehost",
+        }
+    }
+}
+
 /// One process as the system page shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -55,7 +71,28 @@ pub struct Member<'a, T> {
 #[derive(Clone, Debug)]
 pub struct Presence<T> {
     forget_after: Millis,
-    members: BTreeMap<(Role, String), (Millis, T)>,
+    members: BTreeMap<Key, Entry<T>>,
+}
+
+/// The role, name and instance id of a process.
+type Key = (Role, String, Uuid);
+
+#[derive(Clone, Debug)]
+struct Entry<T> {
+    heard: Millis,
+    is_replaced: bool,
+    state: T,
+}
+
+/// What an announcement shows about its process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Heard {
+    /// The process has started or returned.
+    New,
+    /// The process was already listed.
+    Known,
+    /// The process still runs, although another one has taken its name.
+    Duplicate,
 }
 
 impl<T> Presence<T> {
@@ -69,45 +106,65 @@ impl<T> Presence<T> {
     }
 
     /// Records an announcement.
-    pub fn heard(&mut self, role: Role, name: &str, state: T, now: Millis) {
+    pub fn heard(
+        &mut self,
+        role: Role,
+        name: &str,
+        instance: Uuid,
+        state: T,
+        now: Millis,
+    ) -> Heard {
         self.forget(now);
-        let key = (role, name.to_owned());
+        let key = (role, name.to_owned(), instance);
+        let heard = match self.members.get(&key) {
+            None => Heard::New,
+            Some(entry) if entry.is_replaced => Heard::Duplicate,
+            Some(_) => Heard::Known,
+        };
+        if heard == Heard::New {
+            for (_, entry) in self.members.range_mut(instances(role, name)) {
+                entry.is_replaced = true;
+            }
+        }
         if self.members.len() >= MEMBERS_MAX
-            && !self.members.contains_key(&key)
+            && heard == Heard::New
             && let Some(quietest) = self
                 .members
                 .iter()
-                .min_by_key(|(_, (heard, _))| *heard)
+                .min_by_key(|(_, entry)| entry.heard)
                 .map(|(key, _)| key.clone())
         {
             self.members.remove(&quietest);
         }
-        self.members.insert(key, (now, state));
-    }
-
-    /// Removes a process that has shut down.
-    pub fn left(&mut self, role: Role, name: &str) {
-        self.members.remove(&(role, name.to_owned()));
+        self.members.insert(
+            key,
+            Entry {
+                heard: now,
+                is_replaced: false,
+                state,
+            },
+        );
+        heard
     }
 
     /// Drops members that were silent for too long.
     pub fn forget(&mut self, now: Millis) {
         let forget_after = self.forget_after;
         self.members
-            .retain(|_, (heard, _)| now.saturating_sub(*heard) < forget_after);
+            .retain(|_, entry| now.saturating_sub(entry.heard) < forget_after);
     }
 
     /// Returns the members that are live at `now`, gateways first, sorted by name.
     pub fn members(&self, now: Millis) -> impl Iterator<Item = Member<'_, T>> {
         self.members
             .iter()
-            .filter_map(move |((role, name), entry)| {
-                let silent_ms = now.saturating_sub(entry.0);
-                (silent_ms < self.forget_after).then_some(Member {
+            .filter_map(move |((role, name, _), entry)| {
+                let silent_ms = now.saturating_sub(entry.heard);
+                (silent_ms < self.forget_after && !entry.is_replaced).then_some(Member {
                     name,
                     role: *role,
                     silent_ms,
-                    state: &entry.1,
+                    state: &entry.state,
                 })
             })
     }
@@ -116,9 +173,13 @@ impl<T> Presence<T> {
     #[must_use]
     pub fn is_there(&self, role: Role, name: &str, now: Millis) -> bool {
         self.members
-            .get(&(role, name.to_owned()))
-            .is_some_and(|(heard, _)| now.saturating_sub(*heard) < self.forget_after)
+            .range(instances(role, name))
+            .any(|(_, entry)| now.saturating_sub(entry.heard) < self.forget_after)
     }
+}
+
+fn instances(role: Role, name: &str) -> RangeInclusive<Key> {
+    (role, name.to_owned(), Uuid::nil())..=(role, name.to_owned(), Uuid::max())
 }
 
 #[cfg(test)]
@@ -135,22 +196,38 @@ mod tests {
     #[test]
     fn the_silent_are_forgotten_and_the_latest_word_counts() {
         let mut presence = Presence::new(15_000);
-        presence.heard(Role::Judgehost, "b", 1, 0);
-        presence.heard(Role::Judgehost, "b", 2, 5_000);
-        presence.heard(Role::Gateway, "a", 3, 10_000);
+        presence.heard(Role::Judgehost, "b", Uuid::nil(), 1, 0);
+        presence.heard(Role::Judgehost, "b", Uuid::nil(), 2, 5_000);
+        presence.heard(Role::Gateway, "a", Uuid::nil(), 3, 10_000);
         assert_eq!(names(&presence, 10_000), [("a", 0, 3), ("b", 5_000, 2)]);
         assert_eq!(names(&presence, 20_000), [("a", 10_000, 3)]);
         assert!(!presence.is_there(Role::Judgehost, "b", 20_000));
         assert!(!presence.is_there(Role::Judgehost, "a", 20_000));
-        presence.left(Role::Gateway, "a");
-        assert_eq!(names(&presence, 20_000), []);
+    }
+
+    #[test]
+    fn a_name_is_a_duplicate_only_if_the_replaced_process_is_heard_again() {
+        let mut presence = Presence::new(15_000);
+        let mut hear = |instance: u32, now| {
+            let id = Uuid::from_u128(instance.into());
+            (
+                presence.heard(Role::Judgehost, "a", id, instance, now),
+                presence.members(now).count(),
+            )
+        };
+        assert_eq!(hear(1, 0), (Heard::New, 1));
+        assert_eq!(hear(2, 1), (Heard::New, 1));
+        assert_eq!(hear(2, 2), (Heard::Known, 1));
+        assert_eq!(hear(1, 3), (Heard::Duplicate, 2));
+        assert_eq!(hear(2, 9_000), (Heard::Known, 2));
+        assert_eq!(hear(2, 16_000), (Heard::Known, 1));
     }
 
     #[test]
     fn the_table_is_bounded_and_the_quietest_makes_room() {
         let mut presence = Presence::new(1_000_000);
         for host in 0..=MEMBERS_MAX as u64 {
-            presence.heard(Role::Judgehost, &format!("h{host}"), 0, host);
+            presence.heard(Role::Judgehost, &format!("h{host}"), Uuid::nil(), 0, host);
         }
         let now = MEMBERS_MAX as u64;
         assert_eq!(presence.members(now).count(), MEMBERS_MAX);

@@ -30,6 +30,7 @@ use super::acceptor::Orders;
 use super::link::ClusterLink;
 
 /// The cluster components of a gateway.
+#[derive(Clone)]
 pub struct Gateway {
     pub link: Arc<ClusterLink>,
     pub log: StreamLog,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use actors::admission::{Usage, UsageReport};
 use actors::scheduler::CancelSubmission;
 use cluster::gateway::{LiveParts, News, cancellation};
+use cluster::operating::SelfCheck;
 use judging::events::Event;
 
 use super::storage::Storage;
@@ -33,6 +34,25 @@ pub(super) fn stop_anywhere(link: &ClusterLink) -> Stop {
 }
 
 impl System {
+    /// Returns the task that follows drains and checks the secrets.
+    pub(super) fn self_check(
+        &self,
+        link: &ClusterLink,
+        config: &Config,
+    ) -> anyhow::Result<SelfCheck> {
+        let is_set = !config.cluster.gateway_secret_file.as_os_str().is_empty();
+        Ok(SelfCheck {
+            name: link.name.clone(),
+            members: Arc::clone(&link.members),
+            secret: amqp::secret(config)?,
+            has_gateway_secret: is_set && self.storage.is_some(),
+            records: self.storage.as_ref().map(|it| it.records.clone()),
+            jobs: self.judging().and_then(|it| it.jobs.clone()),
+            drain_file: config.paths.data.join("drained"),
+            announce: Arc::clone(&link.speak),
+        })
+    }
+
     /// Returns what announcing this process's roles and listening to the other members needs.
     pub(super) fn live_parts(&self, link: &ClusterLink, config: &Config) -> LiveParts {
         let mut announcers = Vec::new();
@@ -57,11 +77,12 @@ impl System {
             ));
         }
         let stopping = self.stopping.subscribe();
+        let readiness = self.readiness();
         let announce = move || {
             let draining = *stopping.borrow();
             announcers
                 .iter()
-                .map(|announce| announce(draining))
+                .map(|announce| readiness.add_status(announce(draining)))
                 .collect()
         };
         let stop = stop_here(self.judging());

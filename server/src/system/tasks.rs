@@ -10,6 +10,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use cluster::duty::Duty;
 use cluster::gateway::{Housekeeping, announce_and_listen, report_usage, roster};
+use cluster::operating::SelfCheck;
 use cluster::stream_log::{self, HistorySource};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
@@ -231,8 +232,11 @@ impl System {
             broker.monitor_partitions(topology)
         });
         if let Some(jobs) = self.judging().and_then(|it| it.jobs.clone()) {
+            // The self-check decides whether this host may take jobs.
+            jobs.set_paused(true);
             tasks.thread("jobs", jobs, cluster::judgehost::run)?;
         }
+        tasks.actor("self-check", self.self_check(link, config)?, SelfCheck::run);
         Ok(tasks.thread("live", self.live_parts(link, config), announce_and_listen)?)
     }
 

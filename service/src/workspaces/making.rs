@@ -104,7 +104,9 @@ impl Service {
             .directory()
             .select(|it| is_alike(&it.head).then(|| it.head.host.clone()))
             .pop();
-        let host = self.directory().place(profiles, preferred.as_deref())?;
+        let host =
+            self.directory()
+                .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
         if wish.git_ref.is_some() && !host.checks_out_refs {
             let why = format!("the host {} must be upgraded to check out a ref", host.name);
             return Err(Refused::NotNow(why).into());

@@ -25,8 +25,8 @@ struct Proxy {
 
 impl Proxy {
     fn start(config: &str) -> Self {
-        let reserved = [(); 3].map(|()| TcpListener::bind((HOST, 0)).unwrap());
-        let [secure, plain, apps] = reserved.map(|it| it.local_addr().unwrap().to_string());
+        let reserved = [(); 4].map(|()| TcpListener::bind((HOST, 0)).unwrap());
+        let [secure, plain, apps, down] = reserved.map(|it| it.local_addr().unwrap().to_string());
         let site = Site::proxied(&[
             NO_CONTESTS,
             &format!("apps.listen={apps}"),
@@ -44,7 +44,10 @@ impl Proxy {
             .replace("listen [::]", "# listen [::]")
             .replace("listen 443", &format!("listen {secure}"))
             .replace("listen 80", &format!("listen {plain}"))
-            .replace("http://127.0.0.1:8080", site.url())
+            .replace("127.0.0.1:8080", site.url().trim_start_matches("http://"))
+            // The second gateway is down, so nginx has to fail over.
+            .replace("127.0.0.1:8090", &down)
+            .replace("127.0.0.1:8092", &down)
             .replace("127.0.0.1:8082", &apps)
             .replace("/etc/letsencrypt/live/judge.example.org/", "")
             .replace("/etc/letsencrypt/live/apps.example.org/", "");

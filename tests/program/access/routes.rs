@@ -38,6 +38,9 @@ POST /api/v1/webhooks/{id}/enable                    401  403  403  403  403  40
 GET /api/v1/languages                                200  200  200  200  200  200  200  200  200
 GET /api/v1/system                                   401  403  403  403  403  403  403  200  200
 POST /api/v1/system/faults                           401  403  403  403  403  403  403  403  200
+POST /api/v1/cluster/members/{name}/drain            401  403  403  403  403  403  403  403  409
+POST /api/v1/cluster/members/{name}/resume           401  403  403  403  403  403  403  403  409
+DELETE /api/v1/cluster/gateways/{name}               401  403  403  403  403  403  403  403  409
 GET /api/v1/contests                                 200  200  200  200  200  200  200  200  200
 POST /api/v1/contests                                401  403  403  403  400  400  400  403  400
 GET /api/v1/contests/{id}                            404  200  200  200  200  200  404  200  200
@@ -211,6 +214,7 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
         ["contests", _, "exports", _] => (at("private"), Value::Null),
         ["contests", ..] => contest_request(route),
         ["rejudgings" | "decisions", ..] => jury_request(site, route, submission),
+        ["cluster", ..] => (route.replace("{name}", "g1"), Value::Null),
         ["system", ..] => (at(""), json!({"actor": "nobody", "place": "handler"})),
         ["users", _, "erase"] => (route.replace("{user}", &name) + "?tenant=a", Value::Null),
         ["users" | "progress", ..] => (route.replace("{user}", "user") + "?tenant=a", Value::Null),

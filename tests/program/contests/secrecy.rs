@@ -41,6 +41,9 @@ POST /api/v1/webhooks/{id}/enable
 GET /api/v1/languages
 GET /api/v1/system
 POST /api/v1/system/faults
+POST /api/v1/cluster/members/{name}/drain
+POST /api/v1/cluster/members/{name}/resume
+DELETE /api/v1/cluster/gateways/{name}
 GET /api/v1/contests
 POST /api/v1/contests
 GET /api/v1/contests/{id}

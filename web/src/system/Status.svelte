@@ -1,6 +1,6 @@
 <!-- The server's status. -->
 <script lang="ts">
-  import { bytes, millis, span } from "../parts/format";
+  import { bytes, span } from "../parts/format";
   import Pair from "../parts/Pair.svelte";
   import Table from "../parts/Table.svelte";
   import { healthOf, isHealthy, type SystemStatus } from "./attention";
@@ -58,17 +58,6 @@
     "Circuit breakers",
     ["Name", "State"],
     admission.breakers.map(([name, state]) => [name, healthOf(state)]),
-  )}
-  {@render table(
-    "Gateways and judgehosts",
-    ["Name", "Role", "Slots", "Silent for", "State"],
-    cluster?.members.map((one) => [
-      one.name,
-      one.role,
-      one.slots,
-      millis(one.silentMs),
-      one.unfit ?? (one.draining ? "stopping" : "up"),
-    ]) ?? [],
   )}
   {@render table(
     "Calibration",

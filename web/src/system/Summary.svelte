@@ -9,6 +9,7 @@
   import { path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
   import { ofContests, ofProblems, ofSystem, readStatus, type SystemStatus } from "./attention";
+  import Cluster from "./Cluster.svelte";
   import Status from "./Status.svelte";
   import { ofCalibration } from "./timing";
 
@@ -106,6 +107,7 @@
     </p>
   </section>
 </div>
+{#if status.value?.cluster?.commits}<Cluster cluster={status.value.cluster} changed={() => status.again()} />{/if}
 {#if status.value}<Status status={status.value} {past} />{/if}
 
 <style>

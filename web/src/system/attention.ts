@@ -34,7 +34,8 @@ export function ofSystem({ actors, admission, cluster, pools }: SystemStatus): C
     ...breakers
       .filter(([, state]) => state !== "closed")
       .map(([name, state]) => bad(`Circuit breaker ${name}`, healthOf(state))),
-    ...(cluster?.members ?? []).flatMap((one) => (one.unfit ? [bad(one.name, one.unfit)] : [])),
+    ...(cluster?.reason ? [bad("Broker", cluster.reason)] : []),
+    ...(cluster?.warnings ?? []).map((warning) => bad("Cluster", warning)),
     ...actors
       .filter((one) => !isHealthy(one))
       .map((one): Concern => ({

@@ -10,9 +10,11 @@ use actors::calibration::{self, CalibrationReport};
 use actors::pool::{PoolKind, PoolReport};
 use actors::scheduler::{GetSchedulerReport, SchedulerReport};
 use cluster::broker::BrokerState;
-use cluster::gateway::Announcement;
 use gavel_server::amqp::Gateway;
 use gavel_server::system::System;
+use gavel_service::operations::cluster_status::{
+    AbsentMember, ClusterStatus, CommitsView, MemberView,
+};
 use gavel_service::views::times;
 use gavel_service::{Scope, StoreView};
 use serde::{Deserialize, Serialize};
@@ -126,18 +128,11 @@ pub(crate) struct ClusterView {
     lag_ms: Option<f64>,
     /// Gateways and judgehosts that have announced themselves recently.
     members: Vec<MemberView>,
-}
-
-/// A process of the cluster.
-#[derive(Serialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct MemberView {
-    /// The time since its last announcement.
-    silent_ms: u64,
-    /// Its last announcement: role, name, slots, sandbox backends, languages, running jobs and
-    /// load.
-    #[serde(flatten)]
-    says: Announcement,
+    /// Known gateways and drained judgehosts that have not.
+    absent: Vec<AbsentMember>,
+    commits: CommitsView,
+    /// What an operator should look at, such as a wrong secret or a duplicate name.
+    warnings: Vec<String>,
 }
 
 /// Returns the status of the server and its cluster.
@@ -147,6 +142,7 @@ pub(crate) async fn read(
     Authenticated(caller): Authenticated,
 ) -> Result<web::Json<SystemView>, ApiError> {
     let (store, admission) = system.service().status(&caller)?;
+    let members = system.service().cluster_status(&caller)?;
     let report = match system.judging() {
         Some(half) => half
             .scheduler
@@ -195,7 +191,7 @@ pub(crate) async fn read(
         sessions: system.open_sessions.load(Ordering::Relaxed),
         store,
         calibration: calibration_reports(&system),
-        cluster: system.gateway().map(cluster_view),
+        cluster: system.gateway().map(|it| cluster_view(it, members)),
     }))
 }
 
@@ -213,14 +209,7 @@ fn calibration_reports(system: &System) -> Vec<CalibrationReport> {
     })
 }
 
-fn cluster_view(gateway: &Gateway) -> ClusterView {
-    let mut members = Vec::new();
-    gateway.link.members.each(|member| {
-        members.push(MemberView {
-            silent_ms: member.silent_ms,
-            says: member.state.clone(),
-        });
-    });
+fn cluster_view(gateway: &Gateway, status: ClusterStatus) -> ClusterView {
     let (broker, reason) = match gateway.link.broker.state().borrow().clone() {
         BrokerState::Up => ("up", None),
         BrokerState::Blocked { reason } => ("blocked", Some(reason)),
@@ -232,7 +221,10 @@ fn cluster_view(gateway: &Gateway) -> ClusterView {
         reason,
         leads: gateway.is_leader(),
         lag_ms: gateway.log.lag().map(times::millis),
-        members,
+        members: status.members,
+        absent: status.absent,
+        commits: status.commits,
+        warnings: status.warnings,
     }
 }
 

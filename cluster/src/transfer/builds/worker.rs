@@ -75,7 +75,7 @@ impl BuildWorker {
 
     /// Returns the addresses to ask, if any gateway has waiting work. Announced addresses come
     /// first, because a configured one may lead to a different gateway each time.
-    fn gateways(&self, count: fn(&Announcement) -> usize) -> Vec<String> {
+    fn gateways(&self, count: fn(&Announcement) -> usize) -> impl Iterator<Item = String> {
         let mut waiting = Vec::new();
         self.members.each(|member| {
             let state = member.state;
@@ -84,7 +84,9 @@ impl BuildWorker {
         if !waiting.is_empty() {
             waiting.extend_from_slice(self.members.configured_gateways());
         }
-        waiting
+        // The host may be drained while it works for one of them.
+        let may_work = |_: &String| self.members.own_status().why_paused().is_none();
+        waiting.into_iter().take_while(may_work)
     }
 
     async fn work(&self, gateway: &str, claim: &Claim) {

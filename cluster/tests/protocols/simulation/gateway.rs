@@ -229,7 +229,8 @@ impl Gateway {
             BrokerMessage::Heartbeat { host, running } => {
                 let name = format!("{host:?}");
                 let state = running.len();
-                self.presence.heard(Role::Judgehost, &name, state, core.now);
+                self.presence
+                    .heard(Role::Judgehost, &name, uuid::Uuid::nil(), state, core.now);
                 self.sweeper.running(&name, &running, core.now);
             }
             BrokerMessage::Empty(_) | BrokerMessage::Depths(_) | BrokerMessage::Wake => {}

@@ -32,7 +32,7 @@ impl Service {
         spec.max_bytes = self.room_for_tests(spec.max_bytes)?;
         let (mut unable, mut failures) = (Vec::new(), 0);
         loop {
-            let (host, built) = match here {
+            let (host, built) = match here.filter(|_| !self.is_host_paused()) {
                 Some(env) => {
                     let _permit = self.problems.imports.local_builds.acquire().await;
                     progress.send_replace(Some(Progress::default()));

@@ -20,6 +20,7 @@ mod languages;
 mod leaders;
 mod looks;
 mod object_storage;
+mod operating;
 mod poison;
 mod records;
 mod refusals;

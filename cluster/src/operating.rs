@@ -1,0 +1,14 @@
+//! What operators see and control: the status of each member, drains and the check of secrets.
+//!
+//! **Invariants**: nothing that is derived from a secret is announced. If gateways disagree about a
+//! secret, at least one of them stays ready.
+
+pub mod drains;
+mod probe;
+mod secrets;
+mod self_check;
+mod status;
+
+pub use secrets::{SecretCheck, SecretKind};
+pub use self_check::SelfCheck;
+pub use status::{MemberStatus, OwnStatus};

@@ -1,0 +1,66 @@
+//! The list of drained members. It is a record, which gateways announce because judgehosts cannot
+//! read the stream.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use judging::records::{CLUSTER, RecordType};
+use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
+use utoipa::ToSchema;
+
+use crate::rules::presence::Role;
+
+/// The record of the list.
+pub const DRAINED: RecordType<DrainList, 0> = RecordType::new(CLUSTER, "drained");
+/// The maximum length of the list, which is part of every gateway's announcement.
+pub const MAX_DRAINED: usize = 200;
+
+/// The role and name of a member.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+pub struct MemberName {
+    /// Its role.
+    pub role: Role,
+    /// Its name.
+    pub name: String,
+}
+
+/// The members that an operator has drained.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DrainList {
+    /// The number of changes. A judgehost follows the highest version that a gateway announces.
+    pub version: u64,
+    /// The drained members.
+    pub members: BTreeSet<MemberName>,
+}
+
+impl DrainList {
+    /// Reads the list.
+    ///
+    /// # Errors
+    /// Fails if the store cannot be read.
+    pub fn read(records: &Records) -> Result<Self, RecordError> {
+        Ok(records.get(&DRAINED.key([]))?.unwrap_or_default())
+    }
+
+    /// Returns whether this member is drained.
+    #[must_use]
+    pub fn contains(&self, role: Role, name: &str) -> bool {
+        self.members.contains(&MemberName::new(role, name))
+    }
+}
+
+impl MemberName {
+    /// Names a member.
+    #[must_use]
+    pub fn new(role: Role, name: &str) -> Self {
+        let name = name.to_owned();
+        Self { role, name }
+    }
+}
+
+impl fmt::Display for MemberName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.role.name(), self.name)
+    }
+}

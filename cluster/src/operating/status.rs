@@ -1,0 +1,93 @@
+//! What a process knows about its own state, and how it announces that.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use uuid::Uuid;
+
+use super::drains::DrainList;
+use super::secrets::{SecretCheck, SecretKind};
+use crate::rules::presence::Role;
+
+/// The part of an announcement that operators need.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub struct MemberStatus {
+    /// The id of the process. It changes with each start, and sorts by the time of the start.
+    #[schema(value_type = String)]
+    pub instance: Uuid,
+    /// Whether the member knows that it is drained.
+    pub drained: bool,
+    /// The reason why it is not ready.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_ready: Option<String>,
+    /// Gateways only: the time since it was last caught up with the stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lag_ms: Option<u64>,
+    /// Gateways only: the drained members. Absent while the gateway is behind.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drain_list: Option<DrainList>,
+    /// Gateways only: whether `cluster.gateway_secret_file` is set.
+    pub has_gateway_secret: bool,
+    /// Which gateways accept its secrets.
+    pub secret_checks: Vec<SecretCheck>,
+    /// The secret that it considers wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wrong_secret: Option<SecretKind>,
+}
+
+/// The results of this process's [`super::SelfCheck`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnStatus {
+    pub(super) instance: Uuid,
+    /// Whether the process has heard the gateways, or has waited long enough for them.
+    pub(super) is_checked: bool,
+    pub(super) is_host_drained: bool,
+    pub(super) has_gateway_secret: bool,
+    pub(super) secret_checks: Vec<SecretCheck>,
+    pub(super) wrong_secret: Option<SecretKind>,
+}
+
+impl OwnStatus {
+    pub(crate) fn starting() -> Self {
+        Self {
+            instance: Uuid::now_v7(),
+            is_checked: false,
+            is_host_drained: false,
+            has_gateway_secret: false,
+            secret_checks: Vec::new(),
+            wrong_secret: None,
+        }
+    }
+
+    /// Returns the secret that is wrong and that this role needs, if there is one.
+    #[must_use]
+    pub fn wrong_secret(&self, role: Role) -> Option<SecretKind> {
+        self.wrong_secret
+            .filter(|kind| role == Role::Gateway || *kind == SecretKind::Cluster)
+    }
+
+    /// Returns the reason why this process must take no jobs or builds, if any.
+    #[must_use]
+    pub fn why_paused(&self) -> Option<&'static str> {
+        if let Some(kind) = self.wrong_secret(Role::Judgehost) {
+            Some(kind.advice())
+        } else if self.is_host_drained {
+            Some("this judgehost is drained; see gavel cluster resume")
+        } else {
+            (!self.is_checked).then_some("this judgehost is starting")
+        }
+    }
+
+    /// Returns the results as a member with this role announces them.
+    #[must_use]
+    pub fn announced(&self, role: Role) -> MemberStatus {
+        MemberStatus {
+            instance: self.instance,
+            drained: role == Role::Judgehost && self.is_host_drained,
+            has_gateway_secret: role == Role::Gateway && self.has_gateway_secret,
+            secret_checks: self.secret_checks.clone(),
+            wrong_secret: self.wrong_secret(role),
+            ..MemberStatus::default()
+        }
+    }
+}

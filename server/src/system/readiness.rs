@@ -1,0 +1,120 @@
+//! Decides whether this process is ready, for `/readyz` and for its announcements.
+
+use std::sync::Arc;
+
+use actors::pool::Pools;
+use actors::toolchains::ToolchainState;
+use cluster::broker::BrokerState;
+use cluster::gateway::Announcement;
+use cluster::judgehost::AmqpJobs;
+use cluster::operating::drains::DrainList;
+use cluster::rules::presence::Role;
+use store::records::Records;
+use tokio::sync::watch;
+
+use super::System;
+use crate::amqp::{ClusterLink, Gateway};
+
+/// The parts of the system on which readiness depends.
+pub(super) struct Readiness {
+    stopping: watch::Receiver<bool>,
+    pools: Option<Pools>,
+    jobs: Option<AmqpJobs>,
+    link: Option<Arc<ClusterLink>>,
+    gateway: Option<Gateway>,
+    records: Option<Records>,
+}
+
+impl System {
+    /// Returns the reason why this process is not ready, if any.
+    pub fn why_not_ready(&self) -> Option<String> {
+        let role = self.gateway().map_or(Role::Judgehost, |_| Role::Gateway);
+        self.readiness().why_not_ready(role)
+    }
+
+    pub(super) fn readiness(&self) -> Readiness {
+        Readiness {
+            stopping: self.stopping.subscribe(),
+            pools: self.judging().map(|it| it.pools.clone()),
+            jobs: self.judging().and_then(|it| it.jobs.clone()),
+            link: self.link.clone(),
+            gateway: self.gateway().cloned(),
+            records: self.storage.as_ref().map(|it| it.records.clone()),
+        }
+    }
+}
+
+impl Readiness {
+    /// Completes an announcement of this process.
+    pub(super) fn add_status(&self, mut announcement: Announcement) -> Announcement {
+        let Some(link) = &self.link else {
+            return announcement;
+        };
+        let role = announcement.role;
+        let mut status = link.members.own_status().announced(role);
+        status.not_ready = self.why_not_ready(role);
+        if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
+            let list = self.drain_list();
+            status.lag_ms = gateway
+                .log
+                .lag()
+                .and_then(|it| it.as_millis().try_into().ok());
+            status.drained = list
+                .as_ref()
+                .is_some_and(|it| it.contains(role, &link.name));
+            status.drain_list = list.filter(|_| why_behind(gateway).is_none());
+        } else {
+            // These fields keep gateways of any version from counting on the judgehost.
+            announcement.draining |= status.drained;
+            if let Some(kind) = status.wrong_secret {
+                announcement.unfit = Some(kind.advice().to_owned());
+            }
+        }
+        announcement.status = Some(status);
+        announcement
+    }
+
+    fn why_not_ready(&self, role: Role) -> Option<String> {
+        if *self.stopping.borrow() {
+            return Some("the server is stopping".to_owned());
+        }
+        if self.pools.as_ref().is_some_and(all_off) {
+            return Some("no language works here; run gavel doctor for details".to_owned());
+        }
+        let link = self.link.as_ref()?;
+        let own = link.members.own_status();
+        if let Some(kind) = own.wrong_secret(role) {
+            return Some(kind.advice().to_owned());
+        }
+        if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
+            return why_behind(gateway).or_else(|| {
+                let is_drained = self.drain_list()?.contains(role, &link.name);
+                is_drained.then(|| "this gateway is drained; see gavel cluster resume".to_owned())
+            });
+        }
+        if let BrokerState::Down { reason } = &*link.broker.state().borrow() {
+            return Some(format!("the broker is unreachable: {reason}"));
+        }
+        let paused = own.why_paused().map(str::to_owned);
+        self.jobs.as_ref()?.unfit().or(paused)
+    }
+
+    fn drain_list(&self) -> Option<DrainList> {
+        DrainList::read(self.records.as_ref()?).ok()
+    }
+}
+
+fn why_behind(gateway: &Gateway) -> Option<String> {
+    if gateway.log.lacks_history() {
+        return Some("this gateway lacks older events and is waiting for a snapshot".to_owned());
+    }
+    gateway.why_stale().map(|it| it.to_string())
+}
+
+/// Whether every language is disabled in every pool of this machine.
+fn all_off(pools: &Pools) -> bool {
+    let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
+    languages
+        .into_iter()
+        .all(|(_, state)| matches!(state, ToolchainState::Off { .. }))
+}

@@ -1,0 +1,235 @@
+//! The status of a cluster, from announcements and this gateway's records. It waits for nothing, so
+//! a gateway that is behind can report it too.
+
+use std::collections::BTreeSet;
+
+use cluster::gateway::Announcement;
+use cluster::gateway::roster::{commits_started, known_gateways};
+use cluster::operating::drains::{DrainList, MemberName};
+use cluster::rules::presence::Role;
+use judging::records::REVISION;
+use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
+use utoipa::ToSchema;
+
+use crate::{Caller, Refusal, Scope, Service};
+
+/// The members of a cluster, and what is wrong with them.
+#[derive(Default, Deserialize)]
+pub struct ClusterStatus {
+    pub members: Vec<MemberView>,
+    pub absent: Vec<AbsentMember>,
+    pub commits: CommitsView,
+    pub warnings: Vec<String>,
+}
+
+/// A process of the cluster.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MemberView {
+    /// The time since its last announcement.
+    pub silent_ms: u64,
+    /// `ready`, `unready`, `draining` (it still has jobs), `drained`, `stopping`, `silent` (it has
+    /// missed announcements), or `up` for a member older than 0.3.0, which reports no readiness.
+    pub state: String,
+    /// Whether an operator has drained it.
+    pub drained: bool,
+    /// Its last announcement: role, name, slots, sandbox backends, languages, running jobs and
+    /// load.
+    #[serde(flatten)]
+    pub says: Announcement,
+}
+
+/// A known gateway or a drained judgehost that does not announce itself.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct AbsentMember {
+    pub role: Role,
+    pub name: String,
+    /// Whether an operator has drained it.
+    pub drained: bool,
+}
+
+/// Whether changes are atomic, conditional commits.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CommitsView {
+    /// Commits start with the first change after every known gateway can read them.
+    pub started: bool,
+    /// The older gateways that must be upgraded or removed first.
+    pub waiting_for: BTreeSet<String>,
+}
+
+/// A member that was silent for this long has missed at least two announcements.
+const SILENT_MS: u64 = 6000;
+
+impl Service {
+    /// Returns the status of the cluster. It is empty on a single server.
+    pub fn cluster_status(&self, caller: &Caller) -> Result<ClusterStatus, Refusal> {
+        caller.operates(Scope::Read)?;
+        let mut status = ClusterStatus::default();
+        let Some(members) = &self.operations.availability.members else {
+            return Ok(status);
+        };
+        let records = &self.operations.records;
+        let drained = DrainList::read(records).unwrap_or_default();
+        members.each(|member| {
+            let drained = drained.contains(member.role, member.name);
+            status.members.push(MemberView {
+                silent_ms: member.silent_ms,
+                state: state(member.state, member.silent_ms, drained).to_owned(),
+                drained,
+                says: member.state.clone(),
+            });
+        });
+        if !members.are_known() {
+            status.warn("this gateway has not heard all members, so the list may be incomplete");
+        }
+        status.check_members();
+        status.check_secrets();
+        if let Err(error) = status.add_roster(records, &drained, members.are_known()) {
+            status.warn(format!("the known gateways cannot be listed: {error}"));
+        }
+        Ok(status)
+    }
+}
+
+fn state(says: &Announcement, silent_ms: u64, drained: bool) -> &'static str {
+    let is_idle = says.role == Role::Gateway || says.running.is_empty() && says.resting.is_empty();
+    match &says.status {
+        _ if silent_ms >= SILENT_MS => "silent",
+        Some(status) if status.drained && is_idle => "drained",
+        Some(status) if status.drained || drained => "draining",
+        _ if says.draining => "stopping",
+        _ if says.unfit.is_some() => "unready",
+        Some(status) if status.not_ready.is_some() => "unready",
+        Some(_) => "ready",
+        None => "up",
+    }
+}
+
+impl MemberView {
+    fn id(&self) -> MemberName {
+        MemberName::new(self.says.role, &self.says.name)
+    }
+
+    /// Returns the reason why the member cannot work, other than a drain or a shutdown.
+    fn fault(&self) -> Option<&str> {
+        let Some(status) = &self.says.status else {
+            let ignores = "it is older than 0.3.0 and ignores that it is drained";
+            return self
+                .says
+                .unfit
+                .as_deref()
+                .or(self.drained.then_some(ignores));
+        };
+        let not_ready = status
+            .not_ready
+            .as_deref()
+            .filter(|_| self.state == "unready");
+        let secret = status.wrong_secret.map(|it| it.advice());
+        secret.or(self.says.unfit.as_deref()).or(not_ready)
+    }
+}
+
+impl ClusterStatus {
+    fn warn(&mut self, warning: impl Into<String>) {
+        self.warnings.push(warning.into());
+    }
+
+    fn with_role(&self, role: Role) -> impl Iterator<Item = &MemberView> {
+        self.members.iter().filter(move |it| it.says.role == role)
+    }
+
+    fn check_members(&mut self) {
+        for same in self.members.chunk_by(|one, next| one.id() == next.id()) {
+            let (id, count) = (same[0].id(), same.len());
+            if count > 1 {
+                self.warnings.push(format!(
+                    "{id}: {count} processes have this name; give each its own cluster.name"
+                ));
+            }
+            let faults = same.iter().filter_map(MemberView::fault);
+            self.warnings
+                .extend(faults.map(|fault| format!("{id}: {fault}")));
+        }
+        for (role, effect) in [
+            (Role::Gateway, "a load balancer finds none that is ready"),
+            (Role::Judgehost, "submissions wait"),
+        ] {
+            if self.with_role(role).map(|it| it.drained).min() == Some(true) {
+                self.warn(format!("every {} is drained, so {effect}", role.name()));
+            }
+        }
+    }
+
+    /// Reports the differences between secrets that make no member unready.
+    fn check_secrets(&mut self) {
+        let all = self.members.iter();
+        let all = Vec::from_iter(all.filter_map(|it| Some((it.id(), it.says.status.as_ref()?))));
+        let wrong = all.iter().filter(|it| it.1.wrong_secret.is_some());
+        let wrong = BTreeSet::from_iter(wrong.map(|it| it.0.clone()));
+        let is_used = all.iter().any(|it| it.1.has_gateway_secret);
+        for (id, status) in all.iter().filter(|it| !wrong.contains(&it.0)) {
+            if is_used && id.role == Role::Gateway && !status.has_gateway_secret {
+                self.warnings.push(format!(
+                    "{id}: cluster.gateway_secret_file is set on other gateways, but not on this one"
+                ));
+            }
+            for check in status.secret_checks.iter().filter(|it| !it.accepted) {
+                let (other, setting) = (
+                    MemberName::new(Role::Gateway, &check.gateway),
+                    check.kind.setting(),
+                );
+                if !wrong.contains(&other) {
+                    self.warnings
+                        .push(format!("{id}: {other} refuses its {setting}"));
+                }
+            }
+        }
+    }
+
+    fn add_roster(
+        &mut self,
+        records: &Records,
+        drained: &DrainList,
+        has_heard_all: bool,
+    ) -> Result<(), RecordError> {
+        let known = known_gateways(records)?;
+        let live = BTreeSet::from_iter(self.members.iter().map(MemberView::id));
+        let mut expected = drained.members.clone();
+        expected.extend(known.iter().map(|it| MemberName::new(Role::Gateway, &it.0)));
+        for MemberName { role, name } in &expected - &live {
+            let drained = drained.contains(role, &name);
+            if has_heard_all && !drained {
+                self.warn(format!(
+                    "gateway {name}: it is absent; start it or remove it"
+                ));
+            }
+            self.absent.push(AbsentMember {
+                role,
+                name,
+                drained,
+            });
+        }
+        let gateways = self.with_role(Role::Gateway).map(|it| &it.says);
+        let older = gateways.filter(|it| it.reads.iter().all(|kind| kind != REVISION));
+        let mut older = BTreeSet::from_iter(older.map(|it| it.name.clone()));
+        self.commits.started = commits_started(records)?;
+        if self.commits.started {
+            for name in older {
+                self.warn(format!(
+                    "gateway {name}: it cannot read commits and serves outdated data; upgrade or stop it"
+                ));
+            }
+        } else {
+            older.extend(
+                known
+                    .into_iter()
+                    .filter(|it| !it.1.reads_commits)
+                    .map(|it| it.0),
+            );
+            self.commits.waiting_for = older;
+        }
+        Ok(())
+    }
+}

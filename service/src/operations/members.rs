@@ -1,0 +1,205 @@
+//! The operator's commands for the members of a cluster: drain, resume and remove.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use cluster::gateway::Members;
+use cluster::gateway::roster::{forget_gateway, known_gateways};
+use cluster::operating::drains::{DRAINED, DrainList, MAX_DRAINED, MemberName};
+use cluster::rules::presence::Role;
+use judging::records::Aggregate;
+use serde::{Deserialize, Serialize};
+use store::records::Transaction;
+use utoipa::{IntoParams, ToSchema};
+
+use super::audit::{self, Subject};
+use crate::commands::retrying;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// How long a command waits for announcements. Members announce themselves every two seconds.
+const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Chooses between a gateway and a judgehost that have the same name.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct RoleQuery {
+    /// Only the member with this role. The default is both.
+    #[param(inline)]
+    role: Option<Role>,
+}
+
+/// The result of draining or resuming.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct DrainView {
+    /// The members that the request named.
+    pub members: BTreeSet<MemberName>,
+    /// Whether they are drained now.
+    pub drained: bool,
+    /// Whether those that are live confirmed it within five seconds. It is stored in any case.
+    pub confirmed: bool,
+}
+
+impl Service {
+    /// Drains or resumes the members with this name. Repeating it changes nothing.
+    pub async fn set_drained(
+        &self,
+        caller: &Caller,
+        name: &str,
+        query: &RoleQuery,
+        drained: bool,
+    ) -> Result<DrainView, Refusal> {
+        let members = self.members_to_operate(caller).await?;
+        let is_named = |role, other: &str| other == name && query.role.is_none_or(|it| it == role);
+        let (mut live, mut older) = (BTreeSet::new(), None);
+        members.each(|member| {
+            if is_named(member.role, member.name) {
+                let id = MemberName::new(member.role, name);
+                if drained && member.state.status.is_none() {
+                    older = Some(id.clone());
+                }
+                live.insert(id);
+            }
+        });
+        if let Some(member) = older {
+            return Err(Refusal::Conflict(format!(
+                "{member} is older than 0.3.0 and cannot be drained; stop it with SIGTERM instead"
+            )));
+        }
+        let named = retrying(|| async {
+            let (mut tx, list) = self.begin_drains().await?;
+            let listed = list.members.iter().filter(|it| is_named(it.role, &it.name));
+            let named = BTreeSet::from_iter(listed.chain(&live).cloned());
+            if named.is_empty() {
+                return Err(Refusal::NoSuch("member of the cluster"));
+            }
+            let (action, changed) = if drained {
+                ("cluster.drain", &list.members | &named)
+            } else {
+                ("cluster.resume", &list.members - &named)
+            };
+            for member in &changed ^ &list.members {
+                add_audit_entry(&mut tx, caller, action, &member);
+            }
+            replace(&mut tx, &list, changed)?;
+            tx.commit().await?;
+            Ok(named)
+        })
+        .await?;
+        let confirmed = wait_until(|| {
+            let mut all = true;
+            members.each(|member| {
+                let knows = member.state.status.as_ref().is_some_and(|it| it.drained);
+                all &= !is_named(member.role, member.name) || knows == drained;
+            });
+            all
+        });
+        Ok(DrainView {
+            members: named,
+            drained,
+            confirmed: confirmed.await,
+        })
+    }
+
+    /// Forgets a gateway that is gone, so that the cluster no longer waits for it.
+    pub async fn remove_gateway(&self, caller: &Caller, name: &str) -> Result<MemberName, Refusal> {
+        let gateway = MemberName::new(Role::Gateway, name);
+        if self.members_to_operate(caller).await?.has_gateway(name) {
+            return Err(Refusal::Conflict(format!(
+                "{gateway} is live; stop it, and remove it 15 seconds later"
+            )));
+        }
+        let records = &self.operations.records;
+        if known_gateways(records)?.iter().all(|it| it.0 != name) {
+            return Err(Refusal::NoSuch("gateway"));
+        }
+        retrying(|| async {
+            let (mut tx, list) = self.begin_drains().await?;
+            add_audit_entry(&mut tx, caller, "cluster.remove", &gateway);
+            replace(
+                &mut tx,
+                &list,
+                &list.members - &BTreeSet::from([gateway.clone()]),
+            )?;
+            Ok(tx.commit().await?)
+        })
+        .await?;
+        forget_gateway(records, name).await?;
+        Ok(gateway)
+    }
+
+    /// Returns the names of the drained judgehosts. A single server has none.
+    pub(crate) fn drained_hosts(&self) -> Result<Vec<String>, Refusal> {
+        if !self.is_replica() {
+            return Ok(Vec::new());
+        }
+        let all = DrainList::read(&self.operations.records)?
+            .members
+            .into_iter();
+        Ok(all
+            .filter(|it| it.role == Role::Judgehost)
+            .map(|it| it.name)
+            .collect())
+    }
+
+    /// Returns whether this process must leave builds to other judgehosts.
+    pub(crate) fn is_host_paused(&self) -> bool {
+        let members = self.operations.availability.members.as_ref();
+        members.is_some_and(|it| it.own_status().why_paused().is_some())
+    }
+
+    /// Authorises a command, and waits until this gateway has heard every member.
+    async fn members_to_operate(&self, caller: &Caller) -> Result<&Members, Refusal> {
+        caller.operates(Scope::Admin)?;
+        let Some(members) = self.operations.availability.members.as_deref() else {
+            return Err(Refusal::Conflict(
+                "this server is not part of a cluster".to_owned(),
+            ));
+        };
+        let are_known = wait_until(|| members.are_known()).await;
+        are_known.then_some(members).ok_or(Refusal::Behind)
+    }
+
+    async fn begin_drains(&self) -> Result<(Transaction, DrainList), Refusal> {
+        let records = &self.operations.records;
+        let tx = records
+            .begin([Aggregate::new("cluster", "drained")])
+            .await?;
+        Ok((tx, DrainList::read(records)?))
+    }
+}
+
+fn add_audit_entry(tx: &mut Transaction, caller: &Caller, action: &str, member: &MemberName) {
+    let subject = Subject::Tenant(caller.tenant.owner());
+    audit::add(tx, caller, subject, action, &member.to_string());
+}
+
+fn replace(
+    tx: &mut Transaction,
+    list: &DrainList,
+    members: BTreeSet<MemberName>,
+) -> Result<(), Refusal> {
+    if members.len() > MAX_DRAINED {
+        return Err(Refusal::Conflict(format!(
+            "at most {MAX_DRAINED} members can be drained; resume those that are gone"
+        )));
+    }
+    if members != list.members {
+        let version = list.version + 1;
+        tx.set(&DRAINED.key([]), &DrainList { version, members });
+    }
+    Ok(())
+}
+
+/// Returns whether announcements made the condition true in time.
+async fn wait_until(condition: impl Fn() -> bool) -> bool {
+    let waiting = async {
+        while !condition() {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::time::timeout(ANNOUNCEMENT_TIMEOUT, waiting)
+        .await
+        .is_ok()
+}

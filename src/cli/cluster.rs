@@ -1,0 +1,209 @@
+//! `gavel cluster`: shows the members of a cluster, and drains, resumes or removes one.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use anstream::{eprintln, println};
+use anyhow::{Context, ensure};
+use clap::builder::NonEmptyStringValueParser;
+use cluster::rules::presence::Role;
+use comfy_table::Table;
+use gavel_service::operations::cluster_status::{ClusterStatus, MemberView};
+use gavel_service::operations::members::DrainView;
+use serde_json::Value;
+
+use super::submit::ServerArgs;
+use super::table::{fitted, plain};
+use super::user::encoded;
+use crate::client::api::parse;
+
+/// Subcommands of `gavel cluster`.
+#[derive(clap::Subcommand)]
+pub(crate) enum Args {
+    /// Lists the members with their versions, readiness, lag, jobs and languages
+    Status(Options),
+    /// Makes a judgehost take no new work, or a gateway fail /readyz, until it is resumed
+    Drain(Member),
+    /// Lets a drained member work again
+    Resume(Member),
+    /// Forgets a gateway that is gone, so that the cluster no longer waits for it
+    Remove {
+        /// The gateway's name
+        #[arg(value_parser = NonEmptyStringValueParser::new())]
+        name: String,
+        #[command(flatten)]
+        options: Options,
+    },
+}
+
+/// The member to drain or resume.
+#[derive(clap::Args)]
+pub(crate) struct Member {
+    /// The member's name
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    name: String,
+    /// Chooses between a gateway and a judgehost with the same name [default: both]
+    #[arg(long, value_parser = ["gateway", "judgehost"])]
+    role: Option<String>,
+    #[command(flatten)]
+    options: Options,
+}
+
+/// The server and the output format.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Prints JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+/// Runs the subcommand.
+///
+/// # Errors
+/// When the server is unreachable, is not a gateway, or rejects the request.
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    match args {
+        Args::Status(options) => status(options)?,
+        Args::Drain(member) => member.change("drain")?,
+        Args::Resume(member) => member.change("resume")?,
+        Args::Remove { name, options } => {
+            let response = options.ask("DELETE", &format!("cluster/gateways/{}", encoded(name)))?;
+            if options.json {
+                println!("{response}");
+            } else {
+                println!("gateway {} is removed", plain(name));
+            }
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+impl Options {
+    fn ask(&self, method: &str, path: &str) -> anyhow::Result<Value> {
+        let path = format!("/api/v1/{path}");
+        self.server.api()?.ask(method, &path, None, &[])?.read()
+    }
+}
+
+impl Member {
+    fn change(&self, action: &str) -> anyhow::Result<()> {
+        let query = self.role.as_ref().map(|role| format!("?role={role}"));
+        let (name, query) = (encoded(&self.name), query.unwrap_or_default());
+        let response = self
+            .options
+            .ask("POST", &format!("cluster/members/{name}/{action}{query}"))?;
+        if self.options.json {
+            println!("{response}");
+            return Ok(());
+        }
+        let view: DrainView = parse(&response)?;
+        for member in &view.members {
+            let effect = match (view.drained, member.role) {
+                (false, _) => "is resumed",
+                (true, Role::Gateway) => "fails /readyz, and still answers requests",
+                (true, Role::Judgehost) => "finishes its jobs, and takes no new work",
+            };
+            println!("{} {effect}", plain(&member.to_string()));
+        }
+        if !view.confirmed {
+            eprintln!("warning: the change is stored, but the member has not confirmed it yet");
+        }
+        Ok(())
+    }
+}
+
+fn status(options: &Options) -> anyhow::Result<()> {
+    let system = options.ask("GET", "system")?;
+    let response = system
+        .get("cluster")
+        .context("this server is not part of a cluster")?;
+    if options.json {
+        println!("{response}");
+        return Ok(());
+    }
+    ensure!(
+        response.get("commits").is_some(),
+        "this gateway is older than 0.3.0; ask a newer one, or use --json"
+    );
+    let status: ClusterStatus = parse(response)?;
+    let text = |key: &str| plain(response[key].as_str().unwrap_or_default());
+    println!("{}", table(&status));
+    print_languages(&status.members);
+    println!(
+        "Broker: {}, as seen by gateway {}",
+        text("broker"),
+        text("name")
+    );
+    let older = Vec::from_iter(status.commits.waiting_for).join(", ");
+    match (status.commits.started, older.is_empty()) {
+        (true, _) => println!("Commits: started"),
+        (false, true) => println!("Commits: start with the next change"),
+        (false, false) => println!(
+            "Commits: waiting for the upgrade or removal of {}",
+            plain(&older)
+        ),
+    }
+    if response.get("reason").is_some() {
+        println!("warning: the broker cannot be used: {}", text("reason"));
+    }
+    for warning in &status.warnings {
+        println!("warning: {}", plain(warning));
+    }
+    Ok(())
+}
+
+fn table(status: &ClusterStatus) -> Table {
+    let mut table = Table::new();
+    table.set_header(["name", "role", "version", "state", "lag", "jobs", "slots"]);
+    for MemberView { says, state, .. } in &status.members {
+        let lag = says.status.as_ref().and_then(|it| it.lag_ms);
+        let of_host = |count: usize| match says.role {
+            Role::Judgehost => count.to_string(),
+            Role::Gateway => String::new(),
+        };
+        let leader = if says.leads { " (leader)" } else { "" };
+        table.add_row([
+            plain(&says.name).into_owned(),
+            format!("{}{leader}", says.role.name()),
+            plain(&says.version).into_owned(),
+            plain(state).into_owned(),
+            lag.map(|ms| format!("{ms} ms")).unwrap_or_default(),
+            of_host(says.running.len()),
+            of_host(says.slots),
+        ]);
+    }
+    for one in &status.absent {
+        let state = if one.drained {
+            "absent, drained"
+        } else {
+            "absent"
+        };
+        table.add_row([&*plain(&one.name), one.role.name(), "", state, "", "", ""]);
+    }
+    fitted(table)
+}
+
+/// Prints one line for each group of judgehosts that have the same languages.
+fn print_languages(members: &[MemberView]) {
+    let mut groups = BTreeMap::<String, Vec<&str>>::new();
+    for MemberView { says, .. } in members.iter().filter(|it| it.says.role == Role::Judgehost) {
+        let note = match (says.testing, says.languages.is_empty()) {
+            (true, _) => " (still testing)",
+            (false, true) => "none",
+            (false, false) => "",
+        };
+        groups
+            .entry(says.languages.join(" ") + note)
+            .or_default()
+            .push(&says.name);
+    }
+    for (languages, hosts) in groups {
+        println!(
+            "Languages of {}: {}",
+            plain(&hosts.join(", ")),
+            plain(languages.trim())
+        );
+    }
+}
