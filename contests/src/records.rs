@@ -1,5 +1,5 @@
-//! The records of the kind [`judging::records::CONTEST`]. Each independent decision has its own, so
-//! that edits at two gateways rarely overwrite each other.
+//! The records of the kind [`judging::records::CONTEST`]. Each problem and team has its own, so
+//! that an edit writes only what it changes.
 
 use std::collections::BTreeMap;
 
@@ -118,8 +118,8 @@ impl Assembly {
     }
 }
 
-/// Returns the writes that turn `old` into `new`, in two steps. The second step completes the
-/// change, so an interrupted creation shows no contest, and an interrupted import is repeated.
+/// Returns the writes that turn `old` into `new`, in two steps. Beside an older gateway, steps
+/// are stored one after the other, and the second one completes the change.
 #[must_use]
 pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     let (mut before, after) = (old.map(parts).unwrap_or_default(), parts(new));

@@ -4,10 +4,12 @@
 //! and services of its tenant, and operators.
 //!
 //! **Invariants**: a contest that the caller may not see is reported as not found. Before the
-//! start, only staff learn anything about its problems. Every change by staff is audited first.
+//! start, only staff learn anything about its problems. A change by staff is one commit with its
+//! audit entry.
 
 mod access;
 mod actions;
+mod aggregates;
 mod balloons;
 mod changes;
 mod checking;
@@ -31,13 +33,14 @@ pub mod standings;
 mod viewing;
 pub mod views;
 
+pub(crate) use self::aggregates::Part;
 pub use self::balloons::Balloons;
 pub use self::checking::ContestCheck;
 pub use self::clarifications::{
     AnnouncementBody, AnswerBody, ClarificationView, Clarifications, QuestionBody,
 };
 pub use self::editing::Precondition;
-pub(crate) use self::editing::{Turns, check_provisional};
+pub(crate) use self::editing::check_provisional;
 pub use self::exporting::{Export, ExportFile, ExportQuery};
 pub use self::importing::{ImportOptions, ImportReport, ImportSource, PreparedImport};
 pub use self::overview::ContestProblems;

@@ -1,6 +1,7 @@
 //! Contests on a server with accounts. The tenant `a` has an organiser, a judge, the teams `otters`
 //! and `newts`, and a guest.
 
+mod atomic;
 mod clarifications;
 mod contest_api;
 pub(crate) mod demo;

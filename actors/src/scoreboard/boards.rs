@@ -1,8 +1,9 @@
 //! The scoreboards of all contests. Updates and subscriptions take the same lock.
 //!
-//! **Invariant**: a reader gets a board that reflects the current time and every acknowledged edit
-//! of its contest.
+//! **Invariant**: a reader gets a board that reflects the current time, and every edit and event
+//! that the store had when the read began. Otherwise it gets none.
 
+mod catching_up;
 mod past;
 
 use std::collections::{HashMap, HashSet};
@@ -46,8 +47,6 @@ struct State {
     contest_of: HashMap<SubmissionId, ContestId>,
     /// The sequence number of the last applied event.
     seq: u64,
-    /// The sequence number of the last applied amendment, which may be ahead of its batch.
-    amended: u64,
     /// The store's journal count up to which penalties have been applied.
     decided: u64,
 }
@@ -81,7 +80,7 @@ impl Boards {
         })
     }
 
-    /// The board of a contest now; `None` when there is no such contest.
+    /// The board of a contest now; `None` if there is no such contest, or the boards are behind.
     #[must_use]
     pub fn snapshot(&self, contest: &ContestId, view: View) -> Option<BoardSnapshot> {
         self.with(contest, |board, at| BoardSnapshot {
@@ -91,7 +90,7 @@ impl Boards {
     }
 
     /// Reads the scoreboard of a contest. All boards are locked meanwhile. Returns `None` if there
-    /// is no such contest, or if a failed read has left its board incomplete.
+    /// is no such contest, or if its board is behind or incomplete.
     pub fn inspect<T>(
         &self,
         contest: &ContestId,
@@ -102,14 +101,6 @@ impl Boards {
         })?
     }
 
-    /// Builds a board from the store again, and sends its subscribers a snapshot.
-    pub fn reload(&self, contest: &ContestId) {
-        let mut state = self.current();
-        if let Some(contest) = state.contests.get(contest).cloned() {
-            self.load(&mut state, &contest);
-        }
-    }
-
     /// Returns the sequence number up to which the boards have followed the log.
     #[must_use]
     pub fn reached(&self) -> u64 {
@@ -117,7 +108,7 @@ impl Boards {
     }
 
     /// Returns the rows of the jury's board as they are, and as they would be with `amendments`.
-    /// Blocks.
+    /// Returns `None` when [`Boards::inspect`] does. Blocks.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -125,9 +116,9 @@ impl Boards {
         &self,
         contest: &ContestId,
         amendments: &[Amendment],
-    ) -> Result<[Vec<Row>; 2], StoreError> {
+    ) -> Result<Option<[Vec<Row>; 2]>, StoreError> {
         let Some(history) = self.inspect(contest, |it| it.history().clone()) else {
-            return Ok(Default::default());
+            return Ok(None);
         };
         let (mut board, mut outcomes) = (Scoreboard::of(history), Outcomes::new(&self.problems));
         let before = board.rows(View::Jury);
@@ -137,7 +128,7 @@ impl Boards {
                 board.apply(change);
             }
         }
-        Ok([before, board.rows(View::Jury)])
+        Ok(Some([before, board.rows(View::Jury)]))
     }
 
     pub(crate) fn registry(&self) -> &Registry {
@@ -163,19 +154,23 @@ impl Boards {
         drop(self.current());
     }
 
-    /// Applies events of the log in order.
+    /// Applies events of the log in order, except those that the boards have already.
     pub(super) fn apply(&self, events: &[Arc<Sequenced>], through: u64) {
         let (now, mut state) = (self.clock.now(), self.current());
         let mut outcomes = Outcomes::new(&self.problems);
         for event in events {
-            state.seq = state.seq.max(event.seq);
-            let seq = state.seq;
-            if matches!(event.event, Event::Amended(_)) && event.seq > state.amended {
+            let seq = event.seq;
+            if seq <= state.seq {
+                continue;
+            }
+            if matches!(event.event, Event::Amended(_)) {
                 self.amend(&mut state, event, &mut outcomes);
             } else if let Some((board, change)) = state.change(&event.event, &mut outcomes) {
                 board.missing.extend(outcomes.missing.drain(..));
                 board.apply(&change, Instant { now, seq });
             }
+            // This comes last, so that an event at which a reader panics is not skipped.
+            state.seq = state.seq.max(seq);
         }
         state.seq = state.seq.max(through);
     }
@@ -186,15 +181,14 @@ impl Boards {
         let (mut next, mut changed) = (vec![Arc::clone(first)], HashSet::new());
         while !next.is_empty() {
             for event in &next {
-                state.amended = event.seq;
                 changed.extend(self.amend_one(state, event, outcomes));
+                state.seq = event.seq;
             }
-            let later = self.store.log().read(state.amended, super::CHUNK);
+            let later = self.store.log().read(state.seq, super::CHUNK);
             next = (later.unwrap_or_default().into_iter())
                 .take_while(|it| matches!(it.event, Event::Amended(_)))
                 .collect();
         }
-        state.seq = state.seq.max(state.amended);
         let at = self.instant(state);
         for contest in changed {
             if let Some(board) = state.boards.get_mut(&contest) {
@@ -289,7 +283,7 @@ impl Boards {
         }
     }
 
-    /// Sends the current table, and later ones. Returns false if there is no such contest.
+    /// Sends the current table, and later ones. Returns false if there is no such table.
     pub(crate) fn subscribe(
         &self,
         contest: &ContestId,
@@ -313,6 +307,9 @@ impl Boards {
         contest: &ContestId,
         work: impl FnOnce(&mut Board, Instant) -> T,
     ) -> Option<T> {
+        if !self.catch_up() {
+            return None;
+        }
         self.prepare(contest);
         let mut state = self.current();
         if !state.boards.contains_key(contest) {

@@ -83,7 +83,7 @@ fn id() -> ContestId {
 impl House {
     async fn append(&self, events: Vec<Event>) {
         let seq = self.store.log().append(events).await.expect("it appends");
-        while self.snapshot(View::Jury).seq < seq {
+        while self.boards.reached() < seq {
             self.addr.send(Ping).await.ok();
         }
     }
@@ -119,6 +119,31 @@ fn drain(inbox: &mut Inbox) -> Vec<String> {
 
 fn row(team: &str, solved: u32, time: u64) -> (String, u32, u64) {
     (team.to_owned(), solved, time)
+}
+
+#[actix::test]
+async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
+    let house = house(vec![]).await;
+    let registry = Registry::open(&house.store, files()).expect("it reads");
+    let dir = tempfile::tempdir().expect("a directory");
+    let problems = ProblemLibrary::load(Vec::new(), dir.path());
+    let without_actor = Boards::new(
+        Arc::clone(&house.clock) as _,
+        registry,
+        &house.store,
+        problems,
+    );
+    without_actor.reload_all();
+    let mut events = Vec::from_iter((1..=300).map(|n| by_team(n, "1", n as i64 / 2)));
+    events.push(judged(1, Verdict::Ac));
+    house.append(events).await;
+    assert!(!without_actor.is_ready(&id()));
+    let board = without_actor
+        .snapshot(&id(), View::Jury)
+        .expect("there is a board");
+    let best = board.table.ranked().next().expect("there is a row");
+    assert_eq!((board.seq, best.row.num_solved), (301, 1));
+    assert!(without_actor.is_ready(&id()));
 }
 
 #[actix::test]

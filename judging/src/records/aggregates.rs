@@ -18,7 +18,7 @@ impl Aggregate {
         Self(format!("{kind}/{id}"))
     }
 
-    /// A contest with its teams.
+    /// The settings, times and problems of a contest.
     #[must_use]
     pub fn contest(id: impl Display) -> Self {
         Self::new("contest", id)

@@ -78,6 +78,22 @@ impl Service {
         contest.ok_or(Refusal::NoContest)
     }
 
+    /// Returns the reason why the scoreboard of a contest could not be read.
+    pub(crate) fn no_board(&self, id: &ContestId) -> Refusal {
+        let is_behind = self.contests.boards.reached() < self.contests.log.last_seq();
+        match self.find_contest(id) {
+            None => Refusal::NoContest,
+            Some(_) if is_behind => Refusal::Behind,
+            Some(_) => Refusal::StoreAway,
+        }
+    }
+
+    /// Whether any team has submitted to a contest.
+    pub(super) fn has_submissions(&self, id: &ContestId) -> Result<bool, Refusal> {
+        let found = self.contests.boards.inspect(id, |it| it.has_submissions());
+        found.ok_or_else(|| self.no_board(id))
+    }
+
     /// Reads the records below a prefix, and returns them with the rest of their keys.
     pub(crate) async fn records_below<T: DeserializeOwned + Send + 'static>(
         &self,

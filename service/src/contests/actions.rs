@@ -4,8 +4,10 @@ use contests::Action;
 use judging::ids::ContestId;
 
 use super::Precondition;
+use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::views::ContestView;
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -21,28 +23,30 @@ impl Service {
         expected: &Precondition,
         action: Action,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.lock_contest(caller, id, expected).await?;
-        // Results are often finalised before they are revealed.
-        if !matches!(action, Action::Thaw | Action::Reopen) {
-            check_provisional(&edit.old)?;
-        }
-        edit.new.schedule.act(action, times::now())?;
-        if action == Action::Finalise {
-            self.check_settled(id).await?;
-        }
-        self.finish_edit(caller, edit, action.name()).await
+        retrying(|| async {
+            let mut edit = self.begin_any_edit(caller, id, expected, &[]).await?;
+            // Results are often finalised before they are revealed.
+            if !matches!(action, Action::Thaw | Action::Reopen) {
+                check_provisional(&edit.old)?;
+            }
+            edit.new.schedule.act(action, times::now())?;
+            if action == Action::Finalise {
+                for part in [Part::Questions, Part::Decisions] {
+                    edit.tx.rely_on(part.of(id))?;
+                }
+                self.check_settled(id).await?;
+            }
+            self.finish_edit(caller, edit, action.name()).await
+        })
+        .await
     }
 
     /// Fails while a submission is unjudged or a judge error, a question is unanswered, or a
     /// rejudging is open.
     async fn check_settled(&self, id: &ContestId) -> Result<(), Refusal> {
         let (boards, contest) = (std::sync::Arc::clone(&self.contests.boards), id.clone());
-        let unsettled = self.blocking(move |_| {
-            // The board follows the log with a short delay.
-            boards.reload(&contest);
-            Ok(boards.inspect(&contest, |it| it.unsettled()))
-        });
-        let unsettled = unsettled.await?.ok_or(Refusal::NoContest)?;
+        let unsettled = self.blocking(move |_| Ok(boards.inspect(&contest, |it| it.unsettled())));
+        let unsettled = unsettled.await?.ok_or_else(|| self.no_board(id))?;
         let mut reasons = Vec::new();
         if !unsettled.is_empty() {
             let named = Vec::from_iter(unsettled.iter().take(NAMED).map(ToString::to_string));

@@ -10,7 +10,10 @@ use judging::ids::{ContestId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::aggregates::Part;
 use super::records::DELIVERED_BALLOONS;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -71,29 +74,46 @@ impl Service {
         (id, team, problem): (&ContestId, &TeamId, &str),
         is_delivered: bool,
     ) -> Result<(), Refusal> {
-        self.staffed(caller, id, Scope::Judge)?;
-        let mut all = self.earned_balloons(id)?.into_iter();
-        let found = all.find(|it| it.team == team.0 && it.problem == problem);
-        found.ok_or(Refusal::NoSuch("balloon"))?;
-        let (key, detail) = (
-            DELIVERED_BALLOONS.key([id, &team, &problem]),
-            format!("{problem} for {team}"),
-        );
-        if !is_delivered {
-            self.audit(caller, id, "balloon.undo", &detail).await?;
-            return Ok(self.contests.records.delete(&key).await?);
-        }
-        let delivery = Delivery {
-            at: times::now(),
-            by: caller.user.to_string(),
-        };
-        self.audit(caller, id, "balloon.deliver", &detail).await?;
-        Ok(self.contests.records.set(&key, &delivery).await?)
+        retrying(|| async {
+            let (mut tx, _) = self.begin_as_staff(caller, id, &[Part::Balloons]).await?;
+            let mut all = self.earned_balloons(id)?.into_iter();
+            let found = all.find(|it| it.team == team.0 && it.problem == problem);
+            found.ok_or(Refusal::NoSuch("balloon"))?;
+            let (key, detail) = (
+                DELIVERED_BALLOONS.key([id, &team, &problem]),
+                format!("{problem} for {team}"),
+            );
+            if !is_delivered {
+                audit::add(
+                    &mut tx,
+                    caller,
+                    Subject::Contest(id),
+                    "balloon.undo",
+                    &detail,
+                );
+                tx.delete(&key);
+                return Ok(tx.commit().await?);
+            }
+            let delivery = Delivery {
+                at: times::now(),
+                by: caller.user.to_string(),
+            };
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Contest(id),
+                "balloon.deliver",
+                &detail,
+            );
+            tx.set(&key, &delivery);
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     fn earned_balloons(&self, id: &ContestId) -> Result<Vec<Balloon>, Refusal> {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
-        let table = snapshot.ok_or(Refusal::NoContest)?.table;
+        let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
         let mut balloons = Vec::new();
         for row in table.ranked().map(|line| &line.row) {
             let team = table.contest.teams.get(&row.team_id);

@@ -12,11 +12,14 @@ use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::RecordType;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
+use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::records::{ANSWERS, MESSAGES};
-use crate::operations::audit::ordered_id;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject, ordered_id};
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -145,40 +148,19 @@ impl Service {
         body: QuestionBody,
     ) -> Result<ClarificationView, Refusal> {
         caller.needs(Scope::Submit)?;
-        let contest = self.visible_contest(caller, id)?;
-        let team = body.team.map(TeamId).or_else(|| caller.team_in(&contest));
-        let team = team.ok_or_else(|| caller.may_not("ask without a team of this contest"))?;
-        caller.may_enter(&contest, &team)?;
-        if !contest.would_register(&team) {
-            known_team(&contest, &team)?;
-        }
-        check_provisional(&contest)?;
-        let category = check_text(
-            "category",
-            &body.category.unwrap_or_default(),
-            MAX_CATEGORY_CHARS,
-        )?;
-        let question = Message {
-            is_question: true,
-            problem: problem(caller, &contest, body.problem)?,
-            category: Some(category).filter(|it| !it.is_empty()),
-            team: Some(team),
-            ..message(caller, &body.text)?
+        let checked = || {
+            let contest = self.visible_contest(caller, id)?;
+            new_question(caller, &contest, &body).map(|question| (contest, question))
         };
-        let _turn = self.contests.turns.asking.lock().await;
-        let all = self.all_clarifications(id).await?;
-        let asked = || all.iter().filter(|it| it.first.is_question);
-        let own = || asked().filter(|it| it.first.team == question.team);
-        if own().filter(|it| it.answer.is_none()).count() >= MAX_WAITING {
-            let sentence = format!("{MAX_WAITING} of your questions wait for an answer already");
-            return Err(Refusal::Conflict(sentence));
-        }
-        if own().count() >= MAX_QUESTIONS || asked().count() >= MAX_ALL_QUESTIONS {
-            return Err(Refusal::Conflict(format!(
-                "a team can ask at most {MAX_QUESTIONS} questions, and all teams {MAX_ALL_QUESTIONS}"
-            )));
-        }
-        self.add_clarification(caller, &contest, question).await
+        // A request that is refused anyway must not make others wait.
+        checked()?;
+        retrying(|| async {
+            let tx = self.begin_in(id, &[Part::Questions]).await?;
+            let (contest, question) = checked()?;
+            check_question_limits(&self.all_clarifications(id).await?, &question)?;
+            commit_new(tx, caller, &contest, question).await
+        })
+        .await
     }
 
     /// Sends a message to everybody, or to one team.
@@ -188,28 +170,32 @@ impl Service {
         id: &ContestId,
         body: AnnouncementBody,
     ) -> Result<ClarificationView, Refusal> {
-        let contest = self.staffed(caller, id, Scope::Judge)?;
-        let team = body.team.filter(|it| !it.is_empty()).map(TeamId);
-        team.iter()
-            .try_for_each(|team| known_team(&contest, team))?;
-        let announcement = Message {
-            is_public: team.is_none(),
-            problem: problem(caller, &contest, body.problem)?,
-            team,
-            ..message(caller, &body.text)?
-        };
-        let all = self.all_clarifications(id).await?;
-        if all.iter().filter(|it| !it.first.is_question).count() >= MAX_ANNOUNCEMENTS {
-            let sentence = format!("a contest can have at most {MAX_ANNOUNCEMENTS} announcements");
-            return Err(Refusal::Conflict(sentence));
-        }
-        let to = announcement
-            .team
-            .as_ref()
-            .map_or("everybody", TeamId::as_str);
-        let detail = format!("to {to}: {}", announcement.text);
-        self.audit(caller, id, "announce", &detail).await?;
-        self.add_clarification(caller, &contest, announcement).await
+        retrying(|| async {
+            let (mut tx, contest) = self.begin_as_staff(caller, id, &[Part::Answers]).await?;
+            let team = body.team.clone().filter(|it| !it.is_empty()).map(TeamId);
+            team.iter()
+                .try_for_each(|team| known_team(&contest, team))?;
+            let announcement = Message {
+                is_public: team.is_none(),
+                problem: problem(caller, &contest, body.problem.clone())?,
+                team,
+                ..message(caller, &body.text)?
+            };
+            let all = self.all_clarifications(id).await?;
+            if all.iter().filter(|it| !it.first.is_question).count() >= MAX_ANNOUNCEMENTS {
+                let sentence =
+                    format!("a contest can have at most {MAX_ANNOUNCEMENTS} announcements");
+                return Err(Refusal::Conflict(sentence));
+            }
+            let to = announcement
+                .team
+                .as_ref()
+                .map_or("everybody", TeamId::as_str);
+            let detail = format!("to {to}: {}", announcement.text);
+            audit::add(&mut tx, caller, Subject::Contest(id), "announce", &detail);
+            commit_new(tx, caller, &contest, announcement).await
+        })
+        .await
     }
 
     /// Answers a question, or replaces its answer.
@@ -219,24 +205,28 @@ impl Service {
         (id, question): (&ContestId, &str),
         body: AnswerBody,
     ) -> Result<ClarificationView, Refusal> {
-        let contest = self.staffed(caller, id, Scope::Judge)?;
-        let found = self
-            .clarification(id, question)?
-            .filter(|it| it.first.is_question);
-        let mut found = found.ok_or(Refusal::NoSuch("question"))?;
-        let answer = Message {
-            is_public: body.public,
-            ..message(caller, &body.text)?
-        };
-        let to = if body.public { "everybody" } else { "the team" };
-        let detail = format!("{question} to {to}: {}", answer.text);
-        self.audit(caller, id, "answer", &detail).await?;
-        let key = ANSWERS.key([id, &question]);
-        self.contests.records.set(&key, &answer).await?;
-        found.answer = Some(answer);
-        found
-            .view(caller, &contest)
-            .ok_or(Refusal::NoSuch("question"))
+        retrying(|| async {
+            let (mut tx, contest) = self.begin_as_staff(caller, id, &[Part::Answers]).await?;
+            let found = self
+                .clarification(id, question)?
+                .filter(|it| it.first.is_question);
+            let mut found = found.ok_or(Refusal::NoSuch("question"))?;
+            let answer = Message {
+                is_public: body.public,
+                ..message(caller, &body.text)?
+            };
+            let to = if body.public { "everybody" } else { "the team" };
+            let detail = format!("{question} to {to}: {}", answer.text);
+            audit::add(&mut tx, caller, Subject::Contest(id), "answer", &detail);
+            let key = ANSWERS.key([id, &question]);
+            tx.set(&key, &answer);
+            tx.commit().await?;
+            found.answer = Some(answer);
+            found
+                .view(caller, &contest)
+                .ok_or(Refusal::NoSuch("question"))
+        })
+        .await
     }
 
     /// Deletes a question or an announcement.
@@ -246,15 +236,25 @@ impl Service {
         id: &ContestId,
         which: &str,
     ) -> Result<(), Refusal> {
-        self.staffed(caller, id, Scope::Judge)?;
-        let found = self
-            .clarification(id, which)?
-            .ok_or(Refusal::NoSuch("clarification"))?;
-        let detail = format!("{which}: {}", found.first.text);
-        self.audit(caller, id, "clarification.delete", &detail)
-            .await?;
-        let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).deletion());
-        Ok(self.contests.records.write_all(keys.into()).await?)
+        retrying(|| async {
+            let parts = [Part::Questions, Part::Answers];
+            let (mut tx, _) = self.begin_as_staff(caller, id, &parts).await?;
+            let found = self
+                .clarification(id, which)?
+                .ok_or(Refusal::NoSuch("clarification"))?;
+            let detail = format!("{which}: {}", found.first.text);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Contest(id),
+                "clarification.delete",
+                &detail,
+            );
+            let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).deletion());
+            tx.write_all(keys);
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Returns a clarification for a subscriber. It is `None` if there is none, and `Some(None)` if
@@ -274,24 +274,6 @@ impl Service {
         Ok(all
             .filter(|it| it.first.is_question && it.answer.is_none())
             .count())
-    }
-
-    async fn add_clarification(
-        &self,
-        caller: &Caller,
-        contest: &Contest,
-        first: Message,
-    ) -> Result<ClarificationView, Refusal> {
-        let id = ordered_id();
-        let key = MESSAGES.key([&contest.id, &id]);
-        self.contests.records.set(&key, &first).await?;
-        let new = Clarification {
-            id,
-            first,
-            answer: None,
-        };
-        new.view(caller, contest)
-            .ok_or(Refusal::NoSuch("clarification"))
     }
 
     fn clarification(
@@ -354,6 +336,70 @@ impl Clarification {
             answer: answer.map(|it| it.text),
         })
     }
+}
+
+/// Commits a question or an announcement.
+async fn commit_new(
+    mut tx: Transaction,
+    caller: &Caller,
+    contest: &Contest,
+    first: Message,
+) -> Result<ClarificationView, Refusal> {
+    let id = ordered_id();
+    tx.set(&MESSAGES.key([&contest.id, &id]), &first);
+    tx.commit().await?;
+    let new = Clarification {
+        id,
+        first,
+        answer: None,
+    };
+    new.view(caller, contest)
+        .ok_or(Refusal::NoSuch("clarification"))
+}
+
+fn new_question(
+    caller: &Caller,
+    contest: &Contest,
+    body: &QuestionBody,
+) -> Result<Message, Refusal> {
+    let team = body
+        .team
+        .clone()
+        .map(TeamId)
+        .or_else(|| caller.team_in(contest));
+    let team = team.ok_or_else(|| caller.may_not("ask without a team of this contest"))?;
+    caller.may_enter(contest, &team)?;
+    if !contest.would_register(&team) {
+        known_team(contest, &team)?;
+    }
+    check_provisional(contest)?;
+    let category = check_text(
+        "category",
+        body.category.as_deref().unwrap_or_default(),
+        MAX_CATEGORY_CHARS,
+    )?;
+    Ok(Message {
+        is_question: true,
+        problem: problem(caller, contest, body.problem.clone())?,
+        category: Some(category).filter(|it| !it.is_empty()),
+        team: Some(team),
+        ..message(caller, &body.text)?
+    })
+}
+
+fn check_question_limits(all: &[Clarification], question: &Message) -> Result<(), Refusal> {
+    let asked = || all.iter().filter(|it| it.first.is_question);
+    let own = || asked().filter(|it| it.first.team == question.team);
+    if own().filter(|it| it.answer.is_none()).count() >= MAX_WAITING {
+        let sentence = format!("{MAX_WAITING} of your questions wait for an answer already");
+        return Err(Refusal::Conflict(sentence));
+    }
+    if own().count() >= MAX_QUESTIONS || asked().count() >= MAX_ALL_QUESTIONS {
+        return Err(Refusal::Conflict(format!(
+            "a team can ask at most {MAX_QUESTIONS} questions, and all teams {MAX_ALL_QUESTIONS}"
+        )));
+    }
+    Ok(())
 }
 
 fn message(caller: &Caller, text: &str) -> Result<Message, Refusal> {

@@ -9,14 +9,17 @@ use contests::decisions::{PAUSES, PENALTIES};
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
 use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
 use judging::ids::ContestId;
-use judging::records::Write;
+use judging::records::{Aggregate, Write};
 use judging::tenants::OPERATOR;
-use store::records::{RecordError, Records};
+use store::records::{RecordError, Records, Transaction};
 
+use super::aggregates::Part;
 use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES};
 use super::views::ContestView;
 use super::{Precondition, changes};
 use crate::access::random;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Service};
 
@@ -34,11 +37,16 @@ impl Service {
         body: ContestBody,
     ) -> Result<ContestView, Refusal> {
         self.may_organise(caller)?;
-        if body.end_time.is_none() && body.duration.is_none() {
-            return Err(Refusal::invalid("endTime or duration is missing"));
-        }
-        let blank = blank(caller.tenant.owner());
-        self.create_from(caller, blank, body, "create").await
+        check_length(&body)?;
+        retrying(|| async {
+            let (mut tx, tenant) = self
+                .begin_creation(caller, caller.tenant.owner(), &body)
+                .await?;
+            let contest = self.write_new(&mut tx, caller, blank(&tenant), body.clone())?;
+            tx.commit().await?;
+            Ok(self.contest_view(caller, &contest))
+        })
+        .await
     }
 
     /// Creates a contest with the settings, length and problems of another one, and optionally its
@@ -47,24 +55,23 @@ impl Service {
         &self,
         caller: &Caller,
         (id, with_teams): (&ContestId, bool),
-        mut body: ContestBody,
+        body: ContestBody,
     ) -> Result<ContestView, Refusal> {
-        let mut copy = Contest::clone(&*self.organised(caller, id)?);
-        let schedule = std::mem::take(&mut copy.schedule);
-        let length = schedule.elapsed(schedule.end);
-        let text = judging::times::format_reltime;
-        if body.end_time.is_none() {
-            body.duration.get_or_insert_with(|| text(length));
-        }
-        if let Some(freeze) = schedule.freeze.filter(|_| body.freeze_time.is_none()) {
-            let frozen = length.saturating_sub(schedule.elapsed(freeze));
-            body.freeze_duration.get_or_insert_with(|| text(frozen));
-        }
-        if !with_teams {
-            copy.teams = Teams::default();
-        }
-        copy.file = None;
-        self.create_from(caller, copy, body, "clone").await
+        retrying(|| async {
+            let owner = self.organised(caller, id)?.tenant.clone();
+            let (mut tx, tenant) = self.begin_creation(caller, &owner, &body).await?;
+            tx.rely_on(Aggregate::contest(id))?;
+            let mut copy = Contest::clone(&*self.organised(caller, id)?);
+            let body = with_lengths_of(&std::mem::take(&mut copy.schedule), body.clone());
+            if !with_teams {
+                copy.teams = Teams::default();
+            }
+            (copy.tenant, copy.file) = (tenant, None);
+            let contest = self.write_new(&mut tx, caller, copy, body)?;
+            tx.commit().await?;
+            Ok(self.contest_view(caller, &contest))
+        })
+        .await
     }
 
     /// Deletes a contest that is not running. Its submissions and its audit log are kept.
@@ -74,19 +81,23 @@ impl Service {
         id: &ContestId,
         expected: &Precondition,
     ) -> Result<(), Refusal> {
-        let edit = self.begin_edit(caller, id, expected).await?;
-        if edit.old.is_open(times::now()) {
-            let sentence = "the contest is running; end it first".to_owned();
-            return Err(Refusal::Conflict(sentence));
-        }
-        self.audit(caller, id, "delete", &edit.old.settings.name)
-            .await?;
-        self.contests.records.delete(&OWNERS.key([id])).await?;
-        let (records, id) = (self.contests.records.clone(), id.clone());
-        let deletions = self
-            .blocking(move |_| Ok(deletions(&records, &id)))
-            .await??;
-        Ok(self.contests.records.write_all(deletions).await?)
+        retrying(|| async {
+            let mut edit = self.begin_edit(caller, id, expected, &Part::ALL).await?;
+            if edit.old.is_open(times::now()) {
+                let sentence = "the contest is running; end it first".to_owned();
+                return Err(Refusal::Conflict(sentence));
+            }
+            let name = &edit.old.settings.name;
+            audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
+            edit.tx.delete(&OWNERS.key([id]));
+            let (records, id) = (self.contests.records.clone(), id.clone());
+            let deletions = self
+                .blocking(move |_| Ok(deletions(&records, &id)))
+                .await??;
+            edit.tx.write_all(deletions);
+            Ok(edit.tx.commit().await?)
+        })
+        .await
     }
 
     /// Returns the contest of a tenant that was created with this requested id.
@@ -97,30 +108,56 @@ impl Service {
             .cloned()
     }
 
-    async fn create_from(
+    /// Begins to add a contest to the tenant that `body` names, or else to `usual`. Also returns
+    /// that tenant.
+    pub(super) async fn begin_creation(
         &self,
         caller: &Caller,
-        mut contest: Contest,
-        body: ContestBody,
-        action: &str,
-    ) -> Result<ContestView, Refusal> {
+        usual: &str,
+        body: &ContestBody,
+    ) -> Result<(Transaction, String), Refusal> {
         for (field, value) in [("name", &body.name), ("startTime", &body.start_time)] {
             value
                 .as_ref()
                 .ok_or_else(|| Refusal::invalid(format!("{field} is missing")))?;
         }
-        if let Some(tenant) = body.tenant.as_ref().filter(|it| **it != contest.tenant) {
-            if !caller.is_of(tenant) || tenant != OPERATOR && !self.access().has_tenant(tenant)? {
-                return Err(Refusal::NoSuch("tenant"));
-            }
-            contest.tenant.clone_from(tenant);
+        let tenant = body.tenant.as_deref().unwrap_or(usual);
+        if tenant != usual && !(caller.is_of(tenant) && self.is_tenant(tenant)?) {
+            return Err(Refusal::NoSuch("tenant"));
         }
+        let tx = self
+            .contests
+            .records
+            .begin([Aggregate::contests_of(tenant)])
+            .await?;
+        Ok((tx, tenant.to_owned()))
+    }
+
+    pub(super) fn is_tenant(&self, name: &str) -> Result<bool, Refusal> {
+        Ok(name == OPERATOR || self.access().has_tenant(name)?)
+    }
+
+    /// Applies `body` to a blank contest or a copy, and adds the result to a transaction from
+    /// [`Service::begin_creation`].
+    pub(super) fn write_new(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        mut contest: Contest,
+        body: ContestBody,
+    ) -> Result<Contest, Refusal> {
         let requested = body.id.clone();
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
         body.apply(&mut contest, times::now())?;
+        self.claim_problems(tx, caller, None, &contest)?;
         self.check_references(caller, None, &mut contest)?;
-        let _turn = self.contests.turns.editing.lock().await;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
+        tx.claim(Aggregate::contest(&contest.id))?;
+        tx.claim(Part::Teams.of(&contest.id))?;
+        // A contest of another tenant may have got the id before it was claimed.
+        if self.find_contest(&contest.id).is_some() {
+            return Err(Refusal::Contended);
+        }
         contest.external_id = requested.filter(|it| *it != contest.id.0);
         let detail = format!(
             "{} from {} to {}; problems: [{}]; teams: {}",
@@ -130,20 +167,18 @@ impl Service {
             changes::problems(&contest),
             contest.teams.len()
         );
-        self.audit(caller, &contest.id, action, &detail).await?;
+        let action = original.as_ref().map_or("create", |_| "clone");
+        audit::add(tx, caller, Subject::Contest(&contest.id), action, &detail);
         if let Some(original) = original {
-            self.copy_logos(&original, &contest).await?;
+            self.copy_logos(tx, &original, &contest)?;
         }
-        let [parts, head] = writes(None, &contest);
-        // An interrupted creation or deletion may have left records under an id that is reused.
-        let left = self
-            .contests
-            .records
-            .deletions(&CONTEST_PARTS.below([&contest.id]))?;
-        self.contests.records.write_all(left).await?;
-        self.write_contest([parts, head]).await?;
-        let stored = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
-        Ok(self.contest_view(caller, &stored))
+        // The id may have the state of a file, or the rest of a deletion by an older version.
+        let left = CONTEST_PARTS.below([&contest.id]);
+        tx.write_all(self.contests.records.deletions(&left)?);
+        for step in writes(None, &contest) {
+            tx.write_all(step);
+        }
+        Ok(contest)
     }
 
     pub(super) fn new_id(
@@ -185,6 +220,28 @@ impl Service {
         }
         Ok(id)
     }
+}
+
+/// Fails unless the body of a new contest says when it ends.
+pub(super) fn check_length(body: &ContestBody) -> Result<(), Refusal> {
+    match body.end_time.is_some() || body.duration.is_some() {
+        true => Ok(()),
+        false => Err(Refusal::invalid("endTime or duration is missing")),
+    }
+}
+
+/// Gives the body of a clone the duration and the freeze of its original, unless it has its own.
+fn with_lengths_of(schedule: &Schedule, mut body: ContestBody) -> ContestBody {
+    let length = schedule.elapsed(schedule.end);
+    let text = judging::times::format_reltime;
+    if body.end_time.is_none() {
+        body.duration.get_or_insert_with(|| text(length));
+    }
+    if let Some(freeze) = schedule.freeze.filter(|_| body.freeze_time.is_none()) {
+        let frozen = length.saturating_sub(schedule.elapsed(freeze));
+        body.freeze_duration.get_or_insert_with(|| text(frozen));
+    }
+    body
 }
 
 /// Returns a contest that has only its owner.

@@ -1,50 +1,61 @@
 //! Changes contests and their teams.
 //!
-//! Edits at one gateway take turns, so `If-Match` is exact there. Between gateways, the later of
-//! two simultaneous edits of one record wins, and the audit log has both.
+//! An edit is one commit. If another edit comes first, it starts again from the new contest, so
+//! `If-Match` is exact and no edit is lost.
 
 use std::sync::Arc;
 
-use contests::records::{Write, writes};
+use contests::records::writes;
 use contests::{Contest, ContestBody, Phase, TeamBody};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, TeamId};
+use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
-use tokio::sync::{Mutex, MutexGuard, Semaphore};
+use store::records::Transaction;
 
+use super::aggregates::Part;
 use super::views::ContestView;
-use super::{changes, version};
+use super::{changes, logos, version};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
-
-/// Makes the work on contests at this gateway take turns.
-pub(crate) struct Turns {
-    pub(super) editing: Mutex<()>,
-    /// Keeps the counts of clarifications exact.
-    pub(super) asking: Mutex<()>,
-    /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
-    pub(crate) past_scoreboards: Arc<Semaphore>,
-}
 
 /// The entity tags of `If-Match`, without quotes. `None` matches every version.
 #[derive(Clone, Debug, Default)]
 pub struct Precondition(pub Option<Vec<String>>);
 
-/// A contest that only the holder can change at this gateway.
-pub(crate) struct Editing<'a> {
-    pub(crate) old: Arc<Contest>,
+/// One attempt to change a contest.
+pub(super) struct Editing {
+    pub(super) old: Arc<Contest>,
     /// The copy to change.
-    pub(crate) new: Contest,
-    _turn: MutexGuard<'a, ()>,
+    pub(super) new: Contest,
+    pub(super) tx: Transaction,
 }
 
-impl Default for Turns {
-    fn default() -> Self {
-        Self {
-            editing: Mutex::default(),
-            asking: Mutex::default(),
-            past_scoreboards: Arc::new(Semaphore::new(1)),
+impl Editing {
+    pub(super) fn new(old: Arc<Contest>, tx: Transaction) -> Self {
+        let new = Contest::clone(&old);
+        Self { old, new, tx }
+    }
+
+    /// Adds what has changed to the transaction, with its audit entry.
+    pub(super) fn write(&mut self, caller: &Caller, action: &str) {
+        let steps = writes(Some(&self.old), &self.new);
+        if steps.iter().any(|step| !step.is_empty()) {
+            let detail = changes::describe(&self.old, &self.new);
+            audit::add(
+                &mut self.tx,
+                caller,
+                Subject::Contest(&self.old.id),
+                action,
+                &detail,
+            );
+            for step in steps {
+                self.tx.write_all(step);
+            }
+            logos::delete_unused(self);
         }
     }
 }
@@ -58,25 +69,32 @@ impl Service {
         expected: &Precondition,
         body: ContestBody,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.begin_edit(caller, id, expected).await?;
-        let (old, now) = (Arc::clone(&edit.old), times::now());
-        let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
-        if body.id.as_ref().is_some_and(is_other_id)
-            || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
-        {
-            let sentence = "the id and the tenant of a contest cannot be changed";
-            return Err(Refusal::invalid(sentence));
-        }
-        body.apply(&mut edit.new, now)?;
-        if edit.new.schedule.start != old.schedule.start
-            && old.phase(now) != Phase::Before
-            && self.contests.boards.inspect(id, |it| it.has_submissions()) != Some(false)
-        {
-            let sentence = "the start cannot be moved, because teams have submitted";
-            return Err(Refusal::Conflict(sentence.to_owned()));
-        }
-        self.check_references(caller, Some(&old), &mut edit.new)?;
-        self.finish_edit(caller, edit, "edit").await
+        let parts = body.teams.as_ref().map(|_| Part::Teams);
+        retrying(|| async {
+            let mut edit = self
+                .begin_edit(caller, id, expected, parts.as_slice())
+                .await?;
+            let (old, now) = (Arc::clone(&edit.old), times::now());
+            let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
+            if body.id.as_ref().is_some_and(is_other_id)
+                || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
+            {
+                let sentence = "the id and the tenant of a contest cannot be changed";
+                return Err(Refusal::invalid(sentence));
+            }
+            body.clone().apply(&mut edit.new, now)?;
+            if edit.new.schedule.start != old.schedule.start
+                && old.phase(now) != Phase::Before
+                && self.has_submissions(id)?
+            {
+                let sentence = "the start cannot be moved, because teams have submitted";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
+            self.claim_problems(&mut edit.tx, caller, Some(&old), &edit.new)?;
+            self.check_references(caller, Some(&old), &mut edit.new)?;
+            self.finish_edit(caller, edit, "edit").await
+        })
+        .await
     }
 
     /// Adds a team.
@@ -87,13 +105,15 @@ impl Service {
         expected: &Precondition,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.begin_edit(caller, id, expected).await?;
-        let team = body.clone().over(&edit.old.teams, 0, "")?.id;
-        if edit.old.teams.get(&team).is_some() {
-            return Err(Refusal::Conflict(format!("there is a team {team} already")));
-        }
-        TeamBody::apply_all(vec![body], &mut edit.new.teams)?;
-        self.finish_edit(caller, edit, "team.add").await
+        self.change_teams(caller, id, expected, "team.add", |edit| {
+            let team = body.clone().over(&edit.old.teams, 0, "")?.id;
+            if edit.old.teams.get(&team).is_some() {
+                return Err(Refusal::Conflict(format!("there is a team {team} already")));
+            }
+            TeamBody::apply_all(vec![body.clone()], &mut edit.new.teams)?;
+            Ok(())
+        })
+        .await
     }
 
     /// Changes the given fields of a team.
@@ -102,15 +122,18 @@ impl Service {
         caller: &Caller,
         (id, team): (&ContestId, &TeamId),
         expected: &Precondition,
-        mut body: TeamBody,
+        body: TeamBody,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.begin_edit(caller, id, expected).await?;
-        edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
-        if *body.id.get_or_insert_with(|| team.0.clone()) != team.0 {
-            return Err(Refusal::invalid("the id of a team cannot be changed"));
-        }
-        edit.new.teams.put(body.over(&edit.old.teams, 0, "")?);
-        self.finish_edit(caller, edit, "team.edit").await
+        self.change_teams(caller, id, expected, "team.edit", |edit| {
+            edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
+            let mut body = body.clone();
+            if *body.id.get_or_insert_with(|| team.0.clone()) != team.0 {
+                return Err(Refusal::invalid("the id of a team cannot be changed"));
+            }
+            edit.new.teams.put(body.over(&edit.old.teams, 0, "")?);
+            Ok(())
+        })
+        .await
     }
 
     /// Removes a team. Its submissions are kept, and count again if it is added again.
@@ -120,36 +143,64 @@ impl Service {
         (id, team): (&ContestId, &TeamId),
         expected: &Precondition,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.begin_edit(caller, id, expected).await?;
-        if !edit.new.teams.remove(team) {
-            return Err(Refusal::NoSuch("team"));
-        }
-        self.finish_edit(caller, edit, "team.remove").await
+        self.change_teams(caller, id, expected, "team.remove", |edit| {
+            if !edit.new.teams.remove(team) {
+                return Err(Refusal::NoSuch("team"));
+            }
+            Ok(())
+        })
+        .await
     }
 
-    /// Starts to change a contest whose results are not final.
-    pub(crate) async fn begin_edit(
+    /// Commits a change of a contest's teams.
+    pub(super) async fn change_teams(
         &self,
         caller: &Caller,
         id: &ContestId,
         expected: &Precondition,
-    ) -> Result<Editing<'_>, Refusal> {
-        let edit = self.lock_contest(caller, id, expected).await?;
+        action: &str,
+        change: impl Fn(&mut Editing) -> Result<(), Refusal>,
+    ) -> Result<ContestView, Refusal> {
+        retrying(|| async {
+            let mut edit = self
+                .begin_edit(caller, id, expected, &[Part::Teams])
+                .await?;
+            change(&mut edit)?;
+            self.finish_edit(caller, edit, action).await
+        })
+        .await
+    }
+
+    /// Starts to change a contest whose results are not final, and the given parts of it.
+    pub(super) async fn begin_edit(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        expected: &Precondition,
+        parts: &[Part],
+    ) -> Result<Editing, Refusal> {
+        let edit = self.begin_any_edit(caller, id, expected, parts).await?;
         check_provisional(&edit.old)?;
         Ok(edit)
     }
 
     /// Like [`Service::begin_edit`], also for a contest whose results are final.
-    pub(crate) async fn lock_contest(
+    pub(super) async fn begin_any_edit(
         &self,
         caller: &Caller,
         id: &ContestId,
         expected: &Precondition,
-    ) -> Result<Editing<'_>, Refusal> {
-        self.may_organise(caller)?;
+        parts: &[Part],
+    ) -> Result<Editing, Refusal> {
         self.organised(caller, id)?;
-        let turn = self.contests.turns.editing.lock().await;
         self.store_file(id).await?;
+        let mut aggregates = vec![Aggregate::contest(id)];
+        aggregates.extend(parts.iter().map(|it| it.of(id)));
+        let mut tx = self.contests.records.begin(aggregates).await?;
+        if expected.0.is_some() {
+            // The entity tag covers the teams.
+            tx.rely_on(Part::Teams.of(id))?;
+        }
         let old = self.organised(caller, id)?;
         if let Precondition(Some(tags)) = expected {
             let current = version(&self.contest_view(caller, &old)).to_hex();
@@ -158,34 +209,38 @@ impl Service {
                 .find(|it| is_current(it))
                 .ok_or(Refusal::Changed)?;
         }
-        Ok(Editing {
-            new: Contest::clone(&old),
-            old,
-            _turn: turn,
-        })
+        Ok(Editing::new(old, tx))
     }
 
-    /// Audits and stores what has changed, and returns the contest.
-    pub(crate) async fn finish_edit(
+    /// Commits what has changed, and returns the contest.
+    pub(super) async fn finish_edit(
         &self,
         caller: &Caller,
-        edit: Editing<'_>,
+        mut edit: Editing,
         action: &str,
     ) -> Result<ContestView, Refusal> {
-        let (id, steps) = (&edit.old.id, writes(Some(&edit.old), &edit.new));
-        if steps.iter().any(|step| !step.is_empty()) {
-            let detail = changes::describe(&edit.old, &edit.new);
-            self.audit(caller, id, action, &detail).await?;
-            self.write_contest(steps).await?;
-            self.delete_unused_logos(&edit).await?;
-        }
-        let stored = self.find_contest(id).ok_or(Refusal::NoContest)?;
-        Ok(self.contest_view(caller, &stored))
+        edit.write(caller, action);
+        edit.tx.commit().await?;
+        Ok(self.contest_view(caller, &edit.new))
     }
 
-    pub(super) async fn write_contest(&self, steps: [Vec<Write>; 2]) -> Result<(), Refusal> {
-        for step in steps {
-            self.contests.records.write_all(step).await?;
+    /// Makes a transaction conflict with the deletion of each problem that is new in a contest.
+    pub(super) fn claim_problems(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        old: Option<&Contest>,
+        new: &Contest,
+    ) -> Result<(), Refusal> {
+        let listed = new.problems.iter().map(|it| &it.id);
+        for name in listed.filter(|name| !old.is_some_and(|it| it.lists(name))) {
+            let id = self.resolve_for(&new.tenant, name);
+            // Only a contest that restricts a problem prevents its deletion. Tenants that merely
+            // list the same problem must not contend for it.
+            match caller.is_operator() || self.owner_of(&id) == new.tenant {
+                true => tx.claim(Aggregate::problem(&id))?,
+                false => tx.rely_on(Aggregate::problem(&id))?,
+            }
         }
         Ok(())
     }

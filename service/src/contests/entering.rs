@@ -4,10 +4,13 @@ use contests::records::team_write;
 use contests::{Contest, JURY_TEAM, Phase, Team};
 use judging::codes::Code;
 use judging::drafts;
-use judging::ids::ProblemId;
+use judging::ids::{ContestId, ProblemId, TeamId};
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR;
 
+use super::aggregates::Part;
+use super::check_provisional;
+use crate::commands::retrying;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
 use crate::views::times;
@@ -56,18 +59,18 @@ impl Service {
             return Ok(());
         }
         let (all, now) = (self.contests.registry.current(), times::now());
-        let mut running = all
+        let running = all
             .naming(&shared)
             .filter(|it| it.tenant == owner && it.is_open(now) && it.lists(&shared));
-        let is_used =
-            |id| self.contests.boards.inspect(id, |it| it.has_submissions()) != Some(false);
-        match running.find(|it| is_used(&it.id)) {
-            None => Ok(()),
-            Some(contest) => Err(Refusal::Conflict(format!(
-                "the running contest {} uses the operator's problem {name}; choose another id",
-                contest.id
-            ))),
+        for contest in running {
+            if self.has_submissions(&contest.id)? {
+                return Err(Refusal::Conflict(format!(
+                    "the running contest {} uses the operator's problem {name}; choose another id",
+                    contest.id
+                )));
+            }
         }
+        Ok(())
     }
 
     /// Checks a submission to a problem that the caller cannot see. The result may depend on the
@@ -112,14 +115,28 @@ impl Service {
             audit::note(&self.contests.records, caller, subject, "submit", &detail).await;
         } else if contest.would_register(team) {
             if self.contests.registry.unstored().contains(&contest.id) {
-                let _turn = self.contests.turns.editing.lock().await;
                 self.store_file(&contest.id).await?;
             }
-            let team = Team::new(team.clone(), contest.teams.next_position());
-            let write = team_write(&contest.id, &team);
-            self.contests.records.write_all(vec![write]).await?;
+            retrying(|| self.register_team(caller, (&contest.id, team), submission)).await?;
         }
         Ok(())
+    }
+
+    async fn register_team(
+        &self,
+        caller: &Caller,
+        (id, team): (&ContestId, &TeamId),
+        submission: &Submission,
+    ) -> Result<(), Refusal> {
+        let mut tx = self.begin_in(id, &[Part::Teams]).await?;
+        let contest = self.find_contest(id);
+        self.may_take_part(caller, submission)?;
+        if let Some(contest) = contest.filter(|it| it.would_register(team)) {
+            check_provisional(&contest)?;
+            let team = Team::new(team.clone(), contest.teams.next_position());
+            tx.write_all([team_write(id, &team)]);
+        }
+        Ok(tx.commit().await?)
     }
 
     /// Notes an action on a problem in the log of its owner, and of each contest that it affects.

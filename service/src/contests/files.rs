@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use judging::ids::ContestId;
+use judging::records::Aggregate;
 
-use super::records::FILE_READ_AT;
-use crate::views::times;
+use super::aggregates::Part;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
 /// The wait after a failure, such as a broker that is down or an older gateway in the cluster.
@@ -23,7 +25,6 @@ impl Service {
                 if self.access().catch_up().await.is_err() {
                     break;
                 }
-                let _turn = self.contests.turns.editing.lock().await;
                 if let Err(error) = self.store_file(&id).await {
                     tracing::debug!(contest = %id, %error, "a contest file is not stored yet");
                 }
@@ -37,20 +38,26 @@ impl Service {
         if registry.file_writes(id)?.is_none() {
             return Ok(());
         }
-        // A write returns when this gateway has read everything before it. Another gateway may have
-        // stored the same file meanwhile, followed by edits that must not be undone.
-        let records = &self.contests.records;
-        records.set(&FILE_READ_AT.key([id]), &times::now()).await?;
-        if let Some(steps) = registry.file_writes(id)? {
+        retrying(|| async {
+            let aggregates = [Aggregate::contest(id), Part::Teams.of(id)];
+            let mut tx = self.contests.records.begin(aggregates).await?;
+            let Some(steps) = registry.file_writes(id)? else {
+                return Ok(());
+            };
             let detail = match registry.files().valid.get(id) {
                 Some(file) => format!("applied the version {:.12}", file.hash()),
                 None => "the file was removed".to_owned(),
             };
-            self.audit(&Caller::command("server"), id, "file", &detail)
-                .await?;
-            self.write_contest(steps).await?;
+            let server = Caller::command("server");
+            audit::add(&mut tx, &server, Subject::Contest(id), "file", &detail);
+            for step in steps {
+                tx.write_all(step);
+            }
+            tx.commit().await?;
+            // This marks the file as stored.
             registry.file_writes(id)?;
-        }
-        Ok(())
+            Ok(())
+        })
+        .await
     }
 }

@@ -1,8 +1,8 @@
 //! Imports a contest package, a `contest.yaml` or a spreadsheet, in two steps. The first checks all
 //! of it and changes nothing. Between them, a server that judges tries the packages' programs.
 //!
-//! **Invariants**: the second step stores problems, the contest and accounts, in this order, and
-//! each can be repeated. The imports of a tenant take turns at a gateway.
+//! **Invariants**: the second step stores the problems, and then the contest and its accounts in
+//! one commit. The imports of a tenant take turns at a gateway.
 
 mod planning;
 mod report;
@@ -11,18 +11,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::imports::{Import, Overrides};
+use contests::imports::{Import, Notes, Overrides};
 use contests::{Contest, ContestBody};
 use futures_util::future::join_all;
 use judging::ids::ContestId;
 use judging::packages::ProblemPackage;
-use judging::tenants::OPERATOR;
 
 pub use self::report::ImportReport;
 use self::report::State;
-use super::Precondition;
-use super::editing::check_provisional;
+use super::aggregates::Part;
+use super::creating::{blank, check_length};
+use super::editing::{Editing, check_provisional};
+use super::{Precondition, logos};
 use crate::access::importing::{Passwords, PlannedAccount};
+use crate::commands::retrying;
 use crate::problems::{
     Bundle, ConvertedProblem, ImportJob, PendingVersion, ReceivedArchive, Turn, blocking,
 };
@@ -69,6 +71,13 @@ pub struct PreparedImport {
     problem_states: BTreeMap<String, State>,
     accounts: Vec<PlannedAccount>,
     turn: Turn,
+}
+
+/// What the commit of an import did. The contest may have changed since the import was checked.
+struct Committed {
+    old: Option<Arc<Contest>>,
+    new: Contest,
+    notes: Notes,
 }
 
 impl PreparedImport {
@@ -123,10 +132,7 @@ impl Service {
         let old = target.or_else(|| self.contest_requested_as(&tenant, requested));
         old.as_deref().map(check_provisional).transpose()?;
         let mut prepared = PreparedImport {
-            new: old
-                .as_deref()
-                .cloned()
-                .unwrap_or_else(|| super::creating::blank(&tenant)),
+            new: old.as_deref().cloned().unwrap_or_else(|| blank(&tenant)),
             import,
             options,
             old,
@@ -178,21 +184,11 @@ impl Service {
                         .warn(format!("problem {}: {warning}", stored.id));
                 }
             }
-            prepared.new = self.store_import(caller, &mut prepared).await?;
-            let (id, plan) = (&prepared.new.id, &mut prepared.accounts);
-            if !plan.is_empty() {
-                self.access().hash_passwords(plan).await?;
-                let plan = &*plan;
-                crate::commands::retrying(|| async {
-                    let mut tx = self
-                        .contests
-                        .records
-                        .begin([crate::access::aggregates::credentials()])
-                        .await?;
-                    self.access().create_accounts(&mut tx, caller, id, plan)?;
-                    Ok(tx.commit().await?)
-                })
-                .await?;
+            self.access().hash_passwords(&mut prepared.accounts).await?;
+            let stored = retrying(|| self.commit_import(caller, &prepared)).await?;
+            (prepared.old, prepared.new) = (stored.old, stored.new);
+            for warning in stored.notes.warnings {
+                prepared.import.notes.warn(warning);
             }
         }
         let access = Arc::clone(self.access());
@@ -201,10 +197,6 @@ impl Service {
         let warnings = join_all(jobs.iter().map(|(place, job)| warnings_of(place, job))).await;
         report.warnings.extend(warnings.into_iter().flatten());
         Ok(report)
-    }
-
-    fn is_tenant(&self, name: &str) -> Result<bool, Refusal> {
-        Ok(name == OPERATOR || self.access().has_tenant(name)?)
     }
 
     /// Blocks.
@@ -231,29 +223,52 @@ impl Service {
         Ok((Import::of_contest_file(&bytes, overrides), None))
     }
 
-    /// Creates the contest if necessary, and applies the import to its newest version.
-    async fn store_import(
+    /// Applies an import to the newest version of its contest, and commits it with the accounts.
+    async fn commit_import(
         &self,
         caller: &Caller,
-        prepared: &mut PreparedImport,
-    ) -> Result<Contest, Refusal> {
-        let id = match &prepared.old {
-            Some(old) => old.id.clone(),
-            None => {
-                let body = ContestBody {
-                    tenant: Some(prepared.new.tenant.clone()),
-                    ..prepared.import.contest.clone()
-                };
-                ContestId(self.create_contest(caller, body).await?.id)
-            }
+        prepared: &PreparedImport,
+    ) -> Result<Committed, Refusal> {
+        let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
+        let (import, mut notes) = (&prepared.import, Notes::default());
+        self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);
+        notes.check().map_err(Refusal::invalid)?;
+        self.claim_problems(&mut edit.tx, caller, Some(&edit.old), &edit.new)?;
+        logos::write_used(&mut edit, &import.logos)?;
+        edit.write(caller, "import");
+        let Editing { old, new, mut tx } = edit;
+        self.access()
+            .create_accounts(&mut tx, caller, &new.id, &prepared.accounts)?;
+        tx.commit().await?;
+        let old = (!is_new).then_some(old);
+        Ok(Committed { old, new, notes })
+    }
+
+    /// Starts to change the contest of an import. Also returns whether the transaction creates it.
+    async fn begin_import(
+        &self,
+        caller: &Caller,
+        prepared: &PreparedImport,
+    ) -> Result<(Editing, bool), Refusal> {
+        let (tenant, body) = (&prepared.new.tenant, &prepared.import.contest);
+        let requested = || self.contest_requested_as(tenant, body.id.as_deref()?);
+        if let Some(old) = prepared.old.clone().or_else(requested) {
+            let edit = self
+                .begin_edit(caller, &old.id, &Precondition(None), &[Part::Teams])
+                .await?;
+            return Ok((edit, false));
+        }
+        let body = ContestBody {
+            tenant: None,
+            ..body.clone()
         };
-        let mut edit = self.begin_edit(caller, &id, &Precondition(None)).await?;
-        self.apply_import(caller, &mut prepared.import, &mut edit.new);
-        prepared.import.notes.check().map_err(Refusal::invalid)?;
-        self.store_logos(&edit, &prepared.import.logos).await?;
-        let contest = edit.new.clone();
-        self.finish_edit(caller, edit, "import").await?;
-        Ok(contest)
+        check_length(&body)?;
+        let (mut tx, _) = self.begin_creation(caller, tenant, &body).await?;
+        if requested().is_some() {
+            return Err(Refusal::Contended);
+        }
+        let created = self.write_new(&mut tx, caller, blank(tenant), body)?;
+        Ok((Editing::new(Arc::new(created), tx), true))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The logos of teams. A team has the hash of its logo, and teams with one logo share its record.
 //!
-//! **Invariant**: a logo is stored before a team refers to it, and deleted after the last one has
-//! stopped.
+//! **Invariant**: a logo is stored exactly as long as a team refers to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +8,7 @@ use actors::scoreboard::View;
 use contests::logos::{Logo, MAX_LOGOS};
 use contests::{Contest, Team};
 use judging::ids::{ContestId, TeamId};
+use store::records::Transaction;
 
 use super::Precondition;
 use super::editing::Editing;
@@ -45,54 +45,55 @@ impl Service {
         expected: &Precondition,
         image: Option<&[u8]>,
     ) -> Result<ContestView, Refusal> {
-        let mut edit = self.begin_edit(caller, id, expected).await?;
-        let team = edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
-        let logo = image.map(Logo::new).transpose().map_err(Refusal::invalid)?;
-        edit.new.teams.put(Team {
-            logo: logo.as_ref().map(Logo::hash),
-            ..Team::clone(team)
-        });
-        let logos = BTreeMap::from_iter(logo.map(|it| (it.hash(), it)));
-        self.store_logos(&edit, &logos).await?;
-        self.finish_edit(caller, edit, "team.logo").await
-    }
-
-    /// Stores those of `logos` that an edit starts to use.
-    pub(super) async fn store_logos(
-        &self,
-        edit: &Editing<'_>,
-        logos: &BTreeMap<String, Logo>,
-    ) -> Result<(), Refusal> {
-        check_count(&edit.new)?;
-        let (old, new) = (hashes(&edit.old), hashes(&edit.new));
-        for hash in new.difference(&old) {
-            if let Some(logo) = logos.get(*hash) {
-                let key = LOGOS.key([&edit.new.id, &hash]);
-                self.contests.records.set(&key, logo).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Deletes the logos that an edit has stopped using.
-    pub(super) async fn delete_unused_logos(&self, edit: &Editing<'_>) -> Result<(), Refusal> {
-        let (old, new) = (hashes(&edit.old), hashes(&edit.new));
-        for hash in old.difference(&new) {
-            let key = LOGOS.key([&edit.old.id, &hash]);
-            self.contests.records.delete(&key).await?;
-        }
-        Ok(())
+        self.change_teams(caller, id, expected, "team.logo", |edit| {
+            let team = edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
+            let logo = image.map(Logo::new).transpose().map_err(Refusal::invalid)?;
+            edit.new.teams.put(Team {
+                logo: logo.as_ref().map(Logo::hash),
+                ..Team::clone(team)
+            });
+            let logos = BTreeMap::from_iter(logo.map(|it| (it.hash(), it)));
+            write_used(edit, &logos)
+        })
+        .await
     }
 
     /// Copies the logos of a clone from its original.
-    pub(super) async fn copy_logos(&self, from: &ContestId, to: &Contest) -> Result<(), Refusal> {
-        let records = &self.contests.records;
+    pub(super) fn copy_logos(
+        &self,
+        tx: &mut Transaction,
+        from: &ContestId,
+        to: &Contest,
+    ) -> Result<(), Refusal> {
         for hash in hashes(to) {
-            if let Some(logo) = records.get(&LOGOS.key([from, &hash]))? {
-                records.set(&LOGOS.key([&to.id, &hash]), &logo).await?;
+            if let Some(logo) = self.contests.records.get(&LOGOS.key([from, &hash]))? {
+                tx.set(&LOGOS.key([&to.id, &hash]), &logo);
             }
         }
         Ok(())
+    }
+}
+
+/// Writes those of `logos` that an edit starts to use.
+pub(super) fn write_used(
+    edit: &mut Editing,
+    logos: &BTreeMap<String, Logo>,
+) -> Result<(), Refusal> {
+    check_count(&edit.new)?;
+    let (old, new) = (hashes(&edit.old), hashes(&edit.new));
+    for hash in new.difference(&old) {
+        if let Some(logo) = logos.get(*hash) {
+            edit.tx.set(&LOGOS.key([&edit.new.id, &hash]), logo);
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the logos that an edit stops using.
+pub(super) fn delete_unused(edit: &mut Editing) {
+    let (old, new) = (hashes(&edit.old), hashes(&edit.new));
+    for hash in old.difference(&new) {
+        edit.tx.delete(&LOGOS.key([&edit.old.id, &hash]));
     }
 }
 

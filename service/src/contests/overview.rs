@@ -59,7 +59,7 @@ impl Service {
             .contests
             .boards
             .snapshot(id, view)
-            .ok_or(Refusal::NoContest)?
+            .ok_or_else(|| self.no_board(id))?
             .table;
         let contest = &table.contest;
         let is_shown = table.phase != Phase::Before || caller.is_staff_of(contest);

@@ -10,8 +10,8 @@ use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
+use tokio::sync::Semaphore;
 
-use super::Turns;
 use super::contest_api::Projections;
 use crate::Parts;
 
@@ -25,7 +25,8 @@ pub(crate) struct ContestParts {
     pub(super) is_judging: bool,
     pub(super) usual: Bounds,
     pub(super) records: Records,
-    pub(super) turns: Turns,
+    /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
+    pub(super) past_scoreboards: Arc<Semaphore>,
     pub(super) projections: Projections,
 }
 
@@ -41,7 +42,7 @@ impl ContestParts {
             is_judging: parts.is_judging,
             usual: parts.usual,
             records: parts.records.clone(),
-            turns: Turns::default(),
+            past_scoreboards: Arc::new(Semaphore::new(1)),
             projections: Projections::default(),
         }
     }

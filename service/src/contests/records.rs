@@ -1,8 +1,7 @@
 //! The records that belong to a contest. `contests::records` has those of the contest itself.
 
 use contests::logos::Logo;
-use judging::ids::Timestamp;
-use judging::records::{BALLOON, CLARIFICATION, CONTEST, LOGO, RecordType};
+use judging::records::{BALLOON, CLARIFICATION, LOGO, RecordType};
 
 use super::balloons::Delivery;
 use super::clarifications::Message;
@@ -18,6 +17,3 @@ pub(super) const ANSWERS: RecordType<Message, 2> =
 /// Exists once a balloon has been delivered.
 pub(super) const DELIVERED_BALLOONS: RecordType<Delivery, 3> =
     RecordType::new(BALLOON, "{contest}/{team}/{problem}");
-/// Written to catch up with other gateways before a contest's file is stored.
-pub(super) const FILE_READ_AT: RecordType<Timestamp, 1> =
-    RecordType::new(CONTEST, "{contest}/read");

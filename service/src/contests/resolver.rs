@@ -57,15 +57,15 @@ impl Service {
         id: &ContestId,
         work: impl FnOnce(Arc<Contest>, History) -> T + Send + 'static,
     ) -> Result<T, Refusal> {
-        let turn = Arc::clone(&self.contests.turns.past_scoreboards);
+        let turn = Arc::clone(&self.contests.past_scoreboards);
         let turn = turn.acquire_owned().await;
-        let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
+        let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
         let done = self.blocking(move |_| {
             let _turn = turn;
-            let found = boards.inspect(&id, |it| (Arc::clone(it.contest()), it.history().clone()));
+            let found = boards.inspect(&own, |it| (Arc::clone(it.contest()), it.history().clone()));
             Ok(found.map(|(contest, history)| work(contest, history)))
         });
-        done.await?.ok_or(Refusal::NoContest)
+        done.await?.ok_or_else(|| self.no_board(id))
     }
 }
 

@@ -3,7 +3,6 @@
 //!
 //! Each row is encoded once, and all documents and messages are assembled from those encodings.
 
-mod catching_up;
 mod cursor;
 mod document;
 mod feed;

@@ -2,9 +2,9 @@
 
 use judging::amendments::{Action, Amendment, Current};
 use judging::audiences::Audience;
-use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId};
-use judging::records::REJUDGING;
+use judging::records::{Aggregate, REJUDGING};
+use judging::tenants::OPERATOR;
 use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
 
@@ -14,6 +14,11 @@ use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 const MAX_REASON_CHARS: usize = 500;
+
+/// Returns the aggregate of a tenant's rejudgings, and of its decisions outside of contests.
+pub(super) fn jury_of(tenant: Option<&str>) -> Aggregate {
+    Aggregate::new("jury", tenant.unwrap_or(OPERATOR))
+}
 
 /// Returns a reason without the space around it.
 pub(crate) fn checked_reason(reason: &str) -> Result<String, Refusal> {
@@ -64,14 +69,6 @@ impl Service {
                     "{member} does not support rejudgings and jury decisions: upgrade it or stop it"
                 )))
             })
-    }
-
-    /// Appends amendments in one step, and waits briefly until the scoreboards have them.
-    pub(crate) async fn amend(&self, amendments: Vec<Amendment>) -> Result<(), Refusal> {
-        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
-        let seq = self.jury.log.append(events.collect()).await?;
-        self.wait_for_scoreboards(seq).await;
-        Ok(())
     }
 
     /// Lists the generations of a submission. A frozen one has none.

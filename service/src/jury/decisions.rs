@@ -11,6 +11,7 @@ use judging::ids::{ContentHash, ContestId, SubmissionId};
 
 use super::amending::checked_reason;
 use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decisions, UndoBody};
+use crate::commands::retrying;
 use crate::operations::audit::ordered_id;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service, submission_id};
@@ -33,14 +34,12 @@ impl Service {
             let whose = format!("{} {} {key}", caller.tenant, caller.user);
             format!("{:.24}", ContentHash::of(whose.as_bytes()).to_string())
         });
-        let _turn = self.jury.amending.lock().await;
         match body.kind {
             DecisionType::Override | DecisionType::Ignore => {
-                self.decide_about_submission(caller, &body, &token, made)
-                    .await
+                retrying(|| self.decide_about_submission(caller, &body, &token, made.clone())).await
             }
             DecisionType::Penalty | DecisionType::Pause => {
-                self.decide_about_contest(caller, &body, &token, made).await
+                retrying(|| self.decide_about_contest(caller, &body, &token, made.clone())).await
             }
         }
     }
@@ -55,15 +54,14 @@ impl Service {
         self.may_amend(caller, Scope::Judge)?;
         let undone = signed(caller, &body.reason)?;
         let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
-        let _turn = self.jury.amending.lock().await;
         match first.parse::<SubmissionId>() {
             Ok(submission) => {
-                self.undo_about_submission(caller, submission, id, undone)
+                retrying(|| self.undo_about_submission(caller, submission, id, undone.clone()))
                     .await
             }
             Err(_) => {
-                self.undo_about_contest(caller, &rest.into(), first, undone)
-                    .await
+                let contest = ContestId::from(rest);
+                retrying(|| self.undo_about_contest(caller, &contest, first, undone.clone())).await
             }
         }
     }

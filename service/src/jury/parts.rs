@@ -9,7 +9,6 @@ use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
-use tokio::sync::Mutex;
 
 use crate::{LanguageAvailability, Parts};
 
@@ -22,8 +21,6 @@ pub(crate) struct JuryParts {
     pub(super) catalogue: Catalogue,
     pub(super) availability: Arc<LanguageAvailability>,
     pub(super) records: Records,
-    /// Makes the changes to rejudgings and decisions at this gateway take turns.
-    pub(super) amending: Mutex<()>,
 }
 
 impl JuryParts {
@@ -37,7 +34,6 @@ impl JuryParts {
             catalogue: parts.catalogue.clone(),
             availability: Arc::clone(&parts.availability),
             records: parts.records.clone(),
-            amending: Mutex::default(),
         }
     }
 }

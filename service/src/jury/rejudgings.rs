@@ -4,8 +4,8 @@
 //! A copy is an ordinary submission, so it survives what any submission survives, and no view,
 //! scoreboard or feed of the original depends on it.
 //!
-//! **Invariants**: applying is one append of [amendments](judging::amendments), which count once.
-//! The order of the log decides between applying and discarding.
+//! **Invariants**: applying is one commit with all [amendments](judging::amendments), which count
+//! once. It conflicts with discarding, and with finalising one of the contests.
 
 mod feeding;
 mod previewing;

@@ -116,7 +116,12 @@ impl Watch {
             Topic::Board(contest, view) => {
                 let found = self.service.watched(&self.caller, contest, *view)?;
                 let feed = BoardFeed::new(board, &self.caller, &found, *view)?;
-                self.session.subscribe(topic.clone(), None)?;
+                match self.session.subscribe(topic.clone(), None) {
+                    Err(SubscribeError::UnknownContest) => {
+                        return Err(self.service.no_board(contest));
+                    }
+                    subscribed => subscribed?,
+                }
                 self.boards.insert((contest.clone(), *view), feed);
                 return Ok(None);
             }

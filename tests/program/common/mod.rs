@@ -16,6 +16,7 @@ pub(crate) mod process;
 pub(crate) mod random;
 pub(crate) mod receiver;
 pub(crate) mod rejudging;
+pub(crate) mod rosters;
 pub(crate) mod seaweed;
 pub(crate) mod server;
 pub(crate) mod tasks;

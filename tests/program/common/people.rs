@@ -70,7 +70,7 @@ impl Caller {
         Self([self.0.clone(), vec![(header, value.to_owned())]].concat())
     }
 
-    fn headers(&self) -> Vec<(&'static str, &str)> {
+    pub(crate) fn headers(&self) -> Vec<(&'static str, &str)> {
         self.0
             .iter()
             .map(|(name, value)| (*name, &**value))

@@ -24,9 +24,8 @@ pub(super) fn is_past(contest: &Contest, now: Timestamp) -> bool {
 }
 
 impl Boards {
-    /// Whether a board is in memory, so that reading it does not block.
-    #[must_use]
-    pub fn is_loaded(&self, contest: &ContestId) -> bool {
+    /// Whether a board is in memory.
+    pub(crate) fn is_loaded(&self, contest: &ContestId) -> bool {
         self.state.lock().boards.contains_key(contest)
     }
 

@@ -67,7 +67,7 @@ impl Check<'_> {
         let accounts = service.access().enabled_accounts(|it| caller.is_of(it))?;
         let (own, foreign): (Vec<_>, Vec<_>) =
             accounts.iter().partition(|it| it.tenant == contest.tenant);
-        let readiness = self.readiness(&teams, &own);
+        let readiness = self.readiness(&teams, &own)?;
         if service.access().is_open()? {
             let message = "the server has no accounts, so everybody is an operator who sees all \
                 secrets and can submit for any team; run gavel admin init";
@@ -78,7 +78,11 @@ impl Check<'_> {
         Ok(readiness)
     }
 
-    fn readiness(&self, teams: &[&Team], accounts: &[&EnabledAccount]) -> Vec<TeamReadiness> {
+    fn readiness(
+        &self,
+        teams: &[&Team],
+        accounts: &[&EnabledAccount],
+    ) -> Result<Vec<TeamReadiness>, Refusal> {
         let mut by_team = HashMap::<_, Vec<_>>::new();
         for account in accounts {
             let team = account.rights.team.as_deref();
@@ -89,6 +93,12 @@ impl Check<'_> {
             .contests
             .boards
             .snapshot(&self.contest.id, View::Jury);
+        let board = board.ok_or_else(|| self.service.no_board(&self.contest.id));
+        // A contest that is withheld has no scoreboard.
+        let board = match board {
+            Err(Refusal::NoContest) => None,
+            board => Some(board?),
+        };
         let rows = board
             .iter()
             .flat_map(|it| it.table.lines.iter())
@@ -115,7 +125,7 @@ impl Check<'_> {
                 submitted: submitted.contains(&team.id),
             }
         };
-        teams.iter().map(describe).collect()
+        Ok(teams.iter().map(describe).collect())
     }
 
     fn accounts(

@@ -4,6 +4,8 @@ use judging::ids::ContestId;
 use serde_json::{Value, json};
 
 use super::{Clarification, Message};
+use crate::commands::retrying;
+use crate::contests::Part;
 use crate::contests::records::MESSAGES;
 use crate::views::times::iso;
 use crate::{Refusal, Service};
@@ -33,15 +35,23 @@ impl Service {
     /// Removes the text and the author of those questions. Returns their number.
     pub(crate) async fn erase_questions(&self, tenant: &str, user: &str) -> Result<usize, Refusal> {
         let all = self.asked_by(tenant, user).await?;
-        for (contest, question) in &all {
-            let erased = Message {
-                by: String::new(),
-                text: ERASED.to_owned(),
-                category: None,
-                ..question.first.clone()
-            };
-            let key = MESSAGES.key([contest, &question.id]);
-            self.contests.records.set(&key, &erased).await?;
+        for (contest, asked) in &all {
+            retrying(|| async {
+                let mut tx = self.begin_in(contest, &[Part::Questions]).await?;
+                let Some(question) = self.clarification(contest, &asked.id)? else {
+                    return Ok(());
+                };
+                let erased = Message {
+                    by: String::new(),
+                    text: ERASED.to_owned(),
+                    category: None,
+                    ..question.first.clone()
+                };
+                let key = MESSAGES.key([contest, &question.id]);
+                tx.set(&key, &erased);
+                Ok(tx.commit().await?)
+            })
+            .await?;
         }
         Ok(all.len())
     }

@@ -107,12 +107,12 @@ impl Service {
     }
 
     async fn api_scoreboard(
-        &self,
+        self: &Arc<Self>,
         contest: Arc<Contest>,
         viewer: Viewer,
         group: Option<String>,
     ) -> Result<String, Refusal> {
-        let boards = Arc::clone(&self.contests.boards);
+        let service = Arc::clone(self);
         self.build_response(move || {
             let group = group
                 .map(|id| group_name(&contest, &viewer, &id))
@@ -122,9 +122,11 @@ impl Service {
             } else {
                 View::Public
             };
-            let snapshot = boards
+            let snapshot = service
+                .contests
+                .boards
                 .snapshot(&contest.id, view)
-                .ok_or(Refusal::NoContest)?;
+                .ok_or_else(|| service.no_board(&contest.id))?;
             Ok(scoreboard(&snapshot.table, &viewer, group))
         })
         .await

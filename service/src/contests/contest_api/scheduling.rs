@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::submitting::check_absent;
+use crate::commands::retrying;
 use crate::contests::Precondition;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -35,33 +36,36 @@ impl Service {
         (version, id): (Version, &ContestId),
         patch: ContestPatch,
     ) -> Result<Option<Value>, Refusal> {
-        let mut edit = self
-            .lock_contest(caller, id, &Precondition::default())
-            .await?;
-        if patch.id != *id {
-            return Err(Refusal::invalid("id must be the id of the contest"));
-        }
-        if patch.start_time != Some(None) {
-            check_absent("countdown_pause_time", &patch.countdown_pause_time)?;
-        }
-        let (schedule, now, mut has_body) = (&mut edit.new.schedule, times::now(), true);
-        match (patch.start_time, patch.scoreboard_thaw_time) {
-            (Some(Some(start)), None) => set_start(schedule, time("start_time", &start)?, now)?,
-            (Some(None), None) => hold(schedule, patch.countdown_pause_time.as_deref(), now)?,
-            (None, Some(thaw)) => {
-                let thaw = time("scoreboard_thaw_time", &thaw)?;
-                set_thaw(schedule, thaw.max(now), now)?;
-                has_body = thaw <= now;
+        retrying(|| async {
+            let mut edit = self
+                .begin_any_edit(caller, id, &Precondition::default(), &[])
+                .await?;
+            if patch.id != *id {
+                return Err(Refusal::invalid("id must be the id of the contest"));
             }
-            _ => {
-                return Err(Refusal::invalid(
-                    "give either start_time or scoreboard_thaw_time",
-                ));
+            if patch.start_time != Some(None) {
+                check_absent("countdown_pause_time", &patch.countdown_pause_time)?;
             }
-        }
-        let body = has_body.then(|| contest_api::contest(version, &edit.new));
-        self.finish_edit(caller, edit, "edit").await?;
-        Ok(body)
+            let (schedule, now, mut has_body) = (&mut edit.new.schedule, times::now(), true);
+            match (&patch.start_time, &patch.scoreboard_thaw_time) {
+                (Some(Some(start)), None) => set_start(schedule, time("start_time", start)?, now)?,
+                (Some(None), None) => hold(schedule, patch.countdown_pause_time.as_deref(), now)?,
+                (None, Some(thaw)) => {
+                    let thaw = time("scoreboard_thaw_time", thaw)?;
+                    set_thaw(schedule, thaw.max(now), now)?;
+                    has_body = thaw <= now;
+                }
+                _ => {
+                    return Err(Refusal::invalid(
+                        "give either start_time or scoreboard_thaw_time",
+                    ));
+                }
+            }
+            let body = has_body.then(|| contest_api::contest(version, &edit.new));
+            self.finish_edit(caller, edit, "edit").await?;
+            Ok(body)
+        })
+        .await
     }
 }
 

@@ -29,8 +29,6 @@ use crate::{Refusal, Service};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to look for submissions that retention or an erasure has deleted.
 const DELETION_INTERVAL: Duration = Duration::from_secs(5);
-/// How long to wait for the scoreboards, which follow the log on their own.
-const SCOREBOARD_TIMEOUT: Duration = Duration::from_secs(2);
 /// The log has the events of all contests. A projection that is further behind is built again.
 const MAX_BATCHES: usize = 80;
 const BATCH: usize = 256;
@@ -138,7 +136,6 @@ impl Updater {
             .filter(|it| it.head.team.as_str() != JURY_TEAM);
         self.languages
             .extend(of_teams.map(|it| it.head.language.clone()));
-        await_scoreboards(service, entries.last().map_or(0, |it| it.seq));
         let sections = self.sections(service, &mut inputs)?;
         let state = Some(state(&inputs.contest.schedule, inputs.now));
         let final_state = state.filter(|it| !it["end_of_updates"].is_null());
@@ -172,7 +169,8 @@ impl Updater {
         let messages = std::mem::take(&mut inputs.clarifications);
         let (contest, now, is_new) = (&inputs.contest, inputs.now, inputs.is_new_contest);
         let table = |view| Some(service.contests.boards.snapshot(&contest.id, view)?.table);
-        let tables = Vec::from_iter([View::Public, View::Jury].into_iter().filter_map(table));
+        let tables: Option<Vec<_>> = [View::Public, View::Jury].into_iter().map(table).collect();
+        let tables = tables.ok_or_else(|| service.no_board(&contest.id))?;
         let has_results = tables
             .iter()
             .map(Arc::as_ptr)
@@ -260,12 +258,4 @@ fn read_all_entries(service: &Service, inputs: &Inputs) -> Result<Vec<Entry>, Re
         .filter_map(|it| inputs.rules.kept_entries(it));
     entries.extend(kept.flatten().filter(|it| !stored.contains(&it.head.id)));
     Ok(entries)
-}
-
-/// A client that is notified of a judgement must find it on the scoreboard.
-fn await_scoreboards(service: &Service, seq: u64) {
-    let began = Instant::now();
-    while service.contests.boards.reached() < seq && began.elapsed() < SCOREBOARD_TIMEOUT {
-        std::thread::sleep(Duration::from_millis(2));
-    }
 }

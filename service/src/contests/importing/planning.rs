@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use contests::imports::{AccountKind, Import, ListedProblem};
+use contests::imports::{AccountKind, Import, ListedProblem, Notes};
 use contests::{Contest, ContestBody, MAX_TEAMS, Phase, Team};
 use judging::ids::ProblemId;
 use judging::tenants::OPERATOR;
@@ -27,12 +27,13 @@ impl Service {
         bundle: Option<Bundle>,
     ) -> Result<(), Refusal> {
         let (import, new) = (&mut prepared.import, &mut prepared.new);
-        match &prepared.old {
-            None => drop(self.new_id(caller, new, import.contest.id.as_deref())?),
-            Some(old) if old.phase(times::now()) != Phase::Before => keep_times(import, old),
-            Some(_) => {}
+        let is_new = prepared.old.is_none();
+        if is_new {
+            self.new_id(caller, new, import.contest.id.as_deref())?;
         }
-        self.apply_import(caller, import, new);
+        let mut notes = std::mem::take(&mut import.notes);
+        self.apply_import(caller, import, (new, is_new), &mut notes);
+        import.notes = notes;
         logos::check_count(new)?;
         if !prepared.options.without_accounts && !import.accounts.is_empty() {
             let (whose, passwords) = ((caller, &*new.tenant), prepared.options.passwords);
@@ -58,16 +59,23 @@ impl Service {
         Ok(())
     }
 
-    /// Applies the settings, times, problems and teams of an import. Errors go to its notes.
-    pub(super) fn apply_import(&self, caller: &Caller, import: &mut Import, to: &mut Contest) {
+    /// Applies the settings, times, problems and teams of an import. Errors go to `notes`.
+    pub(super) fn apply_import(
+        &self,
+        caller: &Caller,
+        import: &Import,
+        (to, is_new): (&mut Contest, bool),
+        notes: &mut Notes,
+    ) {
         let entries = Vec::from_iter(import.problems.iter().map(|it| it.entry.clone()));
-        let body = ContestBody {
-            problems: Some(entries).filter(|it| !it.is_empty()),
-            ..import.contest.clone()
-        };
+        let mut body = import.contest.clone();
+        if !is_new && to.phase(times::now()) != Phase::Before {
+            keep_times(&mut body, to, notes);
+        }
+        body.problems = Some(entries).filter(|it| !it.is_empty());
         let mut known = to.clone();
         if let Err(error) = body.apply(to, times::now()) {
-            import.notes.error(CONTEST, error);
+            notes.error(CONTEST, error);
         }
         for listed in to.problems.iter_mut().filter(|it| !known.lists(&it.id)) {
             listed.is_granted = caller.is_operator();
@@ -75,16 +83,14 @@ impl Service {
         // Like a contest file, an import may list a problem that is uploaded later.
         known.problems.clone_from(&to.problems);
         if let Err(error) = self.check_references(caller, Some(&known), to) {
-            import.notes.error(CONTEST, error);
+            notes.error(CONTEST, error);
         }
         let mut seen = HashSet::new();
         for (position, listed) in (to.teams.next_position()..).zip(&import.teams) {
             match listed.body.clone().over(&to.teams, position, "the team's ") {
-                Err(error) => import.notes.error(&listed.place, error),
+                Err(error) => notes.error(&listed.place, error),
                 Ok(team) if !seen.insert(team.id.clone()) => {
-                    import
-                        .notes
-                        .error(&listed.place, "the team's id is used twice");
+                    notes.error(&listed.place, "the team's id is used twice");
                 }
                 Ok(team) => {
                     // A repeated import must not let a disqualified team back in.
@@ -99,9 +105,7 @@ impl Service {
             }
         }
         if to.teams.len() > MAX_TEAMS.max(known.teams.len()) {
-            import
-                .notes
-                .error(CONTEST, format!("it can have at most {MAX_TEAMS} teams"));
+            notes.error(CONTEST, format!("it can have at most {MAX_TEAMS} teams"));
         }
     }
 
@@ -183,14 +187,11 @@ impl Service {
 }
 
 /// Importing a late team must not undo an extension, a pause or an early start.
-fn keep_times(import: &mut Import, old: &Contest) {
-    let body = &mut import.contest;
+fn keep_times(body: &mut ContestBody, old: &Contest, notes: &mut Notes) {
     let mut changed = old.clone();
     let applied = body.clone().apply(&mut changed, times::now());
     if applied.is_err() || changed.schedule != old.schedule {
-        import
-            .notes
-            .warn("the contest has started, so it keeps its times");
+        notes.warn("the contest has started, so it keeps its times");
     }
     (body.start_time, body.end_time, body.duration) = (None, None, None);
     (body.freeze_time, body.freeze_duration, body.thaw_time) = (None, None, None);

@@ -34,13 +34,14 @@ impl Service {
     ) -> Result<BoardDocument, Refusal> {
         let contest = self.watched(caller, id, view)?;
         let selection = Selection::new(range, caller, &contest, view)?;
-        if !self.contests.boards.is_loaded(id) {
+        let snapshot = if self.contests.boards.is_ready(id) {
+            self.contests.boards.snapshot(id, view)
+        } else {
             let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
             self.blocking(move |_| Ok(boards.snapshot(&id, view)))
-                .await?;
-        }
-        let snapshot = self.contests.boards.snapshot(id, view);
-        let snapshot = snapshot.ok_or(Refusal::StoreAway)?;
+                .await?
+        };
+        let snapshot = snapshot.ok_or_else(|| self.no_board(id))?;
         let table = match at {
             Some(at) => self.past_table(&snapshot.table, at).await?,
             None => snapshot.table,
@@ -58,13 +59,13 @@ impl Service {
     async fn past_table(&self, current: &Table, at: &str) -> Result<Arc<Table>, Refusal> {
         let at = parse_local_time(at, None);
         let at = at.map_err(|reason| Refusal::invalid(format!("at {reason}")))?;
-        let turn = Arc::clone(&self.contests.turns.past_scoreboards);
+        let turn = Arc::clone(&self.contests.past_scoreboards);
         let turn = turn.acquire_owned().await;
         let history = self
             .contests
             .boards
             .inspect(&current.contest.id, |it| it.history().clone());
-        let history = history.ok_or(Refusal::StoreAway)?;
+        let history = history.ok_or_else(|| self.no_board(&current.contest.id))?;
         let (view, phase, seq) = (current.view, current.phase, current.public_seq);
         let table = move || {
             // The work goes on if the client disconnects.

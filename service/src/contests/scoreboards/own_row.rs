@@ -13,8 +13,7 @@ use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 impl Service {
-    /// Returns a team's row to that team or to staff. It includes every verdict that this server
-    /// had reported when the call began.
+    /// Returns a team's row to that team or to staff.
     pub async fn own_row(
         &self,
         caller: &Caller,
@@ -31,16 +30,10 @@ impl Service {
                 return Err(Refusal::NoSuch("team"));
             }
         }
-        if !self
-            .wait_for_scoreboards(self.contests.log.last_seq())
-            .await
-        {
-            return Err(Refusal::Behind);
-        }
         // The scoreboard of a past contest may have to be built first.
-        let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
-        let row = self.blocking(move |_| Ok(boards.inspect(&id, |it| it.own_row(&team))));
-        let mut row = row.await?.ok_or(Refusal::StoreAway)?;
+        let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
+        let row = self.blocking(move |_| Ok(boards.inspect(&own, |it| it.own_row(&team))));
+        let mut row = row.await?.ok_or_else(|| self.no_board(id))?;
         if !is_staff && contest.phase(times::now()) == Phase::Before {
             row.problems.clear();
         }

@@ -3,11 +3,13 @@
 use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature};
 use contests::{Contest, Scoring};
 use judging::ids::{ContestId, TeamId};
+use store::records::Transaction;
 
 use super::key_reused;
-use crate::contests::check_provisional;
+use crate::contests::{Part, check_provisional};
 use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
-use crate::{Caller, Refusal, Scope, Service};
+use crate::operations::audit::{self, Subject};
+use crate::{Caller, Refusal, Service};
 
 const MAX_MINUTES: u32 = 100_000;
 /// The most penalties and pauses of one contest, including those that were undone.
@@ -22,7 +24,7 @@ impl Service {
         made: Signature,
     ) -> Result<DecisionView, Refusal> {
         let id = ContestId::from(body.contest.as_deref().unwrap_or_default());
-        let contest = self.staffed(caller, &id, Scope::Judge)?;
+        let (tx, contest) = self.begin_as_staff(caller, &id, &[Part::Decisions]).await?;
         let (effect, known) = (
             self.effect_of(&contest, body)?,
             self.stored_decisions(&id).await?,
@@ -52,7 +54,7 @@ impl Service {
             made,
             undone: None,
         };
-        self.store_decision(caller, &contest, (token, decision), entry)
+        self.commit_decision(tx, caller, &contest, (token, decision), entry)
             .await
     }
 
@@ -63,7 +65,7 @@ impl Service {
         token: &str,
         undone: Signature,
     ) -> Result<DecisionView, Refusal> {
-        let contest = self.staffed(caller, id, Scope::Judge)?;
+        let (tx, contest) = self.begin_as_staff(caller, id, &[Part::Decisions]).await?;
         let mut known = self.stored_decisions(id).await?.into_iter();
         let found = known.find(|(other, _)| other == token);
         let (_, mut decision) = found.ok_or(Refusal::NoSuch("decision"))?;
@@ -72,7 +74,7 @@ impl Service {
         }
         let entry = ("undo", undone.reason.clone());
         decision.undone = Some(undone);
-        self.store_decision(caller, &contest, (token, decision), entry)
+        self.commit_decision(tx, caller, &contest, (token, decision), entry)
             .await
     }
 
@@ -85,9 +87,10 @@ impl Service {
         Ok(all.map(|(token, it)| view(&contest, &token, it)).collect())
     }
 
-    /// Writes the action and the detail of an audit entry, and then the decision.
-    async fn store_decision(
+    /// Commits a decision, given the action and the detail of its audit entry.
+    async fn commit_decision(
         &self,
+        mut tx: Transaction,
         caller: &Caller,
         contest: &Contest,
         (token, decision): (&str, ContestDecision),
@@ -96,10 +99,10 @@ impl Service {
         check_provisional(contest)?;
         self.check_rejudging_support().await?;
         let (id, action) = (&contest.id, format!("decision.{action}"));
-        self.audit(caller, id, &action, &format!("{token}.{id}: {detail}"))
-            .await?;
-        let key = decision.key(id, token);
-        self.jury.records.set(&key, &decision).await?;
+        let detail = format!("{token}.{id}: {detail}");
+        audit::add(&mut tx, caller, Subject::Contest(id), &action, &detail);
+        tx.set(&decision.key(id, token), &decision);
+        tx.commit().await?;
         Ok(view(contest, token, decision))
     }
 

@@ -5,11 +5,12 @@ use judging::amendments::{Action, Amendment, MAX_GENERATIONS};
 use judging::ids::{ContestId, SubmissionId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
+use store::records::Transaction;
 use store::{Filter, State, Store, StoreError, SubmissionView as Stored};
 
 use super::key_reused;
-use crate::contests::check_provisional;
-use crate::jury::amending::parse_verdict;
+use crate::contests::{Part, check_provisional};
+use crate::jury::amending::{jury_of, parse_verdict};
 use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
 use crate::operations::audit;
 use crate::operations::audit::Subject;
@@ -27,7 +28,8 @@ impl Service {
         made: Signature,
     ) -> Result<DecisionView, Refusal> {
         let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
-        let (action, found) = (action_of(body)?, self.amendable(caller, submission)?);
+        let action = action_of(body)?;
+        let (tx, found) = self.begin_amendment(caller, submission).await?;
         let (id, known) = (
             format!("{submission}.{token}"),
             self.jury.store.amendments(submission)?,
@@ -38,7 +40,7 @@ impl Service {
             None => {
                 check_decidable(&found, &action)?;
                 let amendment = (id.clone(), action, made);
-                self.append_decision(caller, &found.submission, amendment)
+                self.commit_amendment(tx, caller, &found.submission, amendment)
                     .await?;
             }
         }
@@ -53,7 +55,8 @@ impl Service {
         id: &str,
         undone: Signature,
     ) -> Result<DecisionView, Refusal> {
-        let head = self.amendable(caller, submission)?.submission;
+        let (tx, found) = self.begin_amendment(caller, submission).await?;
+        let head = found.submission;
         let view = self
             .decision_view(&head, id)?
             .ok_or(Refusal::NoSuch("decision"))?;
@@ -61,7 +64,7 @@ impl Service {
             return Ok(view);
         }
         let action = Action::Undo { of: id.to_owned() };
-        self.append_decision(caller, &head, (format!("{id}.undo"), action, undone))
+        self.commit_amendment(tx, caller, &head, (format!("{id}.undo"), action, undone))
             .await?;
         self.decision_view(&head, id)?.ok_or(Refusal::Unconfirmed)
     }
@@ -94,9 +97,29 @@ impl Service {
         .await
     }
 
-    /// Audits and appends an amendment, given its id, its action and its signature.
-    async fn append_decision(
+    /// Begins to change the result of a submission, and returns the submission.
+    async fn begin_amendment(
         &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<(Transaction, Stored), Refusal> {
+        let head = self.amendable(caller, id)?.submission;
+        let tx = match &head.contest {
+            Some(contest) => self.begin_in(contest, &[Part::Decisions]).await?,
+            None => {
+                self.jury
+                    .records
+                    .begin([jury_of(head.tenant.name())])
+                    .await?
+            }
+        };
+        Ok((tx, self.amendable(caller, id)?))
+    }
+
+    /// Commits an amendment, given its id, its action and its signature.
+    async fn commit_amendment(
+        &self,
+        mut tx: Transaction,
         caller: &Caller,
         head: &Submission,
         (id, action, signature): (String, Action, Signature),
@@ -118,17 +141,17 @@ impl Service {
         };
         let name = format!("decision.{}", action.name());
         let detail = format!("{what}: {}", signature.reason);
-        audit::write(&self.jury.records, caller, subject, &name, &detail).await?;
+        audit::add(&mut tx, caller, subject, &name, &detail);
         let known = self.jury.store.amendments(head.id)?;
-        self.amend(vec![Amendment {
+        tx.amend(vec![Amendment {
             id,
             submission: head.id,
             action,
             at: Amendment::time_after(&known, signature.at),
             by: signature.by,
             reason: Some(signature.reason),
-        }])
-        .await
+        }]);
+        Ok(tx.commit().await?)
     }
 
     fn decision_view(&self, head: &Submission, id: &str) -> Result<Option<DecisionView>, Refusal> {

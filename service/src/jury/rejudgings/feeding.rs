@@ -20,6 +20,7 @@ use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::{Instant, sleep};
 
 use super::stored::{APPLIED_MARKS, Head, OPEN_MARKS, Reader};
+use crate::commands::retrying;
 use crate::jury::views::rejudgings::RejudgingStatus;
 use crate::views::times;
 use crate::{Refusal, Service};
@@ -89,8 +90,7 @@ impl Service {
         }
     }
 
-    /// Brings the feeds up to date with the records, and completes the records of a rejudging whose
-    /// request was interrupted.
+    /// Brings the feeds up to date with the records.
     async fn refresh(&self, feeds: &mut Feeds) -> Result<(), Refusal> {
         let reader = self.reader();
         let open = reader.marked_open()?;
@@ -98,10 +98,10 @@ impl Service {
             .all
             .retain(|feed| open.iter().any(|(id, _)| *id == feed.id));
         for (id, head) in open {
-            let (status, end) = reader.state(&id)?;
+            let (status, _) = reader.state(&id)?;
             if !status.is_open() {
                 feeds.all.retain(|feed| feed.id != id);
-                self.close(&id, head, end.is_some()).await?;
+                retrying(|| self.close(&id, &head)).await?;
                 continue;
             }
             if feeds.all.iter().all(|feed| feed.id != id) {
@@ -114,14 +114,24 @@ impl Service {
         Ok(())
     }
 
-    async fn close(&self, id: &str, head: Head, has_end: bool) -> Result<(), Refusal> {
-        if has_end {
-            return Ok(self.jury.records.delete(&OPEN_MARKS.key([&id])).await?);
+    /// Completes the records of a rejudging that has ended. Older versions write them one by one,
+    /// and may have been interrupted.
+    async fn close(&self, id: &str, head: &Head) -> Result<(), Refusal> {
+        let (records, open) = (&self.jury.records, OPEN_MARKS.key([&id]));
+        let mut tx = records.begin([head.aggregate()]).await?;
+        let (status, end) = self.reader().state(id)?;
+        if status.is_open() || records.get(&open)?.is_none() {
+            return Ok(());
         }
-        let own = id.to_owned();
-        let end = self.with_reader(move |reader| reader.end_of_applied(&own, &head));
-        self.end_rejudging(id, APPLIED_MARKS.key([&id]), &end.await?)
-            .await
+        if end.is_none() {
+            let (own, head) = (id.to_owned(), head.clone());
+            let end = self
+                .with_reader(move |reader| reader.end_of_applied(&own, &head))
+                .await?;
+            tx.set(&APPLIED_MARKS.key([&id]), &end);
+        }
+        tx.delete(&open);
+        Ok(tx.commit().await?)
     }
 
     async fn load_feed(&self, id: String) -> Result<Feed, Refusal> {

@@ -168,9 +168,11 @@ impl Service {
         contest: ContestId,
         amendments: Vec<Amendment>,
     ) -> Result<Vec<RankChange>, Refusal> {
-        let boards = Arc::clone(&self.jury.boards);
-        self.blocking(move |_| {
-            let [old, new] = boards.preview(&contest, &amendments)?;
+        let (boards, id) = (Arc::clone(&self.jury.boards), contest.clone());
+        let changes = self.blocking(move |_| {
+            let Some([old, new]) = boards.preview(&contest, &amendments)? else {
+                return Ok(None);
+            };
             let old: HashMap<_, _> = old.iter().map(|row| (&row.team_id, row)).collect();
             let changes = new.iter().filter_map(|row| {
                 let before = RankAndTotals::from(*old.get(&row.team_id)?);
@@ -183,9 +185,9 @@ impl Service {
                     after,
                 })
             });
-            Ok(changes.collect())
-        })
-        .await
+            Ok(Some(changes.collect()))
+        });
+        changes.await?.ok_or_else(|| self.no_board(&id))
     }
 }
 

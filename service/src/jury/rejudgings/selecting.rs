@@ -13,6 +13,7 @@ use store::{Filter, State, SubmissionView as Stored};
 use uuid::Uuid;
 
 use super::stored::{Head, MEMBER_LISTS, Members, OPEN_MARKS, REJUDGINGS};
+use crate::commands::retrying;
 use crate::contests::check_provisional;
 use crate::jury::amending::{checked_reason, parse_verdict};
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingView};
@@ -71,6 +72,14 @@ impl Service {
             .as_deref()
             .map(checked_reason)
             .transpose()?;
+        retrying(|| self.select_and_store(caller, selection.clone())).await
+    }
+
+    async fn select_and_store(
+        &self,
+        caller: &Caller,
+        selection: RejudgingSelection,
+    ) -> Result<RejudgingView, Refusal> {
         let criteria = self.criteria(caller, &selection).await?;
         self.check_rejudging_support().await?;
         let mut selected = self.select(caller, &criteria).await?;
@@ -108,7 +117,17 @@ impl Service {
         head: &Head,
         selected: Selected,
     ) -> Result<String, Refusal> {
-        let _turn = self.jury.amending.lock().await;
+        let mut tx = self.jury.records.begin([head.aggregate()]).await?;
+        head.claim_contests(&mut tx)?;
+        for id in &head.contests {
+            // The contests were not known before the selection, which may be outdated now.
+            if self
+                .find_contest(id)
+                .is_none_or(|it| check_provisional(&it).is_err())
+            {
+                return Err(Refusal::Contended);
+            }
+        }
         let tenant = head.tenant.clone();
         let open = self.with_reader(move |reader| reader.open(|it| it.tenant == tenant));
         if open.await?.len() >= MAX_OPEN {
@@ -134,11 +153,10 @@ impl Service {
         values.push(OPEN_MARKS.key([&id]).write(&true));
         let detail = serde_json::json!(head.selection);
         let detail = format!("{id}: {} submissions, selected by {detail}", head.total);
-        self.audit_rejudging(caller, head, "create", &detail)
-            .await?;
-        let records = &self.jury.records;
-        records.write_all(values).await?;
-        records.set(&REJUDGINGS.key([&id]), head).await?;
+        head.audit(&mut tx, caller, "create", &detail);
+        tx.write_all(values);
+        tx.set(&REJUDGINGS.key([&id]), head);
+        tx.commit().await?;
         Ok(id)
     }
 

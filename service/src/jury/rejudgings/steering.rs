@@ -3,17 +3,16 @@
 use std::collections::HashSet;
 
 use judging::ids::{ContentHash, ContestId};
-use judging::records::TypedKey;
+use store::records::Transaction;
 
 use super::previewing::Fate;
 use super::stored::{
     APPLIED_MARKS, DISCARD_MARKS, End, Head, OPEN_MARKS, PAUSE_MARKS, REJUDGINGS, Reader, Rejudging,
 };
+use crate::commands::retrying;
 use crate::contests::check_provisional;
 use crate::jury::views::rejudgings::RejudgingStatus::{Applied, Discarded, Ready};
 use crate::jury::views::rejudgings::{RejudgingStatus, RejudgingView, Rejudgings};
-use crate::operations::audit;
-use crate::operations::audit::Subject;
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -62,23 +61,27 @@ impl Service {
         id: &str,
         is_paused: bool,
     ) -> Result<RejudgingView, Refusal> {
-        let found = self.find_rejudging(caller, id, Scope::Judge).await?;
-        let (key, records) = (PAUSE_MARKS.key([&id]), &self.jury.records);
-        match (found.status, is_paused) {
-            (Applied | Discarded, _) => return Err(not_while(found.status, "paused or resumed")),
-            (RejudgingStatus::Running, true) => {
-                self.audit_rejudging(caller, &found.head, "pause", id)
-                    .await?;
-                records.set(&key, &true).await?;
+        retrying(|| async {
+            let (mut tx, found) = self.begin_steering(caller, id).await?;
+            let key = PAUSE_MARKS.key([&id]);
+            match (found.status, is_paused) {
+                (Applied | Discarded, _) => {
+                    return Err(not_while(found.status, "paused or resumed"));
+                }
+                (RejudgingStatus::Running, true) => {
+                    found.head.audit(&mut tx, caller, "pause", id);
+                    tx.set(&key, &true);
+                }
+                (RejudgingStatus::Paused, false) => {
+                    found.head.audit(&mut tx, caller, "resume", id);
+                    tx.delete(&key);
+                }
+                _ => {}
             }
-            (RejudgingStatus::Paused, false) => {
-                self.audit_rejudging(caller, &found.head, "resume", id)
-                    .await?;
-                records.delete(&key).await?;
-            }
-            _ => {}
-        }
-        Ok(self.reloaded(found).await?.into())
+            tx.commit().await?;
+            Ok(self.reloaded(found).await?.into())
+        })
+        .await
     }
 
     /// Makes the new judgements of a rejudging count, all at once.
@@ -87,41 +90,43 @@ impl Service {
         caller: &Caller,
         id: &str,
     ) -> Result<RejudgingView, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
-        let _turn = self.jury.amending.lock().await;
-        let found = self.find_rejudging(caller, id, Scope::Judge).await?;
-        match found.status {
-            Applied => return Ok(found.into()),
-            Ready => {}
-            status => return Err(not_while(status, "applied")),
-        }
-        let contests = found.head.contests.iter();
-        for contest in contests.filter_map(|id| self.find_contest(id)) {
-            check_provisional(&contest)?;
-        }
-        self.check_rejudging_support().await?;
-        let mut amendments = Vec::new();
-        for member in self.rejudged(caller, id).await? {
-            match member.fate {
-                Fate::Waiting => return Err(not_while(RejudgingStatus::Running, "applied")),
-                Fate::Judged { .. } => amendments.push(member.amendment),
-                Fate::Failed { .. } => {}
+        retrying(|| async {
+            let (mut tx, found) = self.begin_steering(caller, id).await?;
+            match found.status {
+                Applied => return Ok(found.into()),
+                Ready => {}
+                status => return Err(not_while(status, "applied")),
             }
-        }
-        let detail = format!("{id}: {} submissions", amendments.len());
-        self.audit_rejudging(caller, &found.head, "apply", &detail)
-            .await?;
-        if !amendments.is_empty() {
-            self.amend(amendments).await?;
-            match self.reader().state(id)?.0 {
-                Applied => {}
-                Discarded => return Err(not_while(Discarded, "applied")),
-                _ => return Err(Refusal::Unconfirmed),
+            found.head.claim_contests(&mut tx)?;
+            let contests = found.head.contests.iter();
+            for contest in contests.filter_map(|id| self.find_contest(id)) {
+                check_provisional(&contest)?;
             }
-        }
-        self.end_rejudging(id, APPLIED_MARKS.key([&id]), &ended(caller, &found))
-            .await?;
-        Ok(self.reloaded(found).await?.into())
+            self.check_rejudging_support().await?;
+            let mut amendments = Vec::new();
+            for member in self.rejudged(caller, id).await? {
+                match member.fate {
+                    Fate::Waiting => return Err(not_while(RejudgingStatus::Running, "applied")),
+                    Fate::Judged { .. } => amendments.push(member.amendment),
+                    Fate::Failed { .. } => {}
+                }
+            }
+            let detail = format!("{id}: {} submissions", amendments.len());
+            found.head.audit(&mut tx, caller, "apply", &detail);
+            if !amendments.is_empty() {
+                tx.amend(amendments);
+            }
+            tx.set(&APPLIED_MARKS.key([&id]), &ended(caller, &found));
+            tx.delete(&OPEN_MARKS.key([&id]));
+            tx.commit().await?;
+            let found = self.reloaded(found).await?;
+            match found.status {
+                Applied => Ok(found.into()),
+                // Beside an older gateway, a discard may have come first in the log.
+                status => Err(not_while(status, "applied")),
+            }
+        })
+        .await
     }
 
     /// Ends a rejudging without changing any judgement.
@@ -130,21 +135,22 @@ impl Service {
         caller: &Caller,
         id: &str,
     ) -> Result<RejudgingView, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
-        let _turn = self.jury.amending.lock().await;
-        let mut found = self.find_rejudging(caller, id, Scope::Judge).await?;
-        if found.status.is_open() {
-            self.audit_rejudging(caller, &found.head, "discard", id)
-                .await?;
-            self.end_rejudging(id, DISCARD_MARKS.key([&id]), &ended(caller, &found))
-                .await?;
-            // Another gateway's amendments may have come first in the log.
-            found = self.reloaded(found).await?;
-        }
-        match found.status {
-            Applied => Err(not_while(Applied, "discarded")),
-            _ => Ok(found.into()),
-        }
+        retrying(|| async {
+            let (mut tx, mut found) = self.begin_steering(caller, id).await?;
+            if found.status.is_open() {
+                found.head.audit(&mut tx, caller, "discard", id);
+                tx.set(&DISCARD_MARKS.key([&id]), &ended(caller, &found));
+                tx.delete(&OPEN_MARKS.key([&id]));
+                tx.commit().await?;
+                // Beside an older gateway, amendments may have come first in the log.
+                found = self.reloaded(found).await?;
+            }
+            match found.status {
+                Applied => Err(not_while(Applied, "discarded")),
+                _ => Ok(found.into()),
+            }
+        })
+        .await
     }
 
     /// Returns the ids of the open rejudgings that can change a contest.
@@ -168,15 +174,15 @@ impl Service {
         versions.await
     }
 
-    pub(super) async fn end_rejudging(
+    /// Begins to change a rejudging, and returns it.
+    async fn begin_steering(
         &self,
+        caller: &Caller,
         id: &str,
-        key: TypedKey<End>,
-        end: &End,
-    ) -> Result<(), Refusal> {
-        let records = &self.jury.records;
-        records.set(&key, end).await?;
-        Ok(records.delete(&OPEN_MARKS.key([&id])).await?)
+    ) -> Result<(Transaction, Rejudging), Refusal> {
+        let head = self.visible_head(caller, id, Scope::Judge)?;
+        let tx = self.jury.records.begin([head.aggregate()]).await?;
+        Ok((tx, self.find_rejudging(caller, id, Scope::Judge).await?))
     }
 
     /// Returns a rejudging if the caller is the staff of all its submissions and has `scope`.
@@ -186,11 +192,15 @@ impl Service {
         id: &str,
         scope: Scope,
     ) -> Result<Rejudging, Refusal> {
+        let (id, head) = (id.to_owned(), self.visible_head(caller, id, scope)?);
+        self.with_reader(move |reader| reader.load(id, head)).await
+    }
+
+    fn visible_head(&self, caller: &Caller, id: &str, scope: Scope) -> Result<Head, Refusal> {
         self.may_amend(caller, scope)?;
         let head = self.reader().head(id)?;
         let head = head.filter(|head| self.sees_rejudging(caller, head));
-        let (id, head) = (id.to_owned(), head.ok_or(Refusal::NoSuch("rejudging"))?);
-        self.with_reader(move |reader| reader.load(id, head)).await
+        head.ok_or(Refusal::NoSuch("rejudging"))
     }
 
     async fn reloaded(&self, old: Rejudging) -> Result<Rejudging, Refusal> {
@@ -210,24 +220,6 @@ impl Service {
         let is_of_tenant = head.tenant.as_ref().is_some_and(|it| caller.is_of(it));
         caller.is_operator()
             || is_of_tenant && (caller.rights.role >= Role::Service || judges_all())
-    }
-
-    /// Writes an entry into the log of each contest, and into the tenant's for other submissions.
-    pub(super) async fn audit_rejudging(
-        &self,
-        caller: &Caller,
-        head: &Head,
-        action: &str,
-        detail: &str,
-    ) -> Result<(), Refusal> {
-        let tenant = head.tenant.as_deref().unwrap_or(caller.tenant.owner());
-        let of_tenant = (head.has_others || head.contests.is_empty()).then_some(tenant);
-        let contests = head.contests.iter().map(Subject::Contest);
-        let action = format!("rejudging.{action}");
-        for subject in Vec::from_iter(contests.chain(of_tenant.map(Subject::Tenant))) {
-            audit::write(&self.jury.records, caller, subject, &action, detail).await?;
-        }
-        Ok(())
     }
 
     pub(super) fn reader(&self) -> Reader {

@@ -1,18 +1,21 @@
-//! The records of a rejudging. Each is written once, except `open` and `paused`. The head is
-//! written last, so a rejudging exists completely or not at all.
+//! The records of a rejudging. Each is written once, except `open` and `paused`. All belong to
+//! the aggregate of its tenant's jury.
 
 use judging::amendments::copy_id;
 use judging::ids::{
     ContentHash, ContestId, JudgementId, ProblemId, SubmissionId, Timestamp, UserId,
 };
-use judging::records::{REJUDGING, RecordType, TypedKey};
+use judging::records::{Aggregate, REJUDGING, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
 use store::Store;
-use store::records::Records;
+use store::records::{Records, Transaction};
 
-use crate::Refusal;
+use crate::contests::Part;
+use crate::jury::amending::jury_of;
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingStatus, RejudgingView};
+use crate::operations::audit::{self, Subject};
 use crate::views::times;
+use crate::{Caller, Refusal};
 
 /// What each rejudging is about.
 pub(super) const REJUDGINGS: RecordType<Head, 1> = RecordType::new(REJUDGING, "head/{id}");
@@ -76,6 +79,32 @@ pub(super) struct Reader {
     pub(super) records: Records,
 }
 
+impl Head {
+    pub(super) fn aggregate(&self) -> Aggregate {
+        jury_of(self.tenant.as_deref())
+    }
+
+    /// Makes a transaction conflict with decisions in its contests, and with finalising them.
+    pub(super) fn claim_contests(&self, tx: &mut Transaction) -> Result<(), Refusal> {
+        for id in &self.contests {
+            tx.claim(Part::Decisions.of(id))?;
+            tx.rely_on(Aggregate::contest(id))?;
+        }
+        Ok(())
+    }
+
+    /// Adds an entry to the log of each contest, and to the tenant's for other submissions.
+    pub(super) fn audit(&self, tx: &mut Transaction, caller: &Caller, action: &str, detail: &str) {
+        let tenant = self.tenant.as_deref().unwrap_or(caller.tenant.owner());
+        let of_tenant = (self.has_others || self.contests.is_empty()).then_some(tenant);
+        let contests = self.contests.iter().map(Subject::Contest);
+        let action = format!("rejudging.{action}");
+        for subject in contests.chain(of_tenant.map(Subject::Tenant)) {
+            audit::add(tx, caller, subject, &action, detail);
+        }
+    }
+}
+
 impl Reader {
     pub(super) fn head(&self, id: &str) -> Result<Option<Head>, Refusal> {
         Ok(self.records.get(&REJUDGINGS.key([&id]))?)
@@ -110,10 +139,13 @@ impl Reader {
     /// Returns the status without counting the progress, so it is never `Ready`.
     pub(super) fn state(&self, id: &str) -> Result<(RejudgingStatus, Option<End>), Refusal> {
         let end = |key: TypedKey<End>| self.records.get(&key);
-        // Read in this order, a discard that lost against the amendments is never reported.
+        // Beside an older gateway, both marks can be written, and the amendments show which won.
+        // Read in this order, a discard that lost is never reported.
         let discarded = end(DISCARD_MARKS.key([&id]))?;
+        let has_amended = self.store.was_applied(id)?;
+        let has_lost = discarded.is_some() && has_amended == Some(false);
         let applied = end(APPLIED_MARKS.key([&id]))?;
-        if applied.is_some() || self.store.was_applied(id)? == Some(true) {
+        if has_amended == Some(true) || applied.is_some() && !has_lost {
             return Ok((RejudgingStatus::Applied, applied));
         }
         if discarded.is_some() {

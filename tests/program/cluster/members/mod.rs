@@ -5,6 +5,7 @@ mod access_races;
 mod admission;
 mod backups;
 mod cancelling;
+mod contest_races;
 mod contests;
 mod doctor;
 mod draining;

@@ -1,0 +1,195 @@
+//! Simultaneous requests about a contest at two gateways have the results that one server gives.
+//! No read waits for a change to arrive.
+
+use std::sync::Barrier;
+
+use serde_json::{Value, json};
+
+use super::feeds::tenants;
+use crate::cluster::fixture::Fixture;
+use crate::common::people::Caller;
+use crate::common::rejudging::{Jury, LUCKY, expect, text};
+use crate::common::rosters::{read_during, roster};
+
+/// The organiser of a running contest, and two gateways.
+struct Pair<'a> {
+    jury: Jury,
+    urls: [&'a str; 2],
+}
+
+fn upcoming(id: &str) -> Value {
+    json!({"id": id, "name": id, "startTime": "2099-01-01T09:00:00Z", "duration": "5h"})
+}
+
+#[track_caller]
+fn assert_one_wins(statuses: [u16; 2], won: u16, lost: u16) {
+    assert!(
+        statuses == [won, lost] || statuses == [lost, won],
+        "{statuses:?}"
+    );
+}
+
+impl Pair<'_> {
+    /// Sends one request such as `POST contests` to each gateway, at the same moment.
+    fn race(&self, who: &Caller, requests: [(&str, Value); 2]) -> [u16; 2] {
+        let start = &Barrier::new(2);
+        std::thread::scope(|scope| {
+            let both = [0, 1].map(|n| {
+                let (line, body) = (requests[n].0.replacen(' ', " /api/v1/", 1), &requests[n].1);
+                scope.spawn(move || {
+                    start.wait();
+                    who.send(self.urls[n], &line, body).status
+                })
+            });
+            both.map(|it| it.join().unwrap())
+        })
+    }
+
+    /// Returns what both gateways have at a path.
+    fn read(&self, path: &str) -> Value {
+        let [one, other] = self.urls.map(|url| self.jury.get(url, path));
+        assert_eq!(one, other, "{path}");
+        one
+    }
+
+    /// Creates a contest, and returns its path.
+    fn create(&self, id: &str) -> String {
+        let created = expect(201, self.jury.post(self.urls[0], "contests", &upcoming(id)));
+        format!("contests/{}", text(&created["id"]))
+    }
+
+    fn edits(&self, round: usize) {
+        let (who, path) = (&self.jury.who, self.create(&format!("edited{round}")));
+        let started = expect(200, self.jury.act(self.urls[1], &path, "start"));
+        let [freeze, extend] = ["freeze", "extend"].map(|it| format!("POST {path}/{it}"));
+        let both = [(&*freeze, Value::Null), (&*extend, json!({"by": "15m"}))];
+        assert_eq!(self.race(who, both), [200, 200]);
+        let changed = self.read(&path);
+        assert_eq!(changed["phase"], "frozen");
+        assert!(text(&changed["endTime"]) > text(&started["endTime"]));
+
+        let read = who.get(self.urls[0], &path);
+        let careful = who.with("if-match", read.header("etag").unwrap());
+        let (edit, add) = (format!("PATCH {path}"), format!("POST {path}/teams"));
+        let both = [
+            (&*edit, json!({"name": "New"})),
+            (&*add, json!({"id": "late"})),
+        ];
+        let (statuses, changed) = (self.race(&careful, both), self.read(&path));
+        assert!(matches!(statuses, [200, 412] | [412, 201]), "{statuses:?}");
+        assert_eq!(changed["name"] == "New", statuses[0] == 200);
+        assert_eq!(changed["teams"][0]["id"] == "late", statuses[1] == 201);
+        let log = self.read(&format!("{path}/audit"));
+        assert_eq!(log["entries"].as_array().unwrap().len(), 5, "{log}");
+
+        let same = ("POST contests", upcoming(&format!("twin{round}")));
+        assert_one_wins(self.race(who, [same.clone(), same]), 201, 409);
+    }
+
+    /// A question either prevents final results, or comes too late.
+    fn question_and_finalising(&self, round: usize) {
+        let path = self.create(&format!("ended{round}"));
+        expect(
+            201,
+            self.jury
+                .post(self.urls[0], &format!("{path}/teams"), &json!({"id": "t"})),
+        );
+        for (url, action) in self.urls.into_iter().zip(["start", "end"]) {
+            expect(200, self.jury.act(url, &path, action));
+        }
+        let [ask, finalise] = ["clarifications", "finalise"].map(|it| format!("POST {path}/{it}"));
+        let both = [
+            (&*ask, json!({"team": "t", "text": "Why?"})),
+            (&*finalise, Value::Null),
+        ];
+        let statuses = self.race(&self.jury.who, both);
+        assert!(matches!(statuses, [201, 409] | [409, 200]), "{statuses:?}");
+    }
+
+    /// A contest never gets a problem that is deleted at the same moment.
+    fn listing_and_deleting(&self, round: usize) {
+        let id = format!("listed{round}");
+        let (path, testcases) = (self.create(&id), json!([{"input": "1", "output": "1"}]));
+        let problem = json!({"id": id, "name": id, "timeLimitMs": 1000, "testcases": testcases});
+        expect(201, self.jury.post(self.urls[1], "problems", &problem));
+        let (list, delete) = (format!("PATCH {path}"), format!("DELETE problems/{id}"));
+        let both = [
+            (&*list, json!({"problems": [{"id": id}]})),
+            (&*delete, Value::Null),
+        ];
+        let statuses = self.race(&self.jury.who, both);
+        assert!(matches!(statuses, [200, 409] | [422, 204]), "{statuses:?}");
+    }
+
+    /// Ten questions of a team may wait for an answer.
+    fn questions(&self) {
+        let path = format!("contests/{}/clarifications", self.jury.contest);
+        let (line, body) = (
+            format!("POST {path}"),
+            json!({"team": "newts", "text": "Why?"}),
+        );
+        expect(201, self.jury.post(self.urls[0], &path, &body));
+        let ask = || self.race(&self.jury.who, [(); 2].map(|()| (&*line, body.clone())));
+        assert_eq!([(); 4].map(|()| ask()), [[201; 2]; 4]);
+        assert_one_wins(ask(), 201, 409);
+    }
+
+    fn results(&self) {
+        let (jury, [first, second]) = (&self.jury, self.urls);
+        let solved = || [second, first].map(|url| jury.row(url, "otters")["numSolved"] == 1);
+        let id = jury.judged(first, "otters", LUCKY);
+        assert_eq!(solved(), [true; 2]);
+        let decision = jury.decide(first, json!({"type": "ignore", "submission": id}));
+        assert_eq!(solved(), [false; 2]);
+        jury.undo(first, &decision);
+        assert_eq!(solved(), [true; 2]);
+
+        jury.correct(first);
+        let path = jury.start(first);
+        jury.awaits(second, &path, "ready");
+        let [apply, discard] = ["apply", "discard"].map(|it| format!("POST {path}/{it}"));
+        let statuses = self.race(&jury.who, [(&apply, Value::Null), (&discard, Value::Null)]);
+        assert_one_wins(statuses, 200, 409);
+        let is_applied = statuses[0] == 200;
+        assert_eq!(solved(), [!is_applied; 2]);
+        assert_eq!(self.read(&path)["status"] == "applied", is_applied);
+        let log = self
+            .read(&format!("contests/{}/audit", jury.contest))
+            .to_string();
+        let audited = ["rejudging.apply", "rejudging.discard"].map(|it| log.contains(it));
+        assert_eq!(audited, [is_applied, !is_applied]);
+    }
+
+    /// The commit travels in parts.
+    fn large_edit(&self) {
+        let (who, path) = (&self.jury.who, self.create("large"));
+        let edit = |teams| {
+            who.send(
+                self.urls[0],
+                &format!("PATCH /api/v1/{path}"),
+                &roster(teams),
+            )
+        };
+        expect(200, edit(500));
+        read_during(|| edit(3000), || who.get(self.urls[1], &path));
+    }
+}
+
+#[test]
+fn two_gateways_decide_as_one_server() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let (_host, [admin, _]) = (fixture.judgehost("j1"), tenants(&fixture, &first));
+    let pair = Pair {
+        jury: Jury::new(admin, first.url()),
+        urls: [first.url(), second.url()],
+    };
+    for round in 0..6 {
+        pair.edits(round);
+        pair.question_and_finalising(round);
+    }
+    pair.questions();
+    pair.results();
+    pair.large_edit();
+    (0..4).for_each(|round| pair.listing_and_deleting(round));
+}
