@@ -7,7 +7,7 @@
 mod account_states;
 pub mod accounts;
 pub mod admin_requests;
-pub(crate) mod aggregates;
+mod aggregates;
 mod authentication;
 pub(crate) mod caller;
 pub mod feeds;

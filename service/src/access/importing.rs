@@ -192,6 +192,16 @@ impl Access {
         Ok(plan)
     }
 
+    /// Holds back this server's other changes to accounts and keys until the result is dropped. A
+    /// large import would otherwise lose against each of them.
+    pub(crate) async fn turn_for(&self, plan: &[PlannedAccount]) -> Result<Transaction, Refusal> {
+        let all = match plan.first() {
+            Some(one) => vec![Aggregate::accounts_of(&one.account.tenant), credentials()],
+            None => Vec::new(),
+        };
+        Ok(self.records.begin(all).await?)
+    }
+
     /// Adds a plan to a transaction, after [`Access::hash_passwords`].
     pub(crate) fn create_accounts(
         &self,

@@ -229,6 +229,7 @@ impl Service {
         caller: &Caller,
         prepared: &PreparedImport,
     ) -> Result<Committed, Refusal> {
+        let _turn = self.access().turn_for(&prepared.accounts).await?;
         let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
         let (import, mut notes) = (&prepared.import, Notes::default());
         self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);

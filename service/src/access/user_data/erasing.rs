@@ -62,7 +62,7 @@ impl Service {
             // This comes first, because a cluster with an older gateway refuses it.
             let keys = self.write_erasures(&mut tx, &person)?;
             let account = self.access().erase_account(&mut tx, caller, tenant, user)?;
-            let questions = self.erase_questions(tenant, user).await?;
+            let questions = self.erase_questions(&mut tx, tenant, user).await?;
             tx.commit().await?;
             Ok((keys, account, questions))
         })

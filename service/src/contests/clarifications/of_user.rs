@@ -2,9 +2,9 @@
 
 use judging::ids::ContestId;
 use serde_json::{Value, json};
+use store::records::Transaction;
 
 use super::{Clarification, Message};
-use crate::commands::retrying;
 use crate::contests::Part;
 use crate::contests::records::MESSAGES;
 use crate::views::times::iso;
@@ -33,25 +33,26 @@ impl Service {
     }
 
     /// Removes the text and the author of those questions. Returns their number.
-    pub(crate) async fn erase_questions(&self, tenant: &str, user: &str) -> Result<usize, Refusal> {
+    pub(crate) async fn erase_questions(
+        &self,
+        tx: &mut Transaction,
+        tenant: &str,
+        user: &str,
+    ) -> Result<usize, Refusal> {
         let all = self.asked_by(tenant, user).await?;
         for (contest, asked) in &all {
-            retrying(|| async {
-                let mut tx = self.begin_in(contest, &[Part::Questions]).await?;
-                let Some(question) = self.clarification(contest, &asked.id)? else {
-                    return Ok(());
-                };
-                let erased = Message {
-                    by: String::new(),
-                    text: ERASED.to_owned(),
-                    category: None,
-                    ..question.first.clone()
-                };
-                let key = MESSAGES.key([contest, &question.id]);
-                tx.set(&key, &erased);
-                Ok(tx.commit().await?)
-            })
-            .await?;
+            tx.claim(Part::Questions.of(contest))?;
+            let Some(question) = self.clarification(contest, &asked.id)? else {
+                continue;
+            };
+            let erased = Message {
+                by: String::new(),
+                text: ERASED.to_owned(),
+                category: None,
+                ..question.first.clone()
+            };
+            let key = MESSAGES.key([contest, &question.id]);
+            tx.set(&key, &erased);
         }
         Ok(all.len())
     }
