@@ -15,12 +15,15 @@ use judging::ids::ContentHash;
 /// If the file system fails. The file has its old or its new content then.
 pub fn write(path: &Path, content: &[u8]) -> io::Result<()> {
     let checksum = checksum_path(path);
-    match fs::remove_file(&checksum) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        removed => removed?,
-    }
+    remove_if_present(&checksum)?;
     replace(path, content)?;
     replace(&checksum, line(content).as_bytes())
+}
+
+/// Removes a file and its checksum.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
+    remove_if_present(&checksum_path(path))?;
+    remove_if_present(path)
 }
 
 /// Describes the damage if a file that has a checksum is missing or does not match it.
@@ -50,6 +53,13 @@ pub fn verify(path: &Path) {
         && let Err(error) = replace(&checksum_path(path), line(&content).as_bytes())
     {
         tracing::warn!(file = %path.display(), %error, "failed to write a checksum");
+    }
+}
+
+fn remove_if_present(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
     }
 }
 

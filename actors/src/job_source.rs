@@ -33,8 +33,7 @@ pub struct Job {
     pub judgement: JudgementId,
     /// The whole submission, sources included.
     pub submission: Arc<Submission>,
-    /// The package to judge with, or `None` to use the problem's current package when judging
-    /// starts.
+    /// The package to judge with, or `None` to ask [`ProblemLibrary::version_for`].
     pub package: Option<Arc<ProblemPackage>>,
     /// 1 for the first attempt.
     pub attempt: u32,

@@ -5,18 +5,20 @@
 //! affects another package. Testcase data stays on disk, except for a bounded number of open files
 //! and small answers.
 
-mod changes;
+mod following;
 mod inventory;
 mod limits;
 mod lookup;
-mod sharing;
+mod missing;
+mod settling;
+mod state;
 mod testcases;
 mod uploads;
 mod versions;
-mod wanted;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -24,16 +26,21 @@ use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{
     self, Leniency, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
 };
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use sandboxes::sandbox::in_full;
+use store::records::Records;
+use tokio::sync::watch;
 
+pub use self::following::{Summary, VersionRecord};
 pub(crate) use self::inventory::MAX_DELETIONS;
 pub use self::inventory::{Entry, Inventory, Mark, VersionState};
 pub use self::limits::RememberedLimits;
+pub use self::missing::Unavailable;
+pub use self::state::VersionKey;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;
-pub use self::uploads::{Staged, UploadError, Uploaded};
-pub use self::versions::{Incoming, StoredPackages, Version, sync_all};
+pub use self::uploads::{Staged, UploadError};
+pub use self::versions::{Incoming, StoredPackages, sync_all};
 
 /// The code for a problem of another system in a configured directory.
 const FOREIGN: &str = "package_foreign";
@@ -73,6 +80,14 @@ struct Shared {
     /// How many times slower than the jury's this machine is: given limits are multiplied by it.
     factor: OnceLock<f64>,
     uploads: OnceLock<Uploads>,
+    /// Locked before `packages`.
+    state: Mutex<state::State>,
+    records: OnceLock<Records>,
+    /// The position in the store's journal that `state` has reached.
+    followed: AtomicU64,
+    changed: watch::Sender<()>,
+    /// Whether the files of all problems have been here once.
+    was_complete: AtomicBool,
 }
 
 #[derive(Default)]
@@ -83,6 +98,8 @@ struct Contents {
     covered: BTreeMap<ProblemId, Arc<ProblemPackage>>,
     /// The problems whose package was uploaded.
     uploaded: BTreeSet<ProblemId>,
+    /// The versions in use that are not loaded. Their problems are not in `by_id`.
+    awaited: BTreeMap<ProblemId, ContentHash>,
     broken: Vec<BrokenPackage>,
     /// Built on first use, and reset by every change to `by_id` or `covered`.
     index: OnceLock<Index>,
@@ -118,6 +135,11 @@ impl ProblemLibrary {
                 imposed: OnceLock::new(),
                 factor: OnceLock::new(),
                 uploads: OnceLock::new(),
+                state: Mutex::default(),
+                records: OnceLock::new(),
+                followed: AtomicU64::new(following::NEVER),
+                changed: watch::Sender::default(),
+                was_complete: AtomicBool::default(),
             }),
         }
     }
@@ -132,29 +154,23 @@ impl ProblemLibrary {
     /// What the last load found.
     #[must_use]
     pub fn report(&self) -> LoadReport {
-        let contents = self.shared.packages.read();
+        let contents = self.contents();
         LoadReport {
             loaded: contents.by_id.len(),
             broken: contents.broken.clone(),
         }
     }
 
-    /// The package of a problem.
+    /// The package of a problem, unless it is [unavailable](ProblemLibrary::current).
     #[must_use]
     pub fn get(&self, id: &ProblemId) -> Option<Arc<ProblemPackage>> {
-        self.shared.packages.read().by_id.get(id).cloned()
+        self.contents().by_id.get(id).cloned()
     }
 
     /// All packages, ordered by id.
     #[must_use]
     pub fn list(&self) -> Vec<Arc<ProblemPackage>> {
-        self.shared
-            .packages
-            .read()
-            .by_id
-            .values()
-            .cloned()
-            .collect()
+        self.contents().by_id.values().cloned().collect()
     }
 
     /// The CPU limit of a run, before a language's factor; `None` while it is still to be measured.
@@ -209,13 +225,20 @@ impl ProblemLibrary {
     /// Whether the problem's package was uploaded instead of coming from a configured directory.
     #[must_use]
     pub fn is_uploaded(&self, id: &ProblemId) -> bool {
-        self.shared.packages.read().uploaded.contains(id)
+        self.contents().uploaded.contains(id)
+    }
+
+    /// Whether the problem exists and comes from a configured directory.
+    #[must_use]
+    pub fn is_configured(&self, id: &ProblemId) -> bool {
+        let contents = self.contents();
+        !contents.uploaded.contains(id) && contents.by_id.contains_key(id)
     }
 
     /// The largest submission size that any package allows, in bytes.
     #[must_use]
     pub fn max_submission_bytes(&self) -> u64 {
-        self.shared.packages.read().index().max_submission_bytes
+        self.contents().index().max_submission_bytes
     }
 
     /// The time limits measured so far.
@@ -228,6 +251,11 @@ impl ProblemLibrary {
     #[must_use]
     pub fn testcases(&self) -> &OpenTestcases {
         &self.shared.testcases
+    }
+
+    fn contents(&self) -> RwLockReadGuard<'_, Contents> {
+        self.refresh();
+        self.shared.packages.read()
     }
 }
 
@@ -247,15 +275,21 @@ impl Contents {
         })
     }
 
-    /// Makes an uploaded package the active one.
-    fn set_uploaded(&mut self, package: &Arc<ProblemPackage>) {
+    /// Makes an uploaded version the active one. `package` is `None` until it is loaded.
+    fn set_uploaded(
+        &mut self,
+        id: &ProblemId,
+        hash: ContentHash,
+        package: Option<Arc<ProblemPackage>>,
+    ) {
+        self.forget_uploaded(id);
         self.index.take();
-        let id = package.id.clone();
-        let before = self.by_id.insert(id.clone(), Arc::clone(package));
-        if self.uploaded.insert(id.clone())
-            && let Some(before) = before
-        {
-            self.covered.insert(id, before);
+        self.uploaded.insert(id.clone());
+        self.covered.extend(self.by_id.remove_entry(id));
+        if let Some(package) = package {
+            self.by_id.insert(id.clone(), package);
+        } else {
+            self.awaited.insert(id.clone(), hash);
         }
     }
 
@@ -266,6 +300,7 @@ impl Contents {
         }
         self.index.take();
         self.by_id.remove(id);
+        self.awaited.remove(id);
         if let Some(covered) = self.covered.remove(id) {
             self.by_id.insert(id.clone(), covered);
         }

@@ -8,6 +8,7 @@
 
 mod auth;
 mod builds;
+mod copies;
 mod packages;
 mod snapshots;
 
@@ -64,6 +65,8 @@ pub(crate) struct ClusterState {
     exporting: Arc<Semaphore>,
     /// The directory with which workspace hosts register.
     pub(super) directory: Option<Arc<workspaces::directory::Directory>>,
+    /// Fetches the versions that other gateways are about to commit.
+    pub(super) copies: Option<cluster::gateway::Copies>,
     /// The builds that this gateway offers to judgehosts.
     pub(super) builds: Arc<BuildQueue>,
 }
@@ -78,6 +81,7 @@ impl ClusterState {
             log: None,
             exporting: Arc::new(Semaphore::new(1)),
             directory: None,
+            copies: None,
             builds: Arc::default(),
         }
     }
@@ -117,6 +121,7 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         .route("/auth/gateway", web::get().to(auth::gateway))
         .route("/problems", web::get().to(problems))
         .route("/replica", web::get().to(replica))
+        .route("/copies/{hash}", web::put().to(copies::hold))
         .route("/workspaces", web::get().to(super::tunnels::open))
         .route("/inventory", web::get().to(inventory))
         .route("/packages/{hash}", web::get().to(packages::package))

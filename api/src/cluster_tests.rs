@@ -6,8 +6,7 @@ use std::path::Path;
 
 use actix_web::http::StatusCode;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
-use actors::problems::{Inventory, Staged};
-use cluster::gateway::{Peer, Sharing};
+use actors::problems::{Staged, VersionState};
 use cluster::transfer::{Transfer, TransferConfig, TransferError};
 use judging::events::Event;
 use judging::ids::{SubmissionId, Timestamp};
@@ -61,13 +60,13 @@ impl Fixture {
         std::fs::write(root.join("data/secret/1.in"), "1 2\n").unwrap();
         std::fs::write(root.join("data/secret/1.ans"), answer).unwrap();
         let problems = &self.state.problems;
-        let uploaded = Staged::read(&incoming, &"sum".into())
-            .and_then(|staged| problems.upload(&incoming, staged, Timestamp(1)));
-        uploaded.unwrap().package.hash
-    }
-
-    fn inventory(&self) -> watch::Receiver<Arc<Inventory>> {
-        self.state.problems.inventory().unwrap()
+        let hash = Staged::read(&incoming, &"sum".into()).unwrap().package.hash;
+        let key = ("sum".into(), hash);
+        problems.hold(&incoming, &key).unwrap();
+        problems
+            .adopt(&vec![problems.next_entry(key, VersionState::Uploaded, Timestamp(1))].into());
+        problems.settle().unwrap();
+        hash
     }
 
     /// Creates a judgehost's client for the gateway at `address`.
@@ -256,54 +255,26 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
 }
 
 #[actix_web::test]
-async fn what_is_uploaded_to_one_gateway_comes_to_another() {
-    let (one, other) = (Fixture::new(), Fixture::new());
-    let server = start(listener(), one.state.clone()).unwrap();
-    let (peers, receiver) = watch::channel(Vec::new());
-    let (changed, mut changes) = watch::channel(0);
-    let sharing = Sharing {
-        name: "other".to_owned(),
-        peers: receiver,
-        transfer: other.transfer(server.address, secret(SECRET)),
-        library: other.state.problems.clone(),
-        clock: SystemClock::shared(),
-        speak: Arc::default(),
-        changed: Arc::new(move || changed.send_modify(|count| *count += 1)),
-    };
-    let sharing = actix_web::rt::spawn(sharing.run());
-    let notify = || {
-        let peer = |name: &str, url: String| Peer {
-            name: name.to_owned(),
-            url,
-            inventory: one.inventory().borrow().digest(),
-        };
-        let dead = peer("dead", "http://127.0.0.1:1".to_owned());
-        let all = vec![dead, peer("one", format!("http://{}", server.address))];
-        peers.send(all).unwrap();
-    };
-    let max_wait = Duration::from_secs(30);
-    let active = || Some(other.state.problems.get(&"sum".into())?.hash);
-
-    let first = one.upload("3\n");
-    let second = one.upload("4\n");
-    notify();
-    let both = changes.wait_for(|count| *count == 2);
-    tokio::time::timeout(max_wait, both).await.unwrap().unwrap();
-    assert_eq!(active(), Some(second));
-    let problems = &one.state.problems;
-    problems
-        .delete(&"sum".into(), Some(second), Timestamp(2))
-        .unwrap();
-    notify();
-    let third = changes.wait_for(|count| *count == 3);
-    tokio::time::timeout(max_wait, third)
-        .await
-        .unwrap()
-        .unwrap();
-    assert_eq!(active(), Some(first));
-    assert_eq!(*other.inventory().borrow(), *one.inventory().borrow());
-    sharing.abort();
-    server.stop().await;
+async fn only_a_gateway_may_ask_for_a_copy() {
+    let fixture = Fixture::new();
+    let both = secret(SECRET).with_gateways(&secret("a-secret-only-for-gateways"));
+    let state = ClusterState::new(
+        both,
+        fixture.state.problems.clone(),
+        fixture.state.store.clone(),
+    );
+    let app = App::new().configure(|app| configure(app, web::Data::new(state)));
+    let request = TestRequest::put()
+        .uri(&format!(
+            "{}/copies/{}?problem=sum",
+            wire::BASE,
+            fixture.upload("3\n")
+        ))
+        .insert_header(("authorization", format!("Bearer {SECRET}")));
+    let response = call_service(&init_service(app).await, request.to_request()).await;
+    assert_eq!(response.status(), StatusCode::UNAUTHORIZED);
+    let body: Value = read_body_json(response).await;
+    assert!(body.to_string().contains("gateway secret"), "{body}");
 }
 
 #[actix_web::test]

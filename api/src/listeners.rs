@@ -176,6 +176,7 @@ fn serve_packages(
     let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
     let store = system.replica().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
+    state.copies = gateway.copies(config)?;
     state.builds = system.service().build_queue();
     let (members, speak) = (&gateway.link.members, &gateway.link.speak);
     let trials = &state.builds.trials;
@@ -190,7 +191,7 @@ fn serve_packages(
         advertise.clone()
     };
     tracing::info!(url, "packages are served to judgehosts");
-    *gateway.url.lock() = Some(url);
+    gateway.serve_at(url);
     Ok(Some(running))
 }
 

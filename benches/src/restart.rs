@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use actors::problems::{ProblemLibrary, Staged};
+use actors::problems::{ProblemLibrary, Staged, VersionState};
 use supervision::clock::wall_now;
 
 use super::children::Server;
@@ -58,7 +58,10 @@ fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
         let (id, incoming) = (format!("p{number}"), library.incoming()?);
         problems::write(incoming.path(), &id, problems::SUM_TESTCASES)?;
         let staged = Staged::read(&incoming, &id.as_str().into())?;
-        library.upload(&incoming, staged, wall_now())?;
+        let key = (staged.package.id.clone(), staged.package.hash);
+        library.hold(&incoming, &key)?;
+        library.adopt(&vec![library.next_entry(key, VersionState::Uploaded, wall_now())].into());
+        library.settle()?;
     }
     Ok(())
 }

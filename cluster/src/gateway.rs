@@ -6,6 +6,7 @@
 //! stays unacknowledged for long.
 
 mod barrier;
+mod copies;
 mod dead_letters;
 mod doubts;
 mod gauges;
@@ -15,7 +16,7 @@ mod languages;
 mod leader;
 mod live;
 mod members;
-pub(crate) mod package_records;
+mod package_lists;
 mod peer_checks;
 mod reconciling;
 mod records;
@@ -30,6 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use barrier::{ReadBarrier, Stale};
+pub use copies::Copies;
 pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
 pub use live::{LiveParts, News, announce_and_listen, cancellation};
@@ -37,7 +39,7 @@ pub use members::{Announcement, Members, Peer, TESTCASE_SELECTION};
 pub use peer_checks::PeerChecks;
 pub use reconciling::RECORD_BUCKETS;
 pub use records::StreamRecords;
-pub use sharing::Sharing;
+pub use sharing::{ShareError, Sharing};
 pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
 pub use usage::report_usage;
 

@@ -87,6 +87,7 @@ codes! {
     IssuerUnavailable: "issuer_unavailable", 503, "The token issuer's keys cannot be fetched";
     ObjectStoreUnavailable: "object_store_unavailable", 503, "The object store is unavailable";
     Overloaded: "overloaded", 503, "The queue is full";
+    ProblemUnavailable: "problem_unavailable", 503, "The files of the problem are missing";
     ReplicaBehind: "replica_behind", 503, "The gateway has not caught up yet";
     StoreBusy: "store_busy", 503, "The store has too many pending writes";
     StoreFailed: "store_failed", 503, "The write was not confirmed";

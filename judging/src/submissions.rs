@@ -134,6 +134,9 @@ pub struct Extras {
     /// Whether its contest had the fork server enabled when it was submitted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fork_server: bool,
+    /// The version of the problem that was in use when it was accepted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_with: Option<Box<ContentHash>>,
     /// Set for the jury's copy of another submission, which is judged on all testcases with this
     /// version of the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -32,6 +32,8 @@ pub struct Parts {
     /// The disk space for one tenant's problems, in bytes.
     pub problem_quota: u64,
     pub imports: Arc<problems::Imports>,
+    /// Copies new versions of problems to other gateways.
+    pub copies: Option<cluster::gateway::Copies>,
     pub reception: Arc<Reception>,
     pub store: Store,
     pub log: Arc<dyn EventLog>,

@@ -4,7 +4,9 @@
 //! contest that lists it. A problem that the caller may not see is reported as not found. A change
 //! that is refused leaves the previous version in use.
 
+mod availability;
 mod bundles;
+mod committing;
 mod error;
 mod foreign;
 pub(crate) mod functions;
@@ -15,15 +17,18 @@ mod quota;
 mod sources;
 pub(crate) mod statements;
 pub mod trial;
+mod upkeep;
 mod uploading;
 mod versions;
 mod visibility;
 
 pub(crate) use bundles::{Bundle, BundledProblem};
+pub use committing::Expected;
+pub(crate) use committing::HeldVersion;
 pub use error::ProblemError;
 pub use foreign::{Contents, ConvertedProblem, ForeignProblem, refuse_fps};
 pub use imports::{
-    ImportJob, ImportList, ImportRunner, ImportStatus, ImportView, Imports, JobError,
+    ImportList, ImportRunner, ImportStatus, ImportView, Imports, JobError, StartedImport,
 };
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};

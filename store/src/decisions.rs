@@ -40,6 +40,19 @@ impl Store {
         Ok(own.map(|it| it.undone.is_none()).max())
     }
 
+    /// Whether a submission's problem has been paused at any time since it was received.
+    ///
+    /// # Errors
+    /// As [`Store::pause_of`].
+    pub fn was_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let Some(contest) = &submission.contest else {
+            return Ok(false);
+        };
+        let all = self.decisions(PAUSES, contest)?.into_iter();
+        let mut own = all.filter(|it| it.is_pause_of(&submission.problem));
+        Ok(own.any(|it| it.undone.is_none_or(|end| end.at >= submission.received_at)))
+    }
+
     /// Whether the judging of a submission's problem is paused.
     ///
     /// # Errors

@@ -12,3 +12,4 @@ pub(crate) mod statements;
 pub(crate) mod subtasks;
 pub(crate) mod uploads;
 pub(crate) mod verify;
+pub(crate) mod versions;

@@ -97,7 +97,7 @@ impl Cleaner {
         head.result
             .filter(|it| head.submission.contest.is_none() || it.seq <= (self.followed)())
             // The score that is kept depends on the package.
-            .filter(|it| it.score.is_none() || !self.problems.expects(&head.submission.problem))
+            .filter(|it| it.score.is_none() || !self.problems.is_fetching(&head.submission.problem))
     }
 
     fn deletion(

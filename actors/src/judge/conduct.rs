@@ -93,10 +93,11 @@ async fn place_and_judge(
 /// Returns the version of the problem with which a job is judged.
 async fn package_of(env: &Environment, job: &Job) -> Result<Arc<ProblemPackage>, JudgingFailure> {
     let problem = &job.submission.problem;
-    let (None, Some(hash)) = (&job.package, job.submission.extras.version()) else {
-        let gone = || JudgingFailure::Permanent(format!("problem {problem} no longer exists"));
-        return job.package_in(&env.library).ok_or_else(gone);
-    };
+    if let Some(package) = &job.package {
+        return Ok(Arc::clone(package));
+    }
+    let gone = || JudgingFailure::Permanent(format!("problem {problem} no longer exists"));
+    let hash = env.library.version_for(&job.submission).ok_or_else(gone)?;
     if let Some(current) = env.library.get(problem).filter(|it| it.hash == hash) {
         return Ok(current);
     }

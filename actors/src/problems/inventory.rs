@@ -1,5 +1,4 @@
-//! A gateway's record of uploaded packages: for each version, when it was last uploaded or deleted.
-//! Gateways exchange inventories and fetch what they lack.
+//! A list of uploaded versions, each with the mark of its last upload or deletion.
 //!
 //! **Invariants**: the later of two marks for a version wins, regardless of its origin. Inventories
 //! can therefore be merged in any order and any number of times, and gateways with equal
@@ -53,7 +52,7 @@ pub struct Entry {
     pub mark: Mark,
 }
 
-/// All versions that are here, and those that were deleted.
+/// Versions that were uploaded or deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<Entry>", into = "Vec<Entry>")]
 pub struct Inventory {
@@ -77,12 +76,6 @@ impl Inventory {
     /// The problems of which any version is known.
     pub fn problems(&self) -> impl Iterator<Item = &ProblemId> {
         self.marks.keys()
-    }
-
-    /// Returns the problem that has an undeleted version with this hash.
-    pub(super) fn problem_of(&self, hash: ContentHash) -> Option<ProblemId> {
-        let mut problems = self.marks.keys();
-        problems.find(|problem| self.has(problem, hash)).cloned()
     }
 
     /// Returns the last operation on a version.
@@ -130,6 +123,16 @@ impl Inventory {
         let versions = self.marks.entry(entry.problem.clone()).or_default();
         let mark = versions.entry(entry.hash).or_insert(entry.mark);
         *mark = entry.mark.max(*mark);
+    }
+
+    /// Replaces or removes the mark of a version.
+    pub(super) fn set(&mut self, (problem, hash): &super::VersionKey, mark: Option<Mark>) {
+        let versions = self.marks.entry(problem.clone()).or_default();
+        versions.remove(hash);
+        versions.extend(mark.map(|mark| (*hash, mark)));
+        if versions.is_empty() {
+            self.marks.remove(problem);
+        }
     }
 
     /// The deletions.

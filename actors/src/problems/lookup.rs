@@ -1,26 +1,36 @@
-//! Finds versions of packages by their content hash.
+//! Finds and loads versions by their content hash, and chooses the one that judges a submission.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::ProblemPackage;
+use judging::packages::{Leniency, PackageError, ProblemPackage};
+use judging::submissions::Submission;
 
-use super::{ProblemLibrary, UploadError};
+use super::state::VersionKey;
+use super::{BrokenPackage, ProblemLibrary, UploadError, broken};
 
 impl ProblemLibrary {
-    /// Returns a package with this content hash, of any problem: an active one, an overridden one,
-    /// or any version that is still on disk. Its files are kept while it is held. Blocks, because
-    /// an old version is read completely.
+    /// Returns a package with this content hash, of any problem: a configured one, or any version
+    /// on disk, even before its commit. Its files are kept while it is held. Blocks.
     ///
     /// # Errors
     /// [`UploadError`] if it cannot be loaded.
     pub fn with_hash(&self, hash: ContentHash) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
-        self.find(None, hash)
+        if let Some(package) = self.contents().index().by_hash.get(&hash) {
+            return Ok(Some(Arc::clone(package)));
+        }
+        let state = self.state();
+        let same = state.files.iter().filter(|(key, _)| key.1 == hash);
+        let key = same
+            .min_by_key(|(_, it)| it.damage.is_some())
+            .map(|(key, _)| key.clone());
+        drop(state);
+        key.map_or(Ok(None), |key| self.load_version(&key))
     }
 
-    /// Like [`ProblemLibrary::with_hash`], but only among the versions of one problem. Problems of
-    /// different owners can have the same content.
+    /// Like [`ProblemLibrary::with_hash`], but only among the committed versions of one problem.
+    /// Problems of different owners can have the same content.
     ///
     /// # Errors
     /// [`UploadError`] if it cannot be loaded.
@@ -29,7 +39,48 @@ impl ProblemLibrary {
         id: &ProblemId,
         hash: ContentHash,
     ) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
-        self.find(Some(id), hash)
+        if let Some(package) = self.active_or_configured(id, hash) {
+            return Ok(Some(package));
+        }
+        let (key, state) = ((id.clone(), hash), self.state());
+        if !state.exists(&key) {
+            // A deleted version is found while something still uses it.
+            let is_deleted = state.known.mark(id, hash).is_some() && !state.held.contains_key(&key);
+            return Ok(state.loaded(&key).filter(|_| is_deleted));
+        }
+        drop(state);
+        self.load_version(&key)
+    }
+
+    /// Returns the hash of the version in use, whether or not its files are here.
+    #[must_use]
+    pub fn in_use(&self, id: &ProblemId) -> Option<ContentHash> {
+        let contents = self.contents();
+        let loaded = contents.by_id.get(id).map(|it| it.hash);
+        loaded.or_else(|| contents.awaited.get(id).copied())
+    }
+
+    /// Returns the version that judges a submission: the one that was in use when it was accepted.
+    /// If that is gone, or the jury has paused the problem since, it is the one in use now.
+    #[must_use]
+    pub fn version_for(&self, submission: &Submission) -> Option<ContentHash> {
+        let (id, extras) = (&submission.problem, &submission.extras);
+        let in_use = self.in_use(id);
+        let is_kept = |hash: &ContentHash| {
+            let (key, is_configured) = (
+                (id.clone(), *hash),
+                self.active_or_configured(id, *hash).is_some(),
+            );
+            let state = self.state();
+            is_configured || state.exists(&key) && !state.is_lost(&key)
+        };
+        let was_paused = || {
+            let records = self.shared.records.get();
+            records.is_some_and(|it| it.store().was_paused(submission).unwrap_or(true))
+        };
+        let accepted = extras.accepted_with.as_deref().copied();
+        let earlier = accepted.filter(|it| Some(*it) != in_use && is_kept(it) && !was_paused());
+        extras.version().or(earlier).or(in_use)
     }
 
     /// Returns the directory in which an uploaded version is stored.
@@ -38,43 +89,74 @@ impl ProblemLibrary {
         Some(self.uploads().ok()?.versions.package_dir(id, hash))
     }
 
-    fn find(
+    /// Loads the versions in use that are on disk. Blocks.
+    pub(super) fn load_awaited(&self) {
+        let awaited = self.contents().awaited.clone();
+        for key in awaited {
+            let is_missing = self.state().missing.contains_key(&key);
+            if !is_missing && let Err(error) = self.load_version(&key) {
+                tracing::error!(problem = %key.0, hash = %key.1, %error, "a version is damaged");
+            }
+        }
+    }
+
+    fn active_or_configured(
         &self,
-        id: Option<&ProblemId>,
+        id: &ProblemId,
         hash: ContentHash,
+    ) -> Option<Arc<ProblemPackage>> {
+        let contents = self.contents();
+        let both = [&contents.by_id, &contents.covered];
+        both.iter()
+            .find_map(|it| it.get(id).filter(|it| it.hash == hash))
+            .cloned()
+    }
+
+    /// Loads a version if it is on disk. Blocks.
+    pub(super) fn load_version(
+        &self,
+        key: &VersionKey,
     ) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
-        let contents = self.shared.packages.read();
-        let known = match id {
-            None => contents.index().by_hash.get(&hash),
-            Some(id) => [&contents.by_id, &contents.covered]
-                .into_iter()
-                .find_map(|packages| packages.get(id).filter(|it| it.hash == hash)),
-        };
-        if let Some(package) = known {
-            return Ok(Some(Arc::clone(package)));
+        match self.state().files.get(key).map(|it| it.loaded.upgrade()) {
+            Some(None) => {}
+            known => return Ok(known.flatten()),
         }
-        drop(contents);
-        let Ok(uploads) = self.uploads() else {
+        let dir = self.uploads()?.versions.package_dir(&key.0, key.1);
+        self.register(key, self.shared.cache.load(&dir, &Leniency::kept()))
+    }
+
+    /// Notes the result of loading a version, and returns the instance that its users share.
+    /// Returns `None` if its files were removed meanwhile.
+    pub(super) fn register(
+        &self,
+        key: &VersionKey,
+        loaded: Result<ProblemPackage, PackageError>,
+    ) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
+        let (id, hash) = key;
+        let root = self.uploads()?.versions.package_dir(id, *hash);
+        let mut state = self.state();
+        let Some(files) = state.files.get_mut(key) else {
             return Ok(None);
         };
-        if let Some(package) = uploads.changes.lock().held(id, hash) {
-            return Ok(Some(package));
-        }
-        let inventory = uploads.inventory();
-        let problem = id.cloned().or_else(|| inventory.problem_of(hash));
-        let Some(problem) = problem.filter(|problem| inventory.has(problem, hash)) else {
-            return Ok(None);
+        let checked = match loaded {
+            Ok(package) if package.hash == *hash => {
+                let shared = files.loaded.upgrade().unwrap_or_else(|| Arc::new(package));
+                files.loaded = Arc::downgrade(&shared);
+                Ok(shared)
+            }
+            Ok(_) => Err(BrokenPackage {
+                root,
+                code: "package_version_changed",
+                message: format!("{id}: the files of version {hash} were changed"),
+            }),
+            Err(error) => Err(broken(&root, &error)),
         };
-        // Not under the lock: reading hundreds of megabytes would keep uploads waiting.
-        let package = self.load_stored(&uploads.versions.package_dir(&problem, hash))?;
-        let mut changes = uploads.changes.lock();
-        if let Some(package) = changes.held(id, hash) {
-            return Ok(Some(package));
+        files.damage = checked.as_ref().err().cloned();
+        if let Some(hold) = state.held.get_mut(key) {
+            hold.package = checked.as_ref().ok().cloned();
         }
-        let deleted = !uploads.inventory().has(&problem, hash);
-        if deleted || package.hash != hash || !package.root.exists() {
-            return Ok(None);
-        }
-        Ok(Some(changes.keep(package)))
+        state.review(key);
+        self.activate(&state, id);
+        checked.map(Some).map_err(UploadError::Package)
     }
 }

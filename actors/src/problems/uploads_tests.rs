@@ -1,7 +1,18 @@
 //! Uploads end to end: what is kept, what is refused, and what a judgement under way sees.
 
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use judging::ids::{ContentHash, Timestamp};
+use judging::records::Write;
+use store::records::Records;
+use store::{Store, StoreConfig};
+use supervision::clock::SystemClock;
+use supervision::{Faults, Supervision};
+
 use super::*;
-use std::fs;
+use crate::problems::VersionState::{self, Deleted, Uploaded};
+use crate::problems::{Unavailable, VersionRecord};
 
 /// Writes the package `sum` with this answer to its only testcase.
 fn write(dir: &Path, answer: &str) {
@@ -16,221 +27,223 @@ fn write(dir: &Path, answer: &str) {
 }
 
 struct Fixture {
-    dir: tempfile::TempDir,
+    records: Records,
+    library: ProblemLibrary,
     id: ProblemId,
+    dir: tempfile::TempDir,
+}
+
+/// Opens a library in which `sum` is also a configured problem.
+fn open(dir: &Path, store: &Store) -> ProblemLibrary {
+    write(&dir.join("problems"), "0\n");
+    let library = ProblemLibrary::load(vec![dir.join("problems")], dir);
+    library.open_uploads(&dir.join("packages")).unwrap();
+    library.follow(store, true);
+    library
 }
 
 impl Fixture {
     fn new() -> Self {
+        let (dir, tree) = (
+            tempfile::tempdir().unwrap(),
+            Supervision::new(Faults::off(), |_| {}),
+        );
+        let store = Store::open(
+            StoreConfig::new(dir.path().join("data")),
+            &tree,
+            SystemClock::shared(),
+        )
+        .unwrap();
         Self {
-            dir: tempfile::tempdir().unwrap(),
-            id: ProblemId("sum".to_owned()),
+            records: Records::new(&store, store.clone()),
+            library: open(dir.path(), &store),
+            id: "sum".into(),
+            dir,
         }
     }
 
-    fn open(&self) -> ProblemLibrary {
-        let library = ProblemLibrary::load(Vec::new(), self.dir.path());
-        library.open_uploads(&self.root()).unwrap();
-        library
+    fn restart(&mut self) {
+        self.library = open(self.dir.path(), self.records.store());
     }
 
-    fn root(&self) -> PathBuf {
-        self.dir.path().join("packages")
-    }
-
-    fn upload(&self, library: &ProblemLibrary, answer: &str, at: i64) -> Uploaded {
-        let incoming = library.incoming().unwrap();
+    fn incoming(&self, answer: &str) -> Incoming {
+        let incoming = self.library.incoming().unwrap();
         write(incoming.path(), answer);
-        Staged::read(&incoming, &self.id)
-            .and_then(|staged| library.upload(&incoming, staged, Timestamp(at)))
+        incoming
+    }
+
+    fn hold(&self, answer: &str) -> ContentHash {
+        let incoming = self.incoming(answer);
+        let hash = Staged::read(&incoming, &self.id).unwrap().package.hash;
+        self.library
+            .hold(&incoming, &(self.id.clone(), hash))
             .unwrap()
+            .hash
     }
 
-    fn delete(
-        &self,
-        library: &ProblemLibrary,
-        only: Option<ContentHash>,
-    ) -> Result<Vec<Version>, UploadError> {
-        library.delete(&self.id, only, Timestamp(0))
+    /// Writes a record. The clock stands still.
+    async fn record(&self, hash: ContentHash, fate: VersionState) -> Write {
+        let entry = self
+            .library
+            .next_entry((self.id.clone(), hash), fate, Timestamp(1));
+        let write = VersionRecord::from(entry).write();
+        self.apply(write.clone()).await;
+        write
     }
 
-    /// Entries below the root that are no staging directory.
+    async fn apply(&self, write: Write) {
+        self.records.write_all(vec![write]).await.unwrap();
+        self.library.settle().unwrap();
+    }
+
+    fn active(&self) -> ContentHash {
+        self.library.get(&self.id).unwrap().hash
+    }
+
     fn on_disk(&self) -> usize {
-        let entries = fs::read_dir(self.root().join("sum"));
-        entries.map_or(0, Iterator::count)
+        self.library.settle().unwrap();
+        fs::read_dir(self.dir.path().join("packages/sum")).map_or(0, Iterator::count)
     }
 }
 
-#[test]
-fn the_newest_version_counts_and_survives_a_restart() {
-    let fixture = Fixture::new();
-    let library = fixture.open();
-    let first = fixture.upload(&library, "3\n", 10);
-    let second = fixture.upload(&library, "4\n", 20);
-    assert!(first.is_new && second.is_new);
-    assert_eq!(library.get(&fixture.id).unwrap().hash, second.package.hash);
-    let hashes = |library: &ProblemLibrary| {
-        let versions = library.versions(&fixture.id).unwrap();
-        versions
-            .iter()
-            .map(|version| version.hash)
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(hashes(&library), [second.package.hash, first.package.hash]);
-    // A known version becomes the newest again, also when the clock went back.
-    let again = fixture.upload(&library, "3\n", 5);
-    assert!(!again.is_new);
-    assert_eq!(hashes(&library), [first.package.hash, second.package.hash]);
-    drop(library);
-    let library = fixture.open();
-    assert_eq!(library.get(&fixture.id).unwrap().hash, first.package.hash);
-    assert_eq!(hashes(&library), [first.package.hash, second.package.hash]);
-    assert_eq!(library.versions(&fixture.id).unwrap()[0].format, "legacy");
+#[tokio::test]
+async fn the_latest_record_counts_and_files_stay_while_they_are_used() {
+    let mut fixture = Fixture::new();
+    let (configured, first, second) = (fixture.active(), fixture.hold("3"), fixture.hold("4"));
+    for hash in [first, second, first] {
+        fixture.record(hash, Uploaded).await;
+        assert_eq!(fixture.active(), hash);
+    }
+    fixture.restart();
+    assert_eq!(fixture.library.unrecorded(9), []);
+    for hash in [configured, first, second] {
+        assert_eq!(fixture.library.with_hash(hash).unwrap().unwrap().hash, hash);
+    }
+    let judged = fixture.library.get(&fixture.id).unwrap();
+    fixture.record(first, Deleted).await;
+    assert_eq!((fixture.active(), fixture.on_disk()), (second, 2));
+    drop(judged);
+    fixture.record(second, Deleted).await;
+    assert_eq!((fixture.active(), fixture.on_disk()), (configured, 0));
 }
 
-#[test]
-fn a_deleted_version_gives_way_and_its_files_stay_while_somebody_judges() {
-    let fixture = Fixture::new();
-    let library = fixture.open();
-    let first = fixture.upload(&library, "3\n", 10).package.hash;
-    let held = fixture.upload(&library, "4\n", 20).package;
-    fixture.delete(&library, Some(held.hash)).unwrap();
-    assert_eq!(library.get(&fixture.id).unwrap().hash, first);
-    assert!(held.testcases[0].answer.exists(), "somebody judges with it");
-    drop(held);
-    fixture.delete(&library, None).unwrap();
-    assert!(library.get(&fixture.id).is_none());
-    assert_eq!(fixture.on_disk(), 0);
-    assert!(matches!(
-        fixture.delete(&library, None),
-        Err(UploadError::NoVersion)
-    ));
-}
-
-#[test]
-fn an_upload_covers_a_configured_package_until_it_is_deleted() {
-    let fixture = Fixture::new();
-    write(&fixture.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(
-        vec![fixture.dir.path().join("problems")],
-        fixture.dir.path(),
-    );
-    library.open_uploads(&fixture.root()).unwrap();
-    let configured = library.get(&fixture.id).unwrap().hash;
-    let uploaded = fixture.upload(&library, "3\n", 10).package.hash;
-    assert_eq!(library.get(&fixture.id).unwrap().hash, uploaded);
-    assert!(library.is_uploaded(&fixture.id));
-    fixture.delete(&library, None).unwrap();
-    assert_eq!(library.get(&fixture.id).unwrap().hash, configured);
-    assert!(!library.is_uploaded(&fixture.id));
-}
-
-#[test]
-fn what_broke_off_leaves_nothing() {
-    let fixture = Fixture::new();
-    let library = fixture.open();
-    let incoming = library.incoming().unwrap();
-    write(incoming.path(), "3\n");
-    fs::remove_file(incoming.path().join("sum/data/secret/1.ans")).unwrap();
-    let refused = Staged::read(&incoming, &fixture.id)
-        .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)));
-    let Err(UploadError::Package(broken)) = refused else {
-        panic!("{refused:?}");
-    };
-    assert!(broken.message.contains("1.in"), "{broken:?}");
-    // Simulate a power cut: one version is staged but not renamed, and another is deleted but not
-    // removed.
-    std::mem::forget(incoming);
-    let kept = fixture.upload(&library, "3\n", 10).package;
-    fixture.delete(&library, None).unwrap();
-    assert_eq!(fixture.on_disk(), 1);
-    std::mem::forget(kept);
-    let library = fixture.open();
-    assert!(library.list().is_empty());
-    assert_eq!(fixture.on_disk(), 0);
-    assert_eq!(
-        fs::read_dir(fixture.root().join(".incoming"))
+#[tokio::test]
+async fn an_uncommitted_or_undone_version_is_not_used_and_is_removed_later() {
+    let mut fixture = Fixture::new();
+    let [first, second, never] = ["3", "4", "5"].map(|it| fixture.hold(it));
+    assert!(fixture.library.with_hash(never).unwrap().is_some());
+    assert!(
+        fixture
+            .library
+            .version(&fixture.id, never)
             .unwrap()
-            .count(),
-        0
+            .is_none()
     );
+    let earlier = fixture.record(first, Uploaded).await;
+    let mut undone = fixture.record(second, Uploaded).await;
+    fixture.record(first, Uploaded).await;
+    fixture.apply(earlier).await;
+    assert_eq!(fixture.active(), second);
+    undone.value.clear();
+    fixture.apply(undone).await;
+    assert_eq!(fixture.active(), first);
+    let interrupted = std::mem::ManuallyDrop::new(fixture.incoming("6"));
+    fixture.restart();
+    assert!(!interrupted.path().exists());
+    for (later_ms, left) in [(0, 3), (3_600_000, 1)] {
+        fixture
+            .library
+            .release_expired_holds(Timestamp(wall_now().0 + later_ms));
+        assert_eq!((fixture.active(), fixture.on_disk()), (first, left));
+    }
 }
 
-#[test]
-fn a_package_is_found_by_its_hash_while_its_files_are_there() {
-    let fixture = Fixture::new();
-    write(&fixture.dir.path().join("problems"), "0\n");
-    let library = ProblemLibrary::load(
-        vec![fixture.dir.path().join("problems")],
-        fixture.dir.path(),
-    );
-    let configured = library.get(&fixture.id).unwrap().hash;
-    library.open_uploads(&fixture.root()).unwrap();
-    let old = fixture.upload(&library, "3\n", 10).package.hash;
-    let new = fixture.upload(&library, "4\n", 20).package.hash;
-    let find = |hash| library.with_hash(hash).unwrap();
-    for hash in [configured, old, new] {
-        assert_eq!(find(hash).expect("it is there").hash, hash);
+#[tokio::test]
+async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
+    let mut fixture = Fixture::new();
+    let key = (fixture.id.clone(), fixture.hold("3"));
+    fixture.record(key.1, Uploaded).await;
+    let dir = fixture.library.version_dir(&key.0, key.1).unwrap();
+    fs::write(dir.join("data/secret/1.ans"), "changed").unwrap();
+    fixture.restart();
+    let (library, mut now) = (&fixture.library, Duration::ZERO);
+    for delay in [1, 2, 4, 8] {
+        assert_eq!(library.current(&key.0).unwrap_err(), Unavailable::Arriving);
+        assert_eq!(
+            (library.wanted(now).len(), library.arriving_since_start()),
+            (1, 1)
+        );
+        library.fetch_failed(&key, now);
+        now += Duration::from_secs(delay);
+        assert_eq!(library.wanted(now - Duration::from_millis(1)), []);
     }
-    assert!(find(ContentHash::of(b"another")).is_none());
-    // Holding an old version keeps its files.
-    let carried = find(old).unwrap();
-    fixture.delete(&library, Some(old)).unwrap();
-    assert!(carried.testcases[0].answer.exists());
-    assert!(find(old).is_some());
-    drop(carried);
-    assert!(find(old).is_none(), "it was deleted");
-    assert_eq!(library.get(&fixture.id).unwrap().hash, new);
+    assert!(library.hold(&fixture.incoming("other"), &key).is_err());
+    assert!(matches!(library.current(&key.0), Err(Unavailable::Lost(_))));
+    assert_eq!(library.arriving_since_start(), 0);
+    let changed = library.changed();
+    fixture.hold("3");
+    assert!(changed.now_or_never().is_some());
+    assert_eq!(fixture.active(), key.1);
+}
+
+#[tokio::test]
+async fn an_older_list_does_not_restore_a_deleted_version() {
+    let fixture = Fixture::new();
+    let hash = fixture.hold("3");
+    fixture.record(hash, Uploaded).await;
+    let older = fixture.library.marks(Clone::clone);
+    fixture.record(hash, Deleted).await;
+    fixture.library.adopt(&older);
+    assert!(fixture.library.is_configured(&fixture.id));
 }
 
 /// Every program that reads the package later sees the same files, including older Gavel versions.
-#[test]
-fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
-    let fixture = Fixture::new();
-    let library = fixture.open();
-    let stage = |incoming: &Path| {
-        write(incoming, "3\n");
+#[tokio::test]
+async fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
+    let mut fixture = Fixture::new();
+    let [new, old] = ["3", "4"].map(|answer| {
+        let incoming = fixture.incoming(answer);
         for end in ["in", "ans"] {
-            fs::write(incoming.join(format!("sum/data/secret/a b.{end}")), "3\n").unwrap();
+            fs::write(
+                incoming.path().join(format!("sum/data/secret/a b.{end}")),
+                "3\n",
+            )
+            .unwrap();
         }
-    };
-    let incoming = library.incoming().unwrap();
-    stage(incoming.path());
-    let uploaded = Staged::read(&incoming, &fixture.id)
-        .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
-        .unwrap();
-    assert_eq!(uploaded.package.testcases.len(), 1);
-    let messages = uploaded.warnings.iter().map(ToString::to_string);
-    let messages = messages.filter(|warning| warning.contains("ignored because of its name"));
-    assert_eq!(messages.count(), 2);
-    let secret = uploaded.package.root.join("data/secret");
-    assert_eq!(fs::read_dir(secret).unwrap().count(), 2);
+        incoming
+    });
+    let read = Staged::read(&new, &fixture.id).unwrap();
+    let messages = read.warnings.iter().map(ToString::to_string);
+    assert_eq!(
+        messages
+            .filter(|it| it.contains("ignored because of its name"))
+            .count(),
+        2
+    );
+    assert_eq!(
+        fs::read_dir(read.package.root.join("data/secret"))
+            .unwrap()
+            .count(),
+        2
+    );
 
-    // As an earlier version stored it.
-    let incoming = library.incoming().unwrap();
-    stage(incoming.path());
-    let stored = staged(&incoming, &fixture.id, &Leniency::kept()).unwrap();
-    let uploads = library.uploads().unwrap();
-    let mark = uploads.mark(&fixture.id, Timestamp(2), VersionState::Uploaded);
-    let add = uploads.versions.add(incoming.path(), &stored, mark);
-    add.unwrap();
-    drop(library);
-    let library = fixture.open();
-    assert_eq!(library.get(&fixture.id).unwrap().hash, stored.hash);
-    assert_eq!(library.get(&fixture.id).unwrap().testcases.len(), 2);
+    let hash = staged(&old, &fixture.id, &Leniency::kept()).unwrap().hash;
+    fixture
+        .library
+        .hold(&old, &(fixture.id.clone(), hash))
+        .unwrap();
+    fixture.record(hash, Uploaded).await;
+    fixture.restart();
+    assert_eq!(fixture.library.get(&fixture.id).unwrap().testcases.len(), 2);
 }
 
-#[test]
-fn a_limit_that_nobody_could_use_is_refused() {
+#[tokio::test]
+async fn a_limit_that_nobody_could_use_is_refused() {
     let fixture = Fixture::new();
-    let library = fixture.open();
     let upload = |yaml: &str| {
-        let incoming = library.incoming().unwrap();
-        write(incoming.path(), "3\n");
+        let incoming = fixture.incoming("3");
         fs::write(incoming.path().join("sum/problem.yaml"), yaml).unwrap();
-        match Staged::read(&incoming, &fixture.id)
-            .and_then(|staged| library.upload(&incoming, staged, Timestamp(1)))
-        {
+        match Staged::read(&incoming, &fixture.id) {
             Ok(uploaded) => Ok(uploaded.package.max_submission_bytes()),
             Err(UploadError::Package(broken)) => Err(broken.code),
             Err(other) => panic!("{other}"),

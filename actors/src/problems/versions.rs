@@ -1,13 +1,12 @@
 //! Stores uploaded packages on disk. `<root>/<problem>/<hash>/` holds the package in `<problem>/`,
-//! and `version.json`. Deletions are recorded in `.deletions.json`.
+//! and `version.json` after its commit. `.deletions.json` lists the deletions.
 //!
-//! **Invariants**: a version is stored atomically. It is staged in `.incoming`, synced, and renamed
-//! into place. A version whose deletion was recorded is never served again. Its files are removed
-//! when it is no longer in use, or at the next start.
+//! **Invariant**: a version is stored atomically. It is staged in `.incoming`, synced, and renamed
+//! into place.
 
-use std::cmp::Reverse;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
@@ -17,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::inventory::{Entry, Inventory, Mark, VersionState};
+use super::{Summary, VersionKey};
 use crate::checksummed;
 
 const INCOMING: &str = ".incoming";
@@ -24,39 +24,6 @@ const DELETIONS: &str = ".deletions.json";
 const DESCRIPTION: &str = "version.json";
 /// The marker file that older Gavel versions put next to the description of a deleted version.
 const DELETED: &str = "deleted";
-
-/// One uploaded version of a problem.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Version {
-    /// The problem.
-    pub problem: ProblemId,
-    /// Content hash of the package.
-    pub hash: ContentHash,
-    /// When it was last uploaded.
-    pub uploaded_at: Timestamp,
-    /// The problem's name in it.
-    pub name: String,
-    /// Its format: `legacy`, `2025-09`, ...
-    pub format: String,
-    /// How many testcases it has.
-    pub testcases: usize,
-    /// See [`Mark::number`].
-    number: u64,
-}
-
-impl Version {
-    fn entry(&self) -> Entry {
-        Entry {
-            problem: self.problem.clone(),
-            hash: self.hash,
-            mark: Mark {
-                at: self.uploaded_at,
-                number: self.number,
-                fate: VersionState::Uploaded,
-            },
-        }
-    }
-}
 
 /// The content of `version.json`. The problem and the hash are in the path.
 #[derive(Serialize, Deserialize)]
@@ -110,31 +77,27 @@ impl Versions {
         }
         fs::create_dir_all(&incoming)?;
         let versions = Self { root };
-        let mut stored = Vec::new();
+        checksummed::verify(&versions.root.join(DELETIONS));
+        let mut inventory = versions.deletions();
         for (problem, hash) in versions.on_disk()? {
             let dir = versions.dir(&problem, hash);
             if dir.join(DELETED).exists() {
                 versions.remove(&problem, hash);
-                continue;
-            }
-            checksummed::verify(&dir.join(DESCRIPTION));
-            stored.extend(describe(&dir, problem, hash));
-        }
-        checksummed::verify(&versions.root.join(DELETIONS));
-        let mut inventory = versions.deletions();
-        for version in stored {
-            inventory.note(&version.entry());
-        }
-        for gone in inventory.deletions() {
-            if versions.dir(&gone.problem, gone.hash).exists() {
-                versions.remove(&gone.problem, gone.hash);
+            } else if is_described(&dir) {
+                checksummed::verify(&dir.join(DESCRIPTION));
+                if let Some(mark) = stored_mark(&dir) {
+                    inventory.note(&Entry {
+                        problem,
+                        hash,
+                        mark,
+                    });
+                }
             }
         }
         Ok((versions, inventory))
     }
 
-    /// Reads the recorded deletions. If they are unreadable, other gateways may reintroduce deleted
-    /// versions.
+    /// Reads the list of deletions. An unreadable one is logged.
     fn deletions(&self) -> Inventory {
         let path = self.root.join(DELETIONS);
         match read(&path) {
@@ -166,24 +129,30 @@ impl Versions {
         self.dir(problem, hash).join(problem.as_str())
     }
 
-    /// Lists the stored versions of a problem, newest first.
-    pub(super) fn of(&self, problem: &ProblemId) -> io::Result<Vec<Version>> {
-        let names = names(&self.root.join(problem.as_str()))?;
-        let hashes = names.iter().filter_map(|name| name.parse().ok());
-        let version = |hash| describe(&self.dir(problem, hash), problem.clone(), hash);
-        let mut found: Vec<Version> = hashes.filter_map(version).collect();
-        found.sort_by_cached_key(|version| Reverse((version.entry().mark, version.hash)));
-        Ok(found)
+    /// Reads the description of a version.
+    pub(super) fn summary(&self, key: &VersionKey) -> Option<Summary> {
+        read(&self.dir(&key.0, key.1).join(DESCRIPTION)).ok()
     }
 
-    /// Durably moves the package in `staged` into place. If its files already exist, only its mark
-    /// is updated.
-    pub(super) fn add(
-        &self,
-        staged: &Path,
-        package: &ProblemPackage,
-        mark: Mark,
-    ) -> io::Result<()> {
+    /// Returns when a version without a description was stored.
+    pub(super) fn undescribed_since(&self, key: &VersionKey) -> Option<Timestamp> {
+        let dir = Some(self.dir(&key.0, key.1)).filter(|it| !is_described(it))?;
+        Some(Timestamp(dir.metadata().ok()?.mtime().saturating_mul(1000)))
+    }
+
+    /// Durably moves the synced directory `staged` into place, unless the version is there.
+    pub(super) fn add(&self, staged: &Path, key: &VersionKey) -> io::Result<()> {
+        let (home, dir) = (self.root.join(key.0.as_str()), self.dir(&key.0, key.1));
+        if !dir.exists() {
+            fs::create_dir_all(&home)?;
+            fs::rename(staged, &dir)?;
+        }
+        sync(&home)?;
+        sync(&self.root)
+    }
+
+    /// Durably notes that a version was committed with this mark.
+    pub(super) fn describe(&self, package: &ProblemPackage, mark: Mark) -> io::Result<()> {
         let description = Description {
             uploaded_at: mark.at,
             number: mark.number,
@@ -191,29 +160,20 @@ impl Versions {
             format: format_name(package.format),
             testcases: package.testcases.len(),
         };
-        let home = self.root.join(package.id.as_str());
-        let dir = self.dir(&package.id, package.hash);
-        if dir.exists() {
-            return write(&dir.join(DESCRIPTION), &description);
-        }
-        write(&staged.join(DESCRIPTION), &description)?;
-        sync_all(staged)?;
-        fs::create_dir_all(&home)?;
-        fs::rename(staged, &dir)?;
-        sync(&home)?;
-        sync(&self.root)
+        write(
+            &self.dir(&package.id, package.hash).join(DESCRIPTION),
+            &description,
+        )
     }
 
-    /// Durably records that a version was uploaded again.
-    pub(super) fn renew(&self, entry: &Entry) -> io::Result<()> {
-        let dir = self.dir(&entry.problem, entry.hash);
-        let path = dir.join(DESCRIPTION);
-        let description = Description {
-            uploaded_at: entry.mark.at,
-            number: entry.mark.number,
-            ..read(&path)?
-        };
-        write(&path, &description)
+    /// Durably removes the description of a version, if it has one.
+    pub(super) fn remove_description(&self, key: &VersionKey) -> io::Result<()> {
+        let dir = self.dir(&key.0, key.1);
+        if !is_described(&dir) {
+            return Ok(());
+        }
+        checksummed::remove(&dir.join(DESCRIPTION))?;
+        sync(&dir)
     }
 
     /// Removes the files of a version.
@@ -234,7 +194,7 @@ impl Versions {
         self.root.join(problem.as_str()).join(hash.to_string())
     }
 
-    fn on_disk(&self) -> io::Result<Vec<(ProblemId, ContentHash)>> {
+    pub(super) fn on_disk(&self) -> io::Result<Vec<VersionKey>> {
         let mut found = Vec::new();
         for problem in names(&self.root)? {
             if problem.starts_with('.') {
@@ -278,6 +238,7 @@ impl StoredPackages {
             let reason = match packages::load_with(&package, &Leniency::kept()) {
                 Ok(loaded) if loaded.hash == hash => read::<Description>(&description)
                     .err()
+                    .filter(|_| is_described(&dir))
                     .map(|it| it.to_string()),
                 Ok(_) => Some("its files were changed".to_owned()),
                 Err(error) => Some(error.to_string()),
@@ -299,20 +260,21 @@ impl StoredPackages {
     }
 }
 
-/// Reads the description of the version in `dir`. An unreadable one is logged.
-fn describe(dir: &Path, problem: ProblemId, hash: ContentHash) -> Option<Version> {
+/// Whether the version in `dir` has a description, or has lost it.
+fn is_described(dir: &Path) -> bool {
+    let path = dir.join(DESCRIPTION);
+    path.exists() || checksummed::damage(&path).is_some()
+}
+
+/// Reads the mark of the version in `dir`. An unreadable description is logged.
+fn stored_mark(dir: &Path) -> Option<Mark> {
     let stored = read::<Description>(&dir.join(DESCRIPTION)).inspect_err(|error| {
         tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");
     });
-    let stored = stored.ok()?;
-    Some(Version {
-        problem,
-        hash,
-        uploaded_at: stored.uploaded_at,
-        name: stored.name,
-        format: stored.format,
-        testcases: stored.testcases,
-        number: stored.number,
+    stored.ok().map(|it| Mark {
+        at: it.uploaded_at,
+        number: it.number,
+        fate: VersionState::Uploaded,
     })
 }
 

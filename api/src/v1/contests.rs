@@ -83,7 +83,9 @@ pub(crate) async fn problems(
 ) -> Result<web::Json<ContestProblems>, ApiError> {
     let id = ContestId(id.into_inner());
     Ok(web::Json(
-        service.contest_problems(&caller, &id, query.view)?,
+        service
+            .once_arrived(|| service.contest_problems(&caller, &id, query.view))
+            .await?,
     ))
 }
 

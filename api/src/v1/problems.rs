@@ -23,7 +23,11 @@ pub(crate) async fn list(
     Authenticated(caller): Authenticated,
     query: web::Query<ProblemQuery>,
 ) -> Result<web::Json<ProblemList>, ApiError> {
-    Ok(web::Json(service.problems(&caller, &query)?))
+    Ok(web::Json(
+        service
+            .once_arrived(|| service.problems(&caller, &query))
+            .await?,
+    ))
 }
 
 /// Returns a problem with its statements.

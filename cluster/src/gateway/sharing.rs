@@ -1,33 +1,28 @@
-//! Replicates uploaded packages to every gateway. Each gateway fetches the packages that the
-//! records name and that it lacks. While any gateway does not support records, they request each
-//! other's package lists instead.
+//! Fetches the versions that the records name and that this gateway lacks, and copies those in use
+//! to the bucket.
 //!
 //! **Invariants**: an unavailable gateway or package does not delay the others, and is retried. A
 //! fetched package is verified against its hash before it is used.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use actors::problems::{Entry, ProblemLibrary, UploadError};
-use backon::{BackoffBuilder, ExponentialBuilder};
+use actors::problems::{ProblemLibrary, UploadError, VersionKey};
 use futures_util::StreamExt;
-use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::FuturesUnordered;
-use judging::ids::{ContentHash, ProblemId};
 use supervision::clock::Clock;
 use tokio::sync::{Notify, watch};
 
 use super::members::Peer;
-use crate::transfer::{PinnedPackage, Transfer, TransferError};
+use crate::transfer::{Transfer, TransferError};
 
 /// Interval between checks for failed work to retry.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Initial and maximum delay after a failed request to a gateway. The delay doubles after each
-/// failure.
-const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+/// Interval between checks for versions that the bucket may lack.
+const BUCKET_INTERVAL: Duration = Duration::from_secs(30);
 /// Maximum concurrent downloads, so that large packages do not delay a small one.
 const FETCHES: usize = 4;
 
@@ -46,191 +41,119 @@ pub struct Sharing {
     pub clock: Arc<dyn Clock>,
     /// Notified when a local change should be announced.
     pub speak: Arc<Notify>,
-    /// Called after a change that came from another gateway.
+    /// Called after the versions in use have changed.
     pub changed: Arc<dyn Fn() + Send + Sync>,
 }
 
-/// Why a package could not be imported.
+/// Why a version could not be copied to this gateway.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ShareError {
-    #[error(transparent)]
-    Records(#[from] store::records::RecordError),
+pub enum ShareError {
+    /// Nobody sent it.
     #[error(transparent)]
     Transfer(#[from] TransferError),
+    /// It could not be stored.
     #[error(transparent)]
     Upload(#[from] UploadError),
-    #[error("failed to copy the package from the cache: {0}")]
-    Place(io::Error),
+    /// The process is stopping.
     #[error("the task was aborted")]
-    Ended,
-}
-
-/// The result of a finished task.
-enum Done {
-    /// A gateway's package list was requested. The `Peer` holds the digest at the time of the
-    /// request.
-    Asked(Peer, Result<bool, ShareError>),
-    Fetched(Entry, Result<bool, ShareError>),
-}
-
-/// The tasks in progress.
-#[derive(Default)]
-struct Tasks {
-    all: FuturesUnordered<BoxFuture<'static, Done>>,
-    /// URLs of the gateways with a request in progress.
-    asked: HashSet<String>,
-    fetched: HashSet<(ProblemId, ContentHash)>,
-    /// The digest of each gateway's last received list, by URL.
-    heard: HashMap<String, String>,
-    /// Failed requests to each gateway since then.
-    failures: HashMap<String, u32>,
+    Ended(#[from] tokio::task::JoinError),
 }
 
 impl Sharing {
-    /// Keeps this gateway's uploaded packages in sync with the lists of its peers. Runs forever.
-    pub async fn run(self) {
-        self.fetch_all(&Notify::new()).await;
+    /// Runs forever. Retries missing versions immediately when `gateways` changes.
+    pub async fn run(self, gateways: watch::Receiver<Vec<String>>) {
+        tokio::join!(
+            self.fetch_missing(gateways),
+            self.exchange_lists(),
+            self.fill_bucket(),
+            self.report_changes()
+        );
     }
 
-    /// Like `run`. `wanted` signals that the library has learned of more packages from another
-    /// source.
-    pub(super) async fn fetch_all(&self, wanted: &Notify) {
-        let Ok(mut own) = self.library.inventory() else {
-            return;
-        };
-        let mut peers = self.peers.clone();
-        let mut tasks = Tasks::default();
-        let mut announced = String::new();
+    async fn fetch_missing(&self, mut gateways: watch::Receiver<Vec<String>>) {
+        let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
         loop {
-            let digest = own.borrow_and_update().digest();
-            if digest != announced {
-                self.speak.notify_one();
-                announced.clone_from(&digest);
+            let changed = self.library.changed();
+            for key in self.library.wanted(self.clock.monotonic()) {
+                if started.len() < FETCHES && started.insert(key.clone()) {
+                    running.push(self.fetch_committed(key));
+                }
             }
-            let there = peers.borrow_and_update().clone();
-            self.ask(&there, &digest, &mut tasks);
-            self.fetch(&mut tasks);
             tokio::select! {
-                changed = own.changed() => if changed.is_err() { return },
-                changed = peers.changed() => if changed.is_err() { return },
-                Some(done) = tasks.all.next() => self.note(done, &mut tasks),
-                () = wanted.notified() => {}
-                () = tokio::time::sleep(POLL_INTERVAL) => {}
+                Some(key) = running.next() => drop(started.remove(&key)),
+                Ok(()) = gateways.changed() => self.library.retry_fetches(),
+                _ = tokio::time::timeout(POLL_INTERVAL, changed) => {}
             }
         }
     }
 
-    /// Requests the list of each gateway whose packages differ from the local ones and have changed
-    /// since the last request.
-    fn ask(&self, peers: &[Peer], own: &str, tasks: &mut Tasks) {
-        let is_there = |url: &String| peers.iter().any(|peer| peer.url == *url);
-        // A gateway that returns is queried again, because it may have packages that no other
-        // gateway had.
-        tasks.heard.retain(|url, _| is_there(url));
-        tasks.failures.retain(|url, _| is_there(url));
-        for peer in peers.iter().filter(|peer| peer.name != self.name) {
-            if peer.inventory == own {
-                tasks.heard.insert(peer.url.clone(), own.to_owned());
+    async fn fetch_committed(&self, key: VersionKey) -> VersionKey {
+        let (problem, hash) = &key;
+        match fetch(&self.transfer, &self.library, &key).await {
+            Ok(()) => {
+                self.library.release(&key);
+                tracing::info!(%problem, %hash, "imported a package that was uploaded to another gateway");
             }
-            let heard = tasks.heard.get(&peer.url) == Some(&peer.inventory);
-            if !heard && tasks.asked.insert(peer.url.clone()) {
-                let failures = tasks.failures.get(&peer.url).copied().unwrap_or(0);
-                let asking = self.clone().hear(peer.clone(), failures);
-                tasks.all.push(asking.boxed());
+            Err(error) => {
+                self.library.fetch_failed(&key, self.clock.monotonic());
+                tracing::warn!(%problem, %hash, %error, "failed to import a package that was uploaded to another gateway; will retry");
             }
         }
+        key
     }
 
-    async fn hear(self, peer: Peer, failures: u32) -> Done {
-        let library = self.library;
-        let heard = match self.transfer.inventory(&peer.url).await {
-            Ok(theirs) => supervision::blocking(move || Ok(library.hear(&theirs)?))
-                .await
-                .unwrap_or(Err(ShareError::Ended)),
-            Err(error) => Err(error.into()),
-        };
-        if let Err(error) = &heard {
-            tracing::warn!(gateway = peer.name, %error, "failed to fetch the package list of another gateway");
-            let backoff = ExponentialBuilder::new().with_min_delay(AGAIN.0);
-            let mut pauses = backoff.with_max_delay(AGAIN.1).without_max_times().build();
-            tokio::time::sleep(pauses.nth(failures.min(16) as usize).unwrap_or(AGAIN.1)).await;
-        }
-        Done::Asked(peer, heard)
-    }
-
-    /// Starts fetching missing packages, up to the concurrency limit.
-    fn fetch(&self, tasks: &mut Tasks) {
-        if tasks.fetched.len() >= FETCHES {
-            return;
-        }
-        let now = self.clock.monotonic();
-        for entry in self.library.wanted(now) {
-            let key = (entry.problem.clone(), entry.hash);
-            if tasks.fetched.len() < FETCHES && tasks.fetched.insert(key) {
-                self.library.begin_fetching(&entry, now);
-                tasks.all.push(self.clone().add_fetched(entry).boxed());
-            }
-        }
-    }
-
-    async fn add_fetched(self, entry: Entry) -> Done {
-        let package = self.transfer.package(&entry.problem, entry.hash).await;
-        let (library, wanted) = (self.library, entry.clone());
-        let taken = match package {
-            Ok(package) => supervision::blocking(move || place(&library, &package, &wanted))
-                .await
-                .unwrap_or(Err(ShareError::Ended)),
-            Err(error) => Err(error.into()),
-        };
-        Done::Fetched(entry, taken)
-    }
-
-    fn note(&self, done: Done, tasks: &mut Tasks) {
-        let changed = match done {
-            Done::Asked(peer, heard) => {
-                tasks.asked.remove(&peer.url);
-                if heard.is_ok() {
-                    tasks.failures.remove(&peer.url);
-                    tasks.heard.insert(peer.url, peer.inventory);
-                } else {
-                    *tasks.failures.entry(peer.url).or_default() += 1;
-                }
-                heard.unwrap_or(false)
-            }
-            Done::Fetched(entry, taken) => {
-                let (problem, hash) = (&entry.problem, entry.hash);
-                match &taken {
-                    Ok(true) => {
-                        tracing::info!(%problem, %hash, "imported a package that was uploaded to another gateway");
-                    }
-                    Ok(false) => {}
+    /// Copies the versions that were committed while the bucket was unreachable or not configured.
+    async fn fill_bucket(&self) {
+        let mut stored = HashSet::new();
+        loop {
+            tokio::time::sleep(BUCKET_INTERVAL).await;
+            let before = std::mem::take(&mut stored);
+            for package in self.library.list() {
+                let result = match before.contains(&package.hash) {
+                    _ if !self.library.is_uploaded(&package.id) => continue,
+                    true => Ok(true),
+                    false => self.transfer.store_in_bucket(&package).await,
+                };
+                match result {
+                    Ok(true) => drop(stored.insert(package.hash)),
+                    Ok(false) => return,
                     Err(error) => {
-                        tracing::warn!(%problem, %hash, %error, "failed to import a package that was uploaded to another gateway; will retry");
+                        tracing::warn!(problem = %package.id, %error, "failed to copy a version to the bucket; will retry");
+                        tokio::time::sleep(POLL_INTERVAL).await;
                     }
                 }
-                tasks.fetched.remove(&(entry.problem, hash));
-                taken.unwrap_or(false)
             }
+        }
+    }
+
+    async fn report_changes(&self) {
+        let Ok(mut stored) = self.library.inventory() else {
+            return;
         };
-        if changed {
+        while stored.changed().await.is_ok() {
+            self.speak.notify_one();
             (self.changed)();
         }
     }
 }
 
-/// Imports a fetched package as if it had been uploaded here.
-fn place(
+/// Fetches a version, and has the library hold it.
+pub(super) async fn fetch(
+    transfer: &Transfer,
     library: &ProblemLibrary,
-    package: &PinnedPackage,
-    entry: &Entry,
-) -> Result<bool, ShareError> {
-    let incoming = library.incoming()?;
-    let to = incoming.path().join(entry.problem.as_str());
-    link(package.path(), &to).map_err(ShareError::Place)?;
-    if let Some(limits) = package.measured_limits() {
-        library.limits().adopt(entry.hash, limits.clone());
-    }
-    Ok(library.add_fetched(&incoming, entry)?)
+    key: &VersionKey,
+) -> Result<(), ShareError> {
+    let package = transfer.package(&key.0, key.1).await?;
+    let (library, key) = (library.clone(), key.clone());
+    let held = supervision::blocking(move || {
+        let incoming = library.incoming()?;
+        link(package.path(), &incoming.path().join(key.0.as_str())).map_err(UploadError::Disk)?;
+        if let Some(limits) = package.measured_limits() {
+            library.limits().adopt(key.1, limits.clone());
+        }
+        library.hold(&incoming, &key).map(drop)
+    });
+    Ok(held.await??)
 }
 
 /// Copies a directory from the cache. Uses hard links where the file system allows it, to save disk

@@ -31,7 +31,7 @@ kinds! {
     /// What the cluster remembers about its members.
     CLUSTER = "cluster" [];
     /// The last action on a version of an uploaded package.
-    PACKAGE = "package" [Expiring];
+    PACKAGE = "package" [Expiring, Journaled];
     /// Says that accounts are enabled, and since when.
     SITE = "site" [];
     /// A tenant.

@@ -163,6 +163,10 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
         {
             Refused::Never(Problem::new(Code::IdConflict, refusal.message))
         }
+        // Such messages could wait for days, and would fill the intake.
+        Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => {
+            Refused::Never(Problem::new(Code::ProblemUnavailable, lost.to_string()))
+        }
         Refusal::Forbidden(sentence) => {
             Refused::Never(Problem::new(Code::ForbiddenTenant, sentence))
         }

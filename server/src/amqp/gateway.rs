@@ -9,7 +9,8 @@ use actors::problems::ProblemLibrary;
 use cluster::broker::{Broker, BrokerState};
 use cluster::duty::Duty;
 use cluster::gateway::{
-    ClusterLanguages, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale, StreamRecords,
+    ClusterLanguages, Copies, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale,
+    StreamRecords,
 };
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, Producer};
@@ -158,6 +159,26 @@ impl Gateway {
         })
     }
 
+    /// Returns what copies new versions between gateways, unless the cluster has no secret.
+    ///
+    /// # Errors
+    /// Fails if the secret or the cache of fetched packages cannot be read.
+    pub fn copies(&self, config: &Config) -> anyhow::Result<Option<Copies>> {
+        let both = self.link.transfer(config)?.zip(super::secret(config)?);
+        Ok(both.map(|(transfer, secret)| Copies {
+            name: self.link.name.clone(),
+            members: Arc::clone(&self.link.members),
+            transfer,
+            secret,
+        }))
+    }
+
+    /// Announces the URL at which packages are served.
+    pub fn serve_at(&self, url: String) {
+        *self.url.lock() = Some(url);
+        self.link.speak.notify_one();
+    }
+
     /// Returns the task that accepts submissions from the broker.
     pub(crate) fn intake(
         &self,
@@ -232,7 +253,7 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
         let language = submission.language.as_str();
         Destination {
             pool: routing.wanted(&submission.full_user(), language, memory),
-            package: submission.extras.version().or(package.map(|it| it.hash)),
+            package: problems.version_for(submission),
         }
     })
 }

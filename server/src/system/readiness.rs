@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actors::pool::Pools;
+use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::broker::BrokerState;
 use cluster::gateway::Announcement;
@@ -22,6 +23,7 @@ pub(super) struct Readiness {
     jobs: Option<AmqpJobs>,
     link: Option<Arc<ClusterLink>>,
     gateway: Option<Gateway>,
+    problems: ProblemLibrary,
     records: Option<Records>,
 }
 
@@ -39,6 +41,7 @@ impl System {
             jobs: self.judging().and_then(|it| it.jobs.clone()),
             link: self.link.clone(),
             gateway: self.gateway().cloned(),
+            problems: self.problems.clone(),
             records: self.storage.as_ref().map(|it| it.records.clone()),
         }
     }
@@ -87,7 +90,11 @@ impl Readiness {
             return Some(kind.advice().to_owned());
         }
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
-            return why_behind(gateway).or_else(|| {
+            let fetching = || {
+                let count = self.problems.arriving_since_start();
+                (count > 0).then(|| format!("this gateway is still fetching {count} problems"))
+            };
+            return why_behind(gateway).or_else(fetching).or_else(|| {
                 let is_drained = self.drain_list()?.contains(role, &link.name);
                 is_drained.then(|| "this gateway is drained; see gavel cluster resume".to_owned())
             });

@@ -65,6 +65,10 @@ impl SubsystemBuilder<'_> {
             ..
         } = *self;
         let store = self.store(link.is_some())?;
+        problems.follow(
+            &store,
+            link.is_some() && crate::amqp::secret(config)?.is_some(),
+        );
         let cluster = link
             .map(|link| {
                 let routing = pools::routing(config)?;
@@ -176,6 +180,7 @@ impl SubsystemBuilder<'_> {
             public_problems: self.config.access.public_problems || http.practice,
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),
+            copies: gateway.map_or(Ok(None), |it| it.copies(self.config))?,
             reception: Arc::new(Reception::new(Arc::clone(gate), Arc::clone(log), store)),
             store: store.clone(),
             log: Arc::clone(log),

@@ -111,6 +111,9 @@ impl System {
         tasks.actor("contest-files", service(), |service| async move {
             service.store_contest_files().await;
         });
+        tasks.actor("problem-versions", service(), |service| async move {
+            service.keep_versions().await;
+        });
         tasks.actor("event-feeds", service(), Service::update_event_feeds);
         tasks.actor(
             "jwks",
@@ -249,9 +252,9 @@ impl System {
         let (tasks, link) = (&self.tasks.cluster, &gateway.link);
         let (peers, changed) = (link.transfer(config)?, judging::measure(self.judging()));
         if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
-            let state = (sharing, storage.records.clone(), link.members.gateways());
-            tasks.thread("packages", state, |(sharing, records, gateways)| {
-                sharing.run_with(records, gateways)
+            let state = (sharing, link.members.gateways());
+            tasks.thread("packages", state, |(sharing, gateways)| {
+                sharing.run(gateways)
             })?;
         }
         let history = HistorySource {

@@ -95,6 +95,7 @@ impl Service {
             Some(contest) => contest,
             None => self.staffed(caller, id, Scope::Read)?,
         };
+        self.once_arrived(|| self.check_arrived(&contest)).await?;
         let (service, caller) = (Arc::clone(self), caller.clone());
         blocking(move || {
             let mut check = Check {

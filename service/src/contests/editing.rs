@@ -257,9 +257,7 @@ impl Service {
                 continue;
             }
             let id = self.resolve_for(&new.tenant, &listed.id);
-            let exists =
-                self.contests.library.get(&id).is_some() || self.contests.library.expects(&id);
-            if !exists || !self.shows(caller, &id) {
+            if self.version_in_use(caller, &id).is_none() {
                 let sentence = format!("problems[{index}].id: there is no problem {}", listed.id);
                 return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
             }

@@ -55,7 +55,9 @@ impl Service {
             return Ok(());
         };
         let shared = ProblemId::from(name);
-        if self.resolve_for(owner, &shared) == *id || self.contests.library.get(&shared).is_none() {
+        if self.resolve_for(owner, &shared) == *id
+            || self.contests.library.in_use(&shared).is_none()
+        {
             return Ok(());
         }
         let (all, now) = (self.contests.registry.current(), times::now());
@@ -140,22 +142,23 @@ impl Service {
     }
 
     /// Notes an action on a problem in the log of its owner, and of each contest that it affects.
-    pub(crate) async fn audit_problem(
+    pub(crate) fn audit_problem(
         &self,
+        tx: &mut store::records::Transaction,
         caller: &Caller,
         id: &ProblemId,
         action: &str,
         detail: &str,
     ) {
-        let (records, owner) = (&self.contests.records, self.owner_of(id));
+        let owner = self.owner_of(id);
         let detail = format!("{} {detail}", id.name_for(owner));
         if caller.tenant.name().is_some() {
-            audit::note(records, caller, Subject::Tenant(owner), action, &detail).await;
+            audit::add(tx, caller, Subject::Tenant(owner), action, &detail);
         }
         for contest in self.contests_with(id) {
             if contest.schedule.finalised.is_none() {
                 let subject = Subject::Contest(&contest.id);
-                audit::note(records, caller, subject, action, &detail).await;
+                audit::add(tx, caller, subject, action, &detail);
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Imports a contest package, a `contest.yaml` or a spreadsheet, in two steps. The first checks all
 //! of it and changes nothing. Between them, a server that judges tries the packages' programs.
 //!
-//! **Invariants**: the second step stores the problems, and then the contest and its accounts in
-//! one commit. The imports of a tenant take turns at a gateway.
+//! **Invariants**: the second step stores the problems, the contest and its accounts in one commit.
+//! The imports of a tenant take turns at a gateway.
 
 mod planning;
 mod report;
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use contests::imports::{Import, Notes, Overrides};
 use contests::{Contest, ContestBody};
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
 use judging::packages::ProblemPackage;
 
@@ -26,7 +26,8 @@ use super::{Precondition, logos};
 use crate::access::importing::{Passwords, PlannedAccount};
 use crate::commands::retrying;
 use crate::problems::{
-    Bundle, ConvertedProblem, ImportJob, PendingVersion, ReceivedArchive, Turn, blocking,
+    Bundle, ConvertedProblem, Expected, HeldVersion, PendingVersion, ReceivedArchive,
+    StartedImport, Turn, UploadedView, blocking,
 };
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -78,6 +79,7 @@ struct Committed {
     old: Option<Arc<Contest>>,
     new: Contest,
     notes: Notes,
+    versions: Vec<UploadedView>,
 }
 
 impl PreparedImport {
@@ -169,24 +171,27 @@ impl Service {
                 let turn = Arc::clone(&prepared.turn);
                 jobs.push((
                     place,
-                    self.start_import_in_turn(caller, problem, turn).await?,
+                    self.start_import_in_turn(caller, problem, Expected::Anything, turn)
+                        .await?,
                 ));
             }
         }
         if !prepared.options.dry_run {
             let versions = std::mem::take(&mut prepared.versions).into_iter();
-            for stored in join_all(versions.map(|it| self.store_version(caller, it))).await {
-                let stored = stored?;
-                for warning in stored.warnings {
+            let held = try_join_all(versions.map(|it| self.hold_version(it))).await?;
+            self.access().hash_passwords(&mut prepared.accounts).await?;
+            let stored = retrying(|| self.commit_import(caller, &prepared, &held)).await?;
+            (prepared.old, prepared.new) = (stored.old, stored.new);
+            let of_statements =
+                join_all(held.iter().map(|it| self.statement_warnings(&it.package))).await;
+            for (version, more) in stored.versions.iter().zip(of_statements) {
+                for warning in version.warnings.iter().chain(&more) {
                     prepared
                         .import
                         .notes
-                        .warn(format!("problem {}: {warning}", stored.id));
+                        .warn(format!("problem {}: {warning}", version.id));
                 }
             }
-            self.access().hash_passwords(&mut prepared.accounts).await?;
-            let stored = retrying(|| self.commit_import(caller, &prepared)).await?;
-            (prepared.old, prepared.new) = (stored.old, stored.new);
             for warning in stored.notes.warnings {
                 prepared.import.notes.warn(warning);
             }
@@ -225,15 +230,17 @@ impl Service {
 
     /// Applies an import to the newest version of its contest, and commits it with the accounts.
     async fn commit_import(
-        &self,
+        self: &Arc<Self>,
         caller: &Caller,
         prepared: &PreparedImport,
+        held: &[HeldVersion],
     ) -> Result<Committed, Refusal> {
         let _turn = self.access().turn_for(&prepared.accounts).await?;
         let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
         let (import, mut notes) = (&prepared.import, Notes::default());
         self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);
         notes.check().map_err(Refusal::invalid)?;
+        let versions = self.add_versions(&mut edit.tx, caller, held).await?;
         self.claim_problems(&mut edit.tx, caller, Some(&edit.old), &edit.new)?;
         logos::write_used(&mut edit, &import.logos)?;
         edit.write(caller, "import");
@@ -242,7 +249,12 @@ impl Service {
             .create_accounts(&mut tx, caller, &new.id, &prepared.accounts)?;
         tx.commit().await?;
         let old = (!is_new).then_some(old);
-        Ok(Committed { old, new, notes })
+        Ok(Committed {
+            old,
+            new,
+            notes,
+            versions,
+        })
     }
 
     /// Starts to change the contest of an import. Also returns whether the transaction creates it.
@@ -274,7 +286,7 @@ impl Service {
 }
 
 /// Waits for a job, and returns what the organiser should know about it.
-async fn warnings_of(place: &str, job: &ImportJob) -> Vec<String> {
+async fn warnings_of(place: &str, job: &StartedImport) -> Vec<String> {
     let warnings = match tokio::time::timeout(BUILD_WAIT, job.ended()).await {
         Ok(Ok(version)) => version.warnings,
         Ok(Err(refusal)) => vec![format!("it was not imported: {refusal}")],

@@ -63,6 +63,7 @@ impl Service {
             .table;
         let contest = &table.contest;
         let is_shown = table.phase != Phase::Before || caller.is_staff_of(contest);
+        self.check_arrived(contest)?;
         let summary = |(index, listed): (usize, &ContestProblem)| {
             let id = self.resolve_for(&contest.tenant, &listed.id);
             let package = self.package(caller, &id);

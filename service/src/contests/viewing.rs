@@ -70,7 +70,7 @@ impl Service {
         let ids = contest.problems.iter().map(|it| &it.id);
         let exists = |id| {
             let id = self.resolve_for(&contest.tenant, id);
-            self.contests.library.get(&id).is_some()
+            self.contests.library.in_use(&id).is_some()
         };
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
     }

@@ -85,6 +85,10 @@ impl Service {
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
         let (library, problem) = (self.jury.library.clone(), of.submission.problem.clone());
         let hash = of.version()?;
+        match self.await_version(&problem, hash).await {
+            Err(Refusal::Problem(crate::problems::ProblemError::Lost)) => return Ok(None),
+            arrived => arrived?,
+        }
         let found = supervision::blocking(move || library.version(&problem, hash)).await;
         let step = "load a version of a problem";
         let found = found.map_err(|error| Refusal::failed(step, &error))?;

@@ -7,9 +7,10 @@ use actors::janitor::RecordScan;
 use cluster::duty::Duty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::records::Property;
+use judging::records::{Aggregate, Property};
 use store::{Filter, Phase, Store, StoreError};
 
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Refusal, Service};
 
@@ -61,10 +62,7 @@ impl Service {
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
-        let Ok(inventory) = self.operations.library.inventory() else {
-            return Ok(());
-        };
-        let inventory = inventory.borrow().clone();
+        let inventory = self.operations.library.marks(Clone::clone);
         let replaced_before = ago(settings.keep_versions.0);
         let rejudged = self.versions_of_open_rejudgings().await?;
         for problem in inventory.problems() {
@@ -77,18 +75,25 @@ impl Service {
                 if successor.is_some_and(|it| it.at < replaced_before)
                     && !rejudged.contains(&version)
                 {
-                    self.prune_version(problem.clone(), version).await?;
+                    retrying(|| self.prune_version(problem, version)).await?;
                 }
             }
         }
         Ok(())
     }
 
-    async fn prune_version(&self, problem: ProblemId, version: ContentHash) -> Result<(), Refusal> {
-        let _turn = self.problems_turn(self.owner_of(&problem)).await?;
-        let library = self.operations.library.clone();
+    async fn prune_version(
+        &self,
+        problem: &ProblemId,
+        version: ContentHash,
+    ) -> Result<(), Refusal> {
+        let mut tx = self
+            .operations
+            .records
+            .begin([Aggregate::problem(problem)])
+            .await?;
         // The version may have been uploaded again since the pass began.
-        let versions = library.inventory()?.borrow().versions(&problem);
+        let versions = self.operations.library.marks(|it| it.versions(problem));
         if !versions
             .iter()
             .skip(NEWEST_VERSIONS)
@@ -96,20 +101,19 @@ impl Service {
         {
             return Ok(());
         }
-        let deleted = self.blocking(move |store| {
-            if is_needed(store, &problem, version)? {
-                return Ok(Ok(()));
-            }
+        let id = problem.clone();
+        if !self
+            .blocking(move |store| is_needed(store, &id, version))
+            .await?
+        {
             tracing::info!(%problem, %version, "deleting an old version that nothing uses");
-            Ok(library
-                .delete(&problem, Some(version), times::now())
-                .map(drop))
-        });
-        Ok(deleted.await??)
+            self.write_deletions(&mut tx, problem, &[version]);
+        }
+        Ok(tx.commit().await?)
     }
 }
 
-/// A job in a cluster names its version, so any unjudged submission may need an old one.
+/// A submission names its version, so any unjudged one may need an old one.
 fn is_needed(store: &Store, problem: &ProblemId, version: ContentHash) -> Result<bool, StoreError> {
     for phase in [Phase::Queued, Phase::Judging] {
         let filter = Filter {

@@ -11,7 +11,7 @@ use judging::packages::{self, Leniency, archives};
 use super::quota::disk_bytes;
 use super::sources::broken;
 use super::uploading::Turn;
-use super::{ConvertedProblem, PendingVersion, ReceivedArchive, Source};
+use super::{ConvertedProblem, Expected, PendingVersion, ReceivedArchive, Source};
 use crate::{Caller, Refusal, Service};
 
 /// An unpacked contest package. Dropping it removes its files.
@@ -68,13 +68,9 @@ impl Service {
         (id, path): (&ProblemId, &Path),
         time_limit_ms: Option<u32>,
     ) -> Result<Option<BundledProblem>, Refusal> {
-        // Even the operator's problem stays secret if the import is interrupted.
-        let visibility = self
-            .problems
-            .library
-            .get(id)
-            .is_none()
-            .then_some(Visibility::Private);
+        // Even the operator's problem stays secret until its contest starts.
+        let in_use = self.problems.library.in_use(id);
+        let visibility = in_use.is_none().then_some(Visibility::Private);
         let settings = Box::new(ProblemBody {
             time_limit_ms,
             visibility,
@@ -104,9 +100,12 @@ impl Service {
         }
         self.check_allowance(self.owner_of(id), &staged.package, bundle.staged_bytes)?;
         bundle.staged_bytes += disk_bytes(&staged.package.root);
+        let hash = staged.package.hash;
         Ok(Some(BundledProblem::Ready(PendingVersion {
             id: id.clone(),
             files: Some((incoming, staged)),
+            base: None,
+            expected: in_use.map_or(Expected::AbsentOr(hash), |_| Expected::Anything),
             visibility,
             is_package,
             source_format,

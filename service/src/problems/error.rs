@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actors::problems::UploadError;
+use actors::problems::{Unavailable, UploadError};
 use judging::codes::{Code, INVALID_PACKAGE_STATUS};
 use judging::definitions::DefinitionError;
 use judging::packages::archives::ArchiveError;
@@ -42,6 +42,11 @@ pub enum ProblemError {
     Exporting,
     #[error("this problem's package is still being copied from another gateway")]
     Arriving,
+    #[error("the files of this problem are missing or damaged; its owner can upload it again")]
+    Lost,
+    /// Another version came into use while an edit was applied.
+    #[error("other requests keep changing this problem; retry")]
+    Outdated,
     #[error("too many problems wait for their tests to be built; wait, or cancel some imports")]
     TooManyImports,
     #[error("the server's disk has no room for the tests of this problem")]
@@ -63,7 +68,12 @@ impl ProblemError {
             Self::InContest(_) | Self::Awaited(_) => Code::ProblemInUse,
             Self::OverQuota { .. } => Code::QuotaDisk,
             Self::Changed => Code::ProblemChanged,
-            Self::Busy | Self::Exporting | Self::Arriving | Self::TooManyImports => Code::Busy,
+            Self::Lost => Code::ProblemUnavailable,
+            Self::Busy
+            | Self::Exporting
+            | Self::Outdated
+            | Self::Arriving
+            | Self::TooManyImports => Code::Busy,
             Self::ImportCancelled(_) => Code::ImportCancelled,
             Self::NoRoom | Self::ImportLost(_) => Code::ImportFailed,
         };
@@ -73,10 +83,19 @@ impl ProblemError {
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Awaited(_) | Self::Busy | Self::Exporting => Some(Duration::from_secs(5)),
-            Self::Arriving => Some(Duration::from_secs(1)),
-            Self::TooManyImports => Some(Duration::from_secs(30)),
+            Self::Arriving | Self::Outdated => Some(Duration::from_secs(1)),
+            Self::TooManyImports | Self::Lost => Some(Duration::from_secs(30)),
             _ => None,
         }
+    }
+}
+
+impl From<Unavailable> for Refusal {
+    fn from(why: Unavailable) -> Self {
+        Self::Problem(match why {
+            Unavailable::Arriving => ProblemError::Arriving,
+            Unavailable::Lost(_) => ProblemError::Lost,
+        })
     }
 }
 

@@ -11,7 +11,10 @@ mod files;
 mod running;
 mod starting;
 mod status;
+mod waiting;
 
-pub use files::{ImportJob, Imports};
+use files::ImportJob;
+pub use files::Imports;
 pub use running::ImportRunner;
 pub use status::{ImportList, ImportView, JobError, Status as ImportStatus};
+pub use waiting::StartedImport;

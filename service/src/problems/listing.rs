@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use actors::problems::Unavailable;
 use judging::definitions::{Definition, TestcaseContent, Visibility};
 use judging::functions::Signature;
-use judging::ids::ProblemId;
+use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{Format, ProblemPackage, Statement};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
@@ -47,7 +48,7 @@ pub struct ProblemList {
     /// Pass this as `after` to get the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<String>,
-    /// Invalid packages, which cannot be used for judging.
+    /// Invalid or lost packages, which cannot be used for judging.
     broken: Vec<BrokenView>,
 }
 
@@ -142,8 +143,9 @@ impl Service {
                 "limit must be between 1 and {MAX_PAGE}"
             )));
         }
-        let mut found = Vec::new();
-        for package in self.problems.library.list() {
+        let (packages, unavailable) = self.problems.library.all();
+        let (broken, mut found) = (self.broken_views(caller, query, unavailable)?, Vec::new());
+        for package in packages {
             let id = self.id_for(caller, &package.id);
             if query.after.as_ref().is_none_or(|after| id > *after)
                 && query
@@ -159,24 +161,56 @@ impl Service {
         let mut visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
         let page = visible.by_ref().take(query.limit.unwrap_or(usize::MAX));
         let problems: Vec<_> = page.map(|(_, it)| self.problem_view(caller, it)).collect();
-        let broken = self.problems.library.report().broken.into_iter();
-        let broken = broken
+        Ok(ProblemList {
+            next: visible.next().and(problems.last()).map(|it| it.id.clone()),
+            problems,
+            broken,
+        })
+    }
+
+    /// Lists invalid and lost packages. Fails if the list would lack a problem that is on its way.
+    fn broken_views(
+        &self,
+        caller: &Caller,
+        query: &ProblemQuery,
+        mut unavailable: Vec<(ProblemId, Unavailable)>,
+    ) -> Result<Vec<BrokenView>, Refusal> {
+        let invalid = self.problems.library.report().broken.into_iter();
+        let invalid = invalid
             .filter(|_| caller.is_operator())
-            .map(|broken| BrokenView {
-                package: broken
+            .map(|it| BrokenView {
+                package: it
                     .root
                     .file_name()
                     .unwrap_or_default()
                     .display()
                     .to_string(),
-                code: broken.code,
-                message: broken.message,
+                code: it.code,
+                message: it.message,
             });
-        Ok(ProblemList {
-            next: visible.next().and(problems.last()).map(|it| it.id.clone()),
-            problems,
-            broken: broken.collect(),
-        })
+        let mut all = Vec::from_iter(invalid);
+        unavailable.retain(|(id, _)| {
+            query
+                .owner
+                .as_ref()
+                .is_none_or(|it| it == self.owner_of(id))
+                && self.shows(caller, id)
+        });
+        for (id, why) in unavailable {
+            let Unavailable::Lost(lost) = why else {
+                return Err(why.into());
+            };
+            all.push(BrokenView {
+                package: self.id_for(caller, &id),
+                code: lost.code,
+                // The details may name secret files.
+                message: match self.manages(caller, self.owner_of(&id)) {
+                    true => lost.message,
+                    false => super::ProblemError::Lost.to_string(),
+                },
+            });
+        }
+        Ok(all)
     }
 
     /// Returns a problem with its statements.
@@ -185,7 +219,7 @@ impl Service {
         caller: &Caller,
         name: &ProblemId,
     ) -> Result<ProblemView, Refusal> {
-        let package = self.problem(caller, name)?;
+        let package = self.problem(caller, name).await?;
         let view = self.problem_view(caller, &package);
         let has_comments = self.is_problem_staff(caller, &package.id);
         let read = move |package: &ProblemPackage| {
@@ -199,17 +233,14 @@ impl Service {
         })
     }
 
-    /// Returns the editable parts of a problem.
+    /// Returns the version in use of a problem, and its editable parts.
     pub async fn definition(
         &self,
         caller: &Caller,
         name: &ProblemId,
-    ) -> Result<Definition, Refusal> {
-        read_package(
-            self.managed_problem(caller, name, Scope::Upload)?,
-            Definition::of,
-        )
-        .await
+    ) -> Result<(ContentHash, Definition), Refusal> {
+        let package = self.managed_problem(caller, name, Scope::Upload).await?;
+        Ok((package.hash, read_package(package, Definition::of).await?))
     }
 
     /// Returns a testcase by its number, from 1.
@@ -219,7 +250,7 @@ impl Service {
         name: &ProblemId,
         number: usize,
     ) -> Result<TestcaseContent, Refusal> {
-        let package = self.managed_problem(caller, name, Scope::Upload)?;
+        let package = self.managed_problem(caller, name, Scope::Upload).await?;
         let found = read_package(package, move |it| TestcaseContent::of(it, number)).await?;
         found.ok_or(Refusal::NoSuch("testcase"))
     }

@@ -98,50 +98,53 @@ impl Service {
             return Ok(());
         }
         self.check_time_limits(package)?;
-        let inventory = Arc::clone(&self.problems.library.inventory()?.borrow());
-        if inventory.has(&package.id, package.hash) {
+        if self
+            .problems
+            .library
+            .marks(|it| it.has(&package.id, package.hash))
+        {
             return Ok(());
         }
-        let (used, quota) = (self.used_bytes(owner)?, self.problems.problem_quota);
-        match disk_bytes(&package.root) + pending_bytes {
-            needed if used + needed > quota => Err(ProblemError::OverQuota {
+        self.check_quota(owner, disk_bytes(&package.root) + pending_bytes)
+    }
+
+    /// Checks that a tenant has room for `needed` more bytes. Blocks.
+    pub(super) fn check_quota(&self, owner: &str, needed: u64) -> Result<(), Refusal> {
+        let (used, quota) = (self.used_bytes(owner), self.problems.problem_quota);
+        if used + needed > quota {
+            return Err(ProblemError::OverQuota {
                 needed,
                 used,
                 quota,
             }
-            .into()),
-            _ => Ok(()),
+            .into());
         }
+        Ok(())
     }
 
-    /// Returns the disk space of a tenant's stored versions. Blocks.
-    pub(super) fn used_bytes(&self, owner: &str) -> Result<u64, Refusal> {
-        let inventory = Arc::clone(&self.problems.library.inventory()?.borrow());
-        let tenant = self.problems.uploading.of(owner);
+    /// Returns the disk space of a tenant's versions. Blocks.
+    pub(super) fn used_bytes(&self, owner: &str) -> u64 {
+        let (library, tenant) = (&self.problems.library, self.problems.uploading.of(owner));
+        let versions = library.marks(|all| {
+            let own = all
+                .problems()
+                .filter(|id| id.split().is_some_and(|(of, _)| of == owner));
+            Vec::from_iter(
+                own.flat_map(|id| all.versions(id).into_iter().map(move |it| (id.clone(), it))),
+            )
+        });
         let known = std::mem::take(&mut *tenant.sizes.lock());
         let mut sizes = HashMap::new();
-        for id in inventory
-            .problems()
-            .filter(|id| id.split().is_some_and(|(of, _)| of == owner))
-        {
-            for version in inventory
-                .versions(id)
-                .into_iter()
-                .map(|hash| (id.clone(), hash))
-            {
-                let measure = || {
-                    self.problems
-                        .library
-                        .version_dir(id, version.1)
-                        .map_or(0, |dir| disk_bytes(&dir))
-                };
-                let bytes = known.get(&version).copied().unwrap_or_else(measure);
-                sizes.insert(version, bytes);
-            }
+        for key in versions {
+            let recorded = || library.summary(&key.0, key.1)?.bytes;
+            let measured = || Some(disk_bytes(&library.version_dir(&key.0, key.1)?));
+            let bytes = known.get(&key).copied().or_else(recorded).or_else(measured);
+            // Files that have not arrived are measured next time.
+            sizes.extend(bytes.filter(|it| *it > 0).map(|it| (key, it)));
         }
         let used = sizes.values().sum();
         *tenant.sizes.lock() = sizes;
-        Ok(used)
+        used
     }
 
     /// A tenant must not be able to occupy a slot for hours with one run.
@@ -184,7 +187,7 @@ impl Service {
 }
 
 /// Returns the disk space of a directory tree, in whole blocks. A file that versions share counts
-/// for each of them, because other gateways keep separate copies.
+/// for each of them, so that the sum is the same at every gateway.
 pub(super) fn disk_bytes(path: &Path) -> u64 {
     const BLOCK: u64 = 4096;
     match path.symlink_metadata() {

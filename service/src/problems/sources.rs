@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use actors::problems::Incoming;
 use judging::definitions::{Edit, Editor, ProblemBody, Visibility};
-use judging::ids::{ContentHash, ProblemId};
+use judging::ids::ProblemId;
 use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
 use judging::tenants::OPERATOR;
 use tokio::sync::OwnedSemaphorePermit;
@@ -34,12 +34,8 @@ pub enum Source {
     },
     /// A problem of another system that has all its tests.
     Converted(ConvertedProblem),
-    /// A change to the version in use, which must be `expected` if that is given.
-    Edit {
-        problem: ProblemId,
-        edit: Edit,
-        expected: Option<ContentHash>,
-    },
+    /// A change to the version in use.
+    Edit { problem: ProblemId, edit: Edit },
 }
 
 impl Source {

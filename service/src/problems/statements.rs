@@ -93,7 +93,7 @@ impl Service {
         id: &ProblemId,
         wanted: &[&str],
     ) -> Result<RenderedStatement, Refusal> {
-        let package = self.problem(caller, id)?;
+        let package = self.problem(caller, id).await?;
         let all = self.statements(&package).await?;
         let wanted = wanted
             .iter()
@@ -146,7 +146,7 @@ impl Service {
         id: &ProblemId,
         name: &str,
     ) -> Result<OpenFile, Refusal> {
-        let all = self.statements(&self.problem(caller, id)?).await?;
+        let all = self.statements(&self.problem(caller, id).await?).await?;
         match all.linked.get(name) {
             Some(found) => open(found.media_type, found.content.clone()).await,
             // Another gateway may have finished its conversion first.
@@ -162,7 +162,7 @@ impl Service {
         id: &ProblemId,
         wanted: Download,
     ) -> Result<OpenFile, Refusal> {
-        let package = self.problem(caller, id)?;
+        let package = self.problem(caller, id).await?;
         let all = self.statements_within(&package, Duration::ZERO).await?;
         let file = match wanted {
             Download::Attachment(name) => all.downloads.attachments.get(&name),

@@ -1,5 +1,5 @@
-//! Creates a new version of a problem in two steps: it is staged and read, and then it is stored.
-//! Between them, a server that judges tries its programs.
+//! Stages and reads a new version of a problem. Its programs are then tried, and `committing.rs`
+//! puts it in use.
 
 use std::sync::Arc;
 
@@ -7,21 +7,17 @@ use actors::problems::{Incoming, Staged};
 use judging::definitions::{Edit, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::{Format, ProblemPackage};
-use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
 use utoipa::ToSchema;
 
 use super::listing::title;
 use super::sources::{changes_files, stem};
-use super::{ProblemError, Source};
-use crate::views::times;
+use super::{Expected, HeldVersion, ProblemError, Source};
 use crate::{Caller, Refusal, Scope, Service};
 
-/// The parts of a package that JSON problems and plain folders may lack without a warning.
-const OPTIONAL: [&str; 3] = ["submissions", "problem_statement", "data/secret"];
-
-/// The right to change the problems of one owner. Versions that are staged together share it.
+/// The right to stage one owner's problems at this server, which bounds the work and the disk space
+/// of uncommitted versions. Versions that are staged together share it.
 pub(crate) type Turn = Arc<OwnedMutexGuard<()>>;
 
 /// A version that has been read and is not in use yet. Dropping it discards it.
@@ -29,6 +25,9 @@ pub struct PendingVersion {
     pub(super) id: ProblemId,
     /// `None` if only the visibility changes.
     pub(super) files: Option<(Incoming, Staged)>,
+    /// The version that an edit was applied to.
+    pub(super) base: Option<Arc<ProblemPackage>>,
+    pub(super) expected: Expected,
     pub(super) visibility: Option<Visibility>,
     /// Whether the uploader sent a package, and therefore knows its directories.
     pub(super) is_package: bool,
@@ -83,6 +82,7 @@ impl Service {
         self: &Arc<Self>,
         caller: &Caller,
         source: Source,
+        expected: Expected,
     ) -> Result<PendingVersion, Refusal> {
         self.may_upload(caller)?;
         let (service, by) = (Arc::clone(self), caller.clone());
@@ -93,24 +93,26 @@ impl Service {
             _turn: self.problems_turn(&owner).await?,
             id: id.clone(),
             files: None,
+            base: None,
+            expected,
             visibility: source.visibility(),
             is_package: false,
             source_format: source.source_format(),
             warnings: Vec::new(),
         };
-        let current = self.problems.library.get(&id);
-        if let Source::Edit { edit, expected, .. } = &source {
-            let current = current.as_ref().ok_or(Refusal::NoProblem)?;
-            if self.problems.library.expects(&id) {
-                return Err(ProblemError::Arriving.into());
-            }
-            if expected.is_some_and(|hash| hash != current.hash) {
-                return Err(ProblemError::Changed.into());
-            }
-            if matches!(edit, Edit::Fields(body) if !changes_files(body)) {
-                return Ok(pending);
-            }
+        if let Source::Edit { .. } = source {
+            let base = self.await_package(caller, &id).await?;
+            pending.base = Some(base.ok_or(Refusal::NoProblem)?);
         }
+        self.check_expected(&id, expected)?;
+        if matches!(&source, Source::Edit { edit: Edit::Fields(body), .. } if !changes_files(body))
+        {
+            return Ok(pending);
+        }
+        let current = pending
+            .base
+            .clone()
+            .or_else(|| self.problems.library.get(&id));
         let service = Arc::clone(self);
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
@@ -128,86 +130,28 @@ impl Service {
         .await
     }
 
-    /// Stores a staged version and puts it in use.
-    pub async fn store_version(
+    /// Describes a version as it will be after its commit.
+    pub(super) fn uploaded_view(
         &self,
         caller: &Caller,
-        pending: PendingVersion,
-    ) -> Result<UploadedView, Refusal> {
-        let PendingVersion {
-            id,
-            files,
+        held: &HeldVersion,
+        visibility: Visibility,
+        created: bool,
+    ) -> UploadedView {
+        let (id, package) = (&held.pending.id, &held.package);
+        UploadedView {
+            id: id.name_for(caller.tenant.owner()).to_owned(),
+            name: title(package),
+            owner: self.owner_of(id).to_owned(),
             visibility,
-            is_package,
-            source_format,
-            warnings: notes,
-            _turn,
-        } = pending;
-        let (library, owner) = (self.problems.library.clone(), self.owner_of(&id));
-        self.record_visibility_first(&id, visibility).await?;
-        let (package, created, mut warnings) = match files {
-            None => (
-                library.get(&id).ok_or(Refusal::NoProblem)?,
-                false,
-                Vec::new(),
-            ),
-            Some((incoming, staged)) => {
-                let stored =
-                    blocking(move || Ok(library.upload(&incoming, staged, times::now())?)).await?;
-                let warnings = stored.warnings.iter();
-                let warnings = warnings
-                    .filter(|it| is_package || !OPTIONAL.iter().any(|part| it.path.ends_with(part)))
-                    .map(ToString::to_string)
-                    .collect();
-                (stored.package, stored.is_new, warnings)
-            }
-        };
-        if let Some(visibility) = visibility {
-            self.set_visibility(&id, visibility).await?;
-        }
-        drop(_turn);
-        let detail = format!(
-            "{:.12}, {:?}",
-            package.hash.to_string(),
-            self.shown_visibility(&id)
-        );
-        self.audit_problem(caller, &id, "problem.change", &detail)
-            .await;
-        warnings.extend(notes);
-        if let Ok(statements) = self.statements(&package).await {
-            warnings.extend(statements.warnings());
-        }
-        Ok(UploadedView {
-            id: self.id_for(caller, &id),
-            name: title(&package),
-            owner: owner.to_owned(),
-            visibility: self.shown_visibility(&id),
             hash: package.hash.to_string(),
             format: package.format,
-            source_format,
+            source_format: held.pending.source_format.clone(),
             testcases: package.testcases.len(),
             samples: package.testcases.iter().filter(|it| it.is_sample).count(),
             submissions: package.submissions.len(),
             created,
-            warnings,
-        })
-    }
-
-    /// The record comes before the version. A gateway that would ignore it, and show the problem to
-    /// everyone, makes it fail. A problem also must not be visible for a moment with new secrets.
-    async fn record_visibility_first(
-        &self,
-        id: &ProblemId,
-        visibility: Option<Visibility>,
-    ) -> Result<(), Refusal> {
-        let library = &self.problems.library;
-        let is_first =
-            self.owner_of(id) != OPERATOR && !library.is_uploaded(id) && !library.expects(id);
-        match visibility {
-            Some(Visibility::Public) if !is_first => Ok(()),
-            Some(visibility) => self.set_visibility(id, visibility).await,
-            None if is_first => self.set_visibility(id, Visibility::Private).await,
-            None => Ok(()),
+            warnings: held.pending.warnings.clone(),
         }
     }
 
@@ -225,11 +169,8 @@ impl Service {
             Source::Converted(problem) => {
                 self.new_problem_id(caller, &self.absolute_id(&problem.id))
             }
-            Source::Edit { problem, edit, .. } => {
-                let id = self
-                    .managed_problem(caller, problem, Scope::Upload)?
-                    .id
-                    .clone();
+            Source::Edit { problem, edit } => {
+                let id = self.managed_id(caller, problem, Scope::Upload)?;
                 if let Edit::Fields(body) = edit
                     && body
                         .id

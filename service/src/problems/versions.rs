@@ -4,14 +4,18 @@ use std::fs::File;
 use std::io::{BufWriter, Seek};
 use std::sync::Arc;
 
+use actors::problems::{VersionRecord, VersionState};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
+use judging::records::Aggregate;
 use serde::Serialize;
+use store::records::Transaction;
 use utoipa::ToSchema;
 
-use super::ProblemError;
 use super::sources::broken;
 use super::uploading::blocking;
+use super::{Expected, ProblemError};
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -47,18 +51,31 @@ impl Service {
         caller: &Caller,
         name: &ProblemId,
     ) -> Result<VersionList, Refusal> {
-        let active = self.managed_problem(caller, name, Scope::Read)?;
-        let (library, id) = (self.problems.library.clone(), active.id.clone());
-        let uploaded = blocking(move || Ok(library.versions(&id)?)).await?;
-        let uploaded = uploaded.into_iter().map(|version| VersionView {
-            hash: version.hash.to_string(),
-            active: version.hash == active.hash,
-            source: "upload",
-            uploaded_at: Some(times::iso(version.uploaded_at)),
-            name: version.name,
-            testcases: version.testcases,
+        let id = self.managed_id(caller, name, Scope::Read)?;
+        let library = self.problems.library.clone();
+        let configured = library.get(&id).filter(|_| library.is_configured(&id));
+        let marks = library.marks(|all| {
+            Vec::from_iter(
+                all.versions(&id)
+                    .into_iter()
+                    .map(|it| (it, all.mark(&id, it))),
+            )
         });
-        let configured = (!self.problems.library.is_uploaded(&active.id)).then(|| VersionView {
+        let uploaded = marks
+            .into_iter()
+            .enumerate()
+            .map(move |(index, (hash, mark))| {
+                let summary = library.summary(&id, hash).unwrap_or_default();
+                VersionView {
+                    hash: hash.to_string(),
+                    active: index == 0,
+                    source: "upload",
+                    uploaded_at: mark.map(|it| times::iso(it.at)),
+                    name: summary.name,
+                    testcases: summary.testcases,
+                }
+            });
+        let configured = configured.map(|active| VersionView {
             hash: active.hash.to_string(),
             active: true,
             source: "directory",
@@ -66,7 +83,7 @@ impl Service {
             name: active.name.clone(),
             testcases: active.testcases.len(),
         });
-        let versions = uploaded.chain(configured).collect();
+        let versions = blocking(move || Ok(uploaded.chain(configured).collect())).await?;
         Ok(VersionList { versions })
     }
 
@@ -78,8 +95,12 @@ impl Service {
         name: &ProblemId,
         version: Option<ContentHash>,
     ) -> Result<(String, File), Refusal> {
-        let active = self.managed_problem(caller, name, Scope::Upload)?;
-        let name = active.id.name_for(self.owner_of(&active.id)).to_owned();
+        let id = self.managed_id(caller, name, Scope::Upload)?;
+        let name = id.name_for(self.owner_of(&id)).to_owned();
+        let hash = version
+            .or(self.problems.library.in_use(&id))
+            .ok_or(Refusal::NoProblem)?;
+        self.await_version(&id, hash).await?;
         let permit = self
             .problems
             .uploading
@@ -87,12 +108,7 @@ impl Service {
         let library = self.problems.library.clone();
         blocking(move || {
             let _permit = permit;
-            let package = match version.filter(|hash| *hash != active.hash) {
-                Some(hash) => library
-                    .version(&active.id, hash)?
-                    .ok_or(ProblemError::NoVersion)?,
-                None => active,
-            };
+            let package = library.version(&id, hash)?.ok_or(ProblemError::NoVersion)?;
             let members = packages::members(&package.root, &package.leniency).map_err(broken)?;
             let dir = library.incoming()?;
             let pack = || {
@@ -113,30 +129,58 @@ impl Service {
         name: &ProblemId,
         only: Option<ContentHash>,
         force: bool,
+        expected: Expected,
     ) -> Result<(), Refusal> {
-        let id = self
-            .managed_problem(caller, name, Scope::Upload)?
-            .id
-            .clone();
-        let turn = self.problems.uploading.turn(self.owner_of(&id)).await?;
-        let (service, by, problem) = (Arc::clone(self), caller.clone(), id.clone());
-        let deleted = blocking(move || {
-            let (library, _turn) = (&service.problems.library, turn);
-            let versions = library.versions(&id)?;
-            if versions.is_empty() {
-                return Err(ProblemError::NotUploaded.into());
+        let id = self.managed_id(caller, name, Scope::Upload)?;
+        retrying(|| async {
+            let mut tx = self
+                .problems
+                .records
+                .begin([Aggregate::problem(&id)])
+                .await?;
+            let library = &self.problems.library;
+            library.in_use(&id).ok_or(Refusal::NoProblem)?;
+            self.check_expected(&id, expected)?;
+            let versions = library.marks(|it| it.versions(&id)).into_iter();
+            let (gone, kept): (Vec<_>, Vec<_>) =
+                versions.partition(|it| only.is_none_or(|only| only == *it));
+            if gone.is_empty() {
+                return Err(Refusal::Problem(match kept.is_empty() {
+                    true => ProblemError::NotUploaded,
+                    false => ProblemError::NoVersion,
+                }));
             }
-            let is_last = only.is_none_or(|only| versions.iter().all(|it| it.hash == only));
-            if is_last && !force {
-                service.check_unused(&by, &id)?;
-            }
-            Ok(library.delete(&id, only, times::now()).map(drop)?)
-        });
-        deleted.await?;
-        let which = only.map_or_else(|| "all versions".to_owned(), |hash| hash.to_string());
-        self.audit_problem(caller, &problem, "problem.delete", &which)
-            .await;
-        Ok(())
+            let (service, by, problem) = (Arc::clone(self), caller.clone(), id.clone());
+            // The version that comes into use is loaded first, so that no request waits for it.
+            let _next = blocking(move || match kept.first() {
+                Some(hash) => Ok(service.problems.library.version(&problem, *hash).ok()),
+                None if force => Ok(None),
+                None => service.check_unused(&by, &problem).map(|()| None),
+            })
+            .await?;
+            self.write_deletions(&mut tx, &id, &gone);
+            let which = only.map_or_else(|| "all versions".to_owned(), |hash| hash.to_string());
+            self.audit_problem(&mut tx, caller, &id, "problem.delete", &which);
+            tx.commit().await?;
+            self.settle_files().await;
+            Ok(())
+        })
+        .await
+    }
+
+    /// Adds the deletion of versions to a transaction that has named their problem.
+    pub(crate) fn write_deletions(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+        newest_first: &[ContentHash],
+    ) {
+        let (library, now) = (&self.problems.library, times::now());
+        // Beside an older gateway, the writes are not atomic, and no old version may come into use.
+        for hash in newest_first.iter().rev() {
+            let entry = library.next_entry((id.clone(), *hash), VersionState::Deleted, now);
+            tx.write_all([VersionRecord::from(entry).write()]);
+        }
     }
 
     /// Fails if the problem is in use, because submissions to a deleted problem end as JE. Blocks.

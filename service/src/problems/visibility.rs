@@ -8,12 +8,13 @@ use std::sync::Arc;
 use contests::{Contest, Phase};
 use judging::audiences::Audience;
 use judging::definitions::Visibility;
-use judging::ids::{ContestId, ProblemId, Timestamp};
+use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::records::{PROBLEM, RecordType};
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -21,7 +22,7 @@ use crate::{Caller, Refusal, Role, Scope, Service};
 /// The visibility that was decided for each problem.
 const VISIBILITIES: RecordType<ProblemRecord, 1> = RecordType::new(PROBLEM, "{id}");
 
-/// The record of a problem. A tenant's problem gets one before its first version, and keeps it
+/// The record of a problem. A tenant's problem gets one with its first version, and keeps it
 /// after its deletion.
 #[derive(Serialize, Deserialize)]
 struct ProblemRecord {
@@ -30,33 +31,56 @@ struct ProblemRecord {
 
 impl Service {
     /// Returns a problem if it is visible to the caller.
-    pub fn problem(
+    pub async fn problem(
         &self,
         caller: &Caller,
         name: &ProblemId,
     ) -> Result<Arc<ProblemPackage>, Refusal> {
         caller.needs(Scope::Read)?;
-        let package = self.package(caller, &self.resolve(caller, name));
+        let package = self
+            .await_package(caller, &self.resolve(caller, name))
+            .await?;
         package.ok_or(Refusal::NoProblem)
     }
 
     /// Returns a problem if the caller manages it and has `scope`.
-    pub fn managed_problem(
+    pub async fn managed_problem(
         &self,
         caller: &Caller,
         name: &ProblemId,
         scope: Scope,
     ) -> Result<Arc<ProblemPackage>, Refusal> {
+        let id = self.managed_id(caller, name, scope)?;
+        self.await_package(caller, &id)
+            .await?
+            .ok_or(Refusal::NoProblem)
+    }
+
+    /// Like [`Service::managed_problem`] for requests that need no files.
+    pub(crate) fn managed_id(
+        &self,
+        caller: &Caller,
+        name: &ProblemId,
+        scope: Scope,
+    ) -> Result<ProblemId, Refusal> {
         if !caller.is_operator() {
             caller.needs(Scope::Upload)?;
         }
         caller.needs(scope)?;
         let id = self.resolve(caller, name);
-        let package = self.package(caller, &id).ok_or(Refusal::NoProblem)?;
+        self.version_in_use(caller, &id).ok_or(Refusal::NoProblem)?;
         if !self.manages(caller, self.owner_of(&id)) {
             return Err(caller.may_not("manage the problem of another owner"));
         }
-        Ok(package)
+        Ok(id)
+    }
+
+    /// Returns the version in use of a problem that the caller may see, even without its files.
+    pub(crate) fn version_in_use(&self, caller: &Caller, id: &ProblemId) -> Option<ContentHash> {
+        self.problems
+            .library
+            .in_use(id)
+            .filter(|_| self.shows(caller, id))
     }
 
     /// Returns the id of the problem that the caller means by a name.
@@ -71,7 +95,7 @@ impl Service {
             Some((OPERATOR, name)) => name.into(),
             None if tenant != OPERATOR => {
                 let own = ProblemId::of_tenant(tenant, name.as_str());
-                let exists = problems.is_uploaded(&own) || problems.expects(&own);
+                let exists = problems.is_uploaded(&own);
                 if exists { own } else { name.clone() }
             }
             _ => name.clone(),
@@ -97,7 +121,7 @@ impl Service {
             self.resolve_for(tenant, name),
             ProblemId::of_tenant(tenant, name.as_str()),
         );
-        let is_deleted = self.problems.library.get(&id).is_none() && name.split().is_none();
+        let is_deleted = self.problems.library.in_use(&id).is_none() && name.split().is_none();
         if is_deleted && self.decided_visibility(&own).is_some() {
             own
         } else {
@@ -127,7 +151,7 @@ impl Service {
     pub(crate) fn owner_of<'a>(&self, id: &'a ProblemId) -> &'a str {
         let problems = &self.problems.library;
         // The name of a configured directory may have the form of a tenant's id.
-        let is_configured = || !problems.is_uploaded(id) && problems.get(id).is_some();
+        let is_configured = || problems.is_configured(id);
         id.split()
             .filter(|_| !is_configured())
             .map_or(OPERATOR, |(owner, _)| owner)
@@ -158,21 +182,6 @@ impl Service {
             Ok(record) => record.map(|it| it.visibility),
             Err(_) => Some(Visibility::Private),
         }
-    }
-
-    pub(super) async fn set_visibility(
-        &self,
-        id: &ProblemId,
-        visibility: Visibility,
-    ) -> Result<(), Refusal> {
-        if self.decided_visibility(id) != Some(visibility) {
-            let record = ProblemRecord { visibility };
-            self.problems
-                .records
-                .set(&VISIBILITIES.key([&id.as_str()]), &record)
-                .await?;
-        }
-        Ok(())
     }
 
     /// Whether the caller may read a problem and submit to it.
@@ -257,6 +266,15 @@ impl Service {
             true => Audience::Jury,
             false => Audience::Staff,
         }
+    }
+}
+
+pub(super) fn write_visibility(tx: &mut Transaction, id: &ProblemId, change: Option<Visibility>) {
+    if let Some(visibility) = change {
+        tx.set(
+            &VISIBILITIES.key([&id.as_str()]),
+            &ProblemRecord { visibility },
+        );
     }
 }
 

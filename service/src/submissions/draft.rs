@@ -50,6 +50,10 @@ impl Service {
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission);
+        // One that waits for a paused problem takes its version when the pause ends.
+        if !self.submissions.store.must_wait(&submission) {
+            submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
+        }
         submission.files = validate_files(submission.files, package, self.submissions.usual)?;
         Ok(Box::new(submission))
     }
@@ -77,7 +81,8 @@ impl Service {
         draft.body.problem = self.resolve_for(&tenant, &draft.body.problem);
     }
 
-    /// Returns a problem's package if it is visible to the caller.
+    /// Returns a problem's package if it is visible to the caller and its files are here. Use
+    /// [`Service::await_package`] where `None` would deny that the problem exists.
     pub(crate) fn package(
         &self,
         caller: &Caller,

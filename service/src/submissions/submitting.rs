@@ -9,7 +9,6 @@ use judging::ids::{LanguageId, ProblemId, SubmissionId};
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 
-use crate::problems::ProblemError;
 use crate::{Caller, Draft, Refusal, Scope, Service};
 
 /// A submission that is on disk and will be judged.
@@ -30,7 +29,7 @@ impl Service {
         mut draft: Draft,
     ) -> Result<AcceptedSubmission, Refusal> {
         self.resolve_draft(caller, &mut draft);
-        let package = self.package(caller, &draft.body.problem);
+        let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
         let (problem, language) = (
             submission.problem_name().into(),
@@ -59,7 +58,7 @@ impl Service {
         mut draft: Draft,
     ) -> Result<Receipt, Refusal> {
         self.resolve_draft(caller, &mut draft);
-        let package = self.package(caller, &draft.body.problem);
+        let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
         let may_be_new = |it: &Submission| self.may_be_new(caller, it, package.as_deref());
         self.take_by_id(caller, submission, may_be_new).await
@@ -90,13 +89,14 @@ impl Service {
     /// and any size.
     pub async fn submit_of_jury(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
         caller.operates(Scope::Upload)?;
-        let package = self.package(caller, &draft.body.problem);
+        let package = self.await_package(caller, &draft.body.problem).await?;
         let mut language = self.resolve_language(&draft, package.as_deref())?;
         if draft.body.language.as_deref() == Some(ANSWERS) {
             // This id lets the judge distinguish answers from a jury program that prints them.
             language.id = ANSWERS.into();
         }
-        let submission = draft.into_submission(caller, language);
+        let mut submission = draft.into_submission(caller, language);
+        submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
         self.take(caller, Box::new(submission)).await
     }
 
@@ -209,10 +209,10 @@ impl Service {
         submission: &Submission,
         package: Option<&ProblemPackage>,
     ) -> Result<(), Refusal> {
-        let problem = &submission.problem;
         let Some(package) = package else {
             self.may_take_part_blindly(caller, submission)?;
-            return Err(self.unknown(caller, problem));
+            let sentence = "there is no problem with this id; see /api/v1/problems";
+            return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
         };
         if !package.kind.submit_answer {
             self.submissions.availability.check(&submission.language)?;
@@ -221,13 +221,5 @@ impl Service {
             return super::samples::check_samples(package);
         }
         self.may_take_part(caller, submission)
-    }
-
-    fn unknown(&self, caller: &Caller, problem: &ProblemId) -> Refusal {
-        if self.submissions.library.expects(problem) && self.shows(caller, problem) {
-            return ProblemError::Arriving.into();
-        }
-        let sentence = "there is no problem with this id; see /api/v1/problems";
-        drafts::DraftError::new(Code::UnknownProblem, sentence).into()
     }
 }

@@ -1,30 +1,38 @@
 //! Reads and changes parts of a problem. Every change creates a new version.
 
-use actix_web::http::header::IF_MATCH;
-use actix_web::{HttpRequest, web};
+use std::time::{Duration, Instant};
+
+use actix_web::http::header::{ETAG, IF_MATCH};
+use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
-use gavel_service::problems::{ProblemError, Source, UploadedView};
+use gavel_service::problems::{Expected, ProblemError, Source, UploadedView};
 use gavel_service::{Caller, Refusal, Service};
 use judging::definitions::{Definition, Edit, ProblemBody, TestcaseBody, TestcaseContent};
-use judging::ids::ProblemId;
+use judging::ids::{ContentHash, ProblemId};
 
-use super::uploads::{put_in_use, read_json};
+use super::uploads::{read_json, stage_and_try};
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::identity::Authenticated;
+
+/// How long an edit is applied again while edits at other gateways come first.
+const CONTENTION_TIMEOUT: Duration = Duration::from_secs(25);
 
 type Edited = Result<web::Json<UploadedView>, ApiError>;
 
 /// Returns the editable parts of a problem, and lists its testcases.
 #[utoipa::path(get, path = "/api/v1/problems/{id}/definition", operation_id = "read_definition", tag = "problems",
     params(("id" = String, Path, description = "a problem's id")),
-    responses((status = 200, body = Definition), (status = 404, body = ErrorBody)))]
+    responses((status = 200, body = Definition, headers(("ETag" = String, description = "the hash of the version in use"))), (status = 404, body = ErrorBody)))]
 pub(crate) async fn definition(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
-) -> Result<web::Json<Definition>, ApiError> {
+) -> Result<HttpResponse, ApiError> {
     let id = ProblemId(id.into_inner());
-    Ok(web::Json(service.definition(&caller, &id).await?))
+    let (hash, definition) = service.definition(&caller, &id).await?;
+    Ok(HttpResponse::Ok()
+        .insert_header((ETAG, format!("\"{hash}\"")))
+        .json(definition))
 }
 
 /// Changes the given fields of a problem, such as a limit or the visibility.
@@ -134,18 +142,35 @@ async fn apply(
     id: String,
     edit: Edit,
 ) -> Edited {
-    let condition = request.headers().get(IF_MATCH).filter(|it| *it != "*");
-    let expected = condition.map(|value| {
-        let hash = value
-            .to_str()
-            .ok()
-            .and_then(|it| it.trim_matches('"').parse().ok());
-        hash.ok_or(Refusal::from(ProblemError::Changed))
-    });
-    let source = Source::Edit {
-        problem: ProblemId(id),
-        edit,
-        expected: expected.transpose()?,
-    };
-    Ok(web::Json(put_in_use(system, caller, source).await?))
+    let began = Instant::now();
+    loop {
+        let (problem, edit) = (ProblemId(id.clone()), edit.clone());
+        let source = Source::Edit { problem, edit };
+        let pending = stage_and_try(system, caller, source, expected(request)).await?;
+        match system.service().store_version(caller, pending).await {
+            Err(Refusal::Problem(ProblemError::Outdated))
+                if began.elapsed() < CONTENTION_TIMEOUT => {}
+            stored => {
+                system.problems_changed();
+                return Ok(web::Json(stored?));
+            }
+        }
+    }
+}
+
+/// Reads `If-Match`. A proxy that compresses may have marked the tag as weak.
+pub(super) fn expected(request: &HttpRequest) -> Expected {
+    match request
+        .headers()
+        .get(IF_MATCH)
+        .map(|it| it.to_str().unwrap_or_default())
+    {
+        None => Expected::Anything,
+        Some("*") => Expected::Existing,
+        Some(tag) => {
+            let hash = tag.trim_start_matches("W/").trim_matches('"').parse();
+            // An invalid tag matches no version.
+            Expected::Version(hash.unwrap_or(ContentHash([0; 32])))
+        }
+    }
 }

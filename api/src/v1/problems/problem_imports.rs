@@ -1,6 +1,5 @@
 //! Imports the problems of other systems, and serves the jobs that build their tests.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::http::header::{LOCATION, RETRY_AFTER};
@@ -10,11 +9,12 @@ use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::Caller;
 use gavel_service::problems::{
-    ForeignProblem, ImportJob, ImportList, ImportView, Source, UploadedView,
+    Expected, ForeignProblem, ImportList, ImportView, Source, StartedImport, UploadedView,
 };
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::editing::expected;
 use super::uploads::{put_in_use, refuse_while_draining, stored};
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::connections;
@@ -61,7 +61,7 @@ struct RefusedProblem {
 
 enum Stage {
     Stored(UploadedView),
-    Building(Arc<ImportJob>),
+    Building(StartedImport),
 }
 
 /// Lists the jobs that build the tests of uploaded problems.
@@ -112,7 +112,10 @@ pub(crate) async fn import(
 ) -> Result<HttpResponse, ApiError> {
     let mut stages = Vec::new();
     for problem in problems {
-        stages.push((problem.name.clone(), begin(system, caller, problem).await));
+        stages.push((
+            problem.name.clone(),
+            begin(system, caller, problem, expected(request)).await,
+        ));
     }
     let jobs = stages.iter().filter_map(|(_, stage)| match stage {
         Ok(Stage::Building(job)) => Some(job.ended()),
@@ -158,12 +161,20 @@ async fn begin(
     system: &System,
     caller: &Caller,
     problem: ForeignProblem,
+    expected: Expected,
 ) -> Result<Stage, ApiError> {
     refuse_while_draining(system)?;
     let problem = system.service().convert_problem(caller, problem).await?;
     Ok(match problem.needs_build() {
-        true => Stage::Building(system.service().start_import(caller, problem).await?),
-        false => Stage::Stored(put_in_use(system, caller, Source::Converted(problem)).await?),
+        true => Stage::Building(
+            system
+                .service()
+                .start_import(caller, problem, expected)
+                .await?,
+        ),
+        false => {
+            Stage::Stored(put_in_use(system, caller, Source::Converted(problem), expected).await?)
+        }
     })
 }
 

@@ -17,7 +17,9 @@ use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, LOCATION}
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
-use gavel_service::problems::{Contents, Source, UploadedView, refuse_fps, trial};
+use gavel_service::problems::{
+    Contents, Expected, PendingVersion, Source, UploadedView, refuse_fps, trial,
+};
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
 use serde::Deserialize;
@@ -25,6 +27,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use utoipa::IntoParams;
 
+use super::editing::expected;
 use super::problem_imports::{self, UploadAccepted, UploadStored};
 use crate::error::{ApiError, Code, ErrorBody};
 use crate::middleware::bodies::{self, Reservation};
@@ -86,6 +89,7 @@ impl From<UploadQuery> for ProblemBody {
 /// An archive may also have Polygon, CMS, TPS, DMOJ or Hydro problems. If their tests must be
 /// built, the request waits for that job for up to five minutes.
 #[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery,
+        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use"),
         ("Prefer" = Option<String>, Header, description = "`respond-async` or `wait=SECONDS` shortens the wait for a job")),
     request_body(content((ProblemBody = "application/json"), (inline(Archive) = "application/octet-stream")),
         description = "the problem or an archive; application/zip and multipart/form-data work too"),
@@ -93,7 +97,7 @@ impl From<UploadQuery> for ProblemBody {
         (status = 201, body = UploadStored, description = "a new version"),
         (status = 200, body = UploadStored, description = "this version already exists"),
         (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests"),
-        (status = 409, body = ErrorBody),
+        (status = 409, body = ErrorBody), (status = 412, body = ErrorBody),
         (status = 400, body = ErrorBody), (status = 413, body = ErrorBody),
         (status = 415, body = ErrorBody), (status = 422, body = ErrorBody),
         (status = 503, body = ErrorBody)))]
@@ -111,7 +115,7 @@ pub(crate) async fn upload(
             let sentence = "the query is only for archives; put these settings into the JSON body";
             return Err(ApiError::new(Code::InvalidRequest, sentence));
         }
-        put_in_use(&system, &caller, Source::Json(problem)).await?
+        put_in_use(&system, &caller, Source::Json(problem), expected(&request)).await?
     } else {
         let archive = service.receive_archive(&caller)?;
         refuse_while_draining(&system)?;
@@ -123,7 +127,9 @@ pub(crate) async fn upload(
             .open_archive(&caller, archive, file_name, Box::new(settings))
             .await?
         {
-            Contents::Native(source) => put_in_use(&system, &caller, source).await?,
+            Contents::Native(source) => {
+                put_in_use(&system, &caller, source, expected(&request)).await?
+            }
             Contents::Foreign(problems) => {
                 return problem_imports::import(&system, &caller, &request, problems).await;
             }
@@ -169,17 +175,32 @@ pub(crate) async fn put_in_use(
     system: &System,
     caller: &Caller,
     source: Source,
+    expected: Expected,
 ) -> Result<UploadedView, ApiError> {
+    let pending = stage_and_try(system, caller, source, expected).await?;
+    let stored = system.service().store_version(caller, pending).await;
+    system.problems_changed();
+    Ok(stored?)
+}
+
+/// Builds a new version and checks it.
+pub(super) async fn stage_and_try(
+    system: &System,
+    caller: &Caller,
+    source: Source,
+    expected: Expected,
+) -> Result<PendingVersion, ApiError> {
     refuse_while_draining(system)?;
-    let mut pending = system.service().stage_version(caller, source).await?;
+    let mut pending = system
+        .service()
+        .stage_version(caller, source, expected)
+        .await?;
     if let Some(package) = pending.package() {
         let warning = trial::check(system.service(), system.environment(), package).await;
         let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }
-    let stored = system.service().store_version(caller, pending).await;
-    system.problems_changed();
-    Ok(stored?)
+    Ok(pending)
 }
 
 pub(crate) fn refuse_while_draining(system: &System) -> Result<(), ApiError> {

@@ -101,7 +101,9 @@ pub(crate) async fn verify(
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
     let service = system.service();
-    let package = service.managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)?;
+    let package = service
+        .managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)
+        .await?;
     let shown = service.id_for(&caller, &package.id);
     let permit = Verifying::begin(caller.tenant.owner())?;
     let (sender, lines) = mpsc::unbounded_channel();

@@ -9,7 +9,7 @@ use std::io::{self, Read};
 
 use actix_web::body::SizedStream;
 use actix_web::http::header::{CACHE_CONTROL, ContentDisposition};
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
 use gavel_service::problems::{ProblemError, VersionList};
 use gavel_service::{Refusal, Service};
@@ -17,6 +17,7 @@ use judging::ids::{ContentHash, ProblemId};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
+use super::editing::expected;
 use crate::cluster::pieces;
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::identity::Authenticated;
@@ -81,18 +82,20 @@ pub(crate) async fn download(
 }
 
 /// Deletes an uploaded problem with all its versions. Judgements in progress finish normally.
-#[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery),
-    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+#[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery,
+        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
+    request: HttpRequest,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let id = ProblemId(id.into_inner());
     system
         .service()
-        .delete_problem(&caller, &id, None, query.force)
+        .delete_problem(&caller, &id, None, query.force, expected(&request))
         .await?;
     system.problems_changed();
     Ok(HttpResponse::NoContent().finish())
@@ -101,19 +104,21 @@ pub(crate) async fn delete(
 /// Deletes one uploaded version of a problem. If it was active, the previous version becomes
 /// active.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}/versions/{hash}", tag = "problems",
-    params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery),
-    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+    params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery,
+        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete_version(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     path: web::Path<(String, String)>,
+    request: HttpRequest,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, version) = path.into_inner();
     let (id, only) = (ProblemId(id), Some(hash(&version)?));
     system
         .service()
-        .delete_problem(&caller, &id, only, query.force)
+        .delete_problem(&caller, &id, only, query.force, expected(&request))
         .await?;
     system.problems_changed();
     Ok(HttpResponse::NoContent().finish())

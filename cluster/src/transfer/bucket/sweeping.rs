@@ -13,7 +13,6 @@ use store::records::{RecordError, Records};
 use supervision::clock::Clock;
 
 use super::{PackageBucket, SWEEP_MARKER, directory};
-use crate::gateway::package_records::recorded;
 use crate::transfer::TransferError;
 
 /// How long a deleted version stays. It is far longer than an upload, or the skew between clocks.
@@ -32,7 +31,7 @@ impl PackageBucket {
         clock: &dyn Clock,
     ) -> Result<Infallible, RecordError> {
         loop {
-            let (own, versions, now) = (self.clone(), recorded(records)?, clock.now());
+            let (own, versions, now) = (self.clone(), Inventory::recorded(records)?, clock.now());
             let swept = supervision::blocking(move || own.sweep(&versions, now)).await;
             let delay = match swept.unwrap_or(Err(TransferError::Ended)) {
                 Ok(()) => INTERVAL,

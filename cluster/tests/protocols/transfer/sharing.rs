@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::{Entry, Inventory, Mark, ProblemLibrary, VersionState};
+use actors::problems::{Entry, Mark, ProblemLibrary, VersionState};
 use cluster::gateway::{Peer, Sharing};
 use cluster::transfer::wire;
 use judging::ids::{ProblemId, Timestamp};
@@ -39,11 +39,17 @@ fn peer(name: &str, gateway: &Gateway) -> Peer {
     }
 }
 
-async fn comes(inventory: &mut watch::Receiver<Arc<Inventory>>, problem: &str) {
-    let problem = ProblemId(problem.to_owned());
-    let is_here = |known: &Arc<Inventory>| !known.versions(&problem).is_empty();
-    let waited = tokio::time::timeout(TEST_TIMEOUT, inventory.wait_for(is_here));
-    waited.await.expect("it comes").unwrap();
+async fn comes(library: &ProblemLibrary, problem: &str) {
+    let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
+    loop {
+        let changed = library.changed();
+        if library.get(&problem.into()).is_some() {
+            return;
+        }
+        tokio::time::timeout_at(deadline, changed)
+            .await
+            .expect("it comes");
+    }
 }
 
 #[tokio::test]
@@ -71,14 +77,13 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
         speak: Arc::default(),
         changed: Arc::new(|| {}),
     };
-    let sharing = tokio::spawn(sharing.run());
-    let mut inventory = library.inventory().unwrap();
-    comes(&mut inventory, "good").await;
+    let sharing = tokio::spawn(sharing.run(fixture.gateways.subscribe()));
+    comes(&library, "good").await;
     let limit = library.limits().get(good.hash);
     assert_eq!(limit.unwrap().limit.as_millis(), 1500, "it came along");
     for problem in ["slow", "forged"] {
         assert!(library.get(&problem.into()).is_none(), "{problem}");
-        assert!(library.expects(&problem.into()), "{problem}");
+        assert!(library.current(&problem.into()).is_err(), "{problem}");
     }
     let second = Gateway::start(HashMap::from([
         (wire::inventory(), list(&all)),
@@ -88,10 +93,10 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
     let urls = [&mute, &first, &second].map(|gateway| gateway.url.clone());
     fixture.gateways.send_replace(urls.to_vec());
     peers.send_replace(vec![peer("first", &first), peer("second", &second)]);
-    comes(&mut inventory, "slow").await;
-    comes(&mut inventory, "forged").await;
+    comes(&library, "slow").await;
+    comes(&library, "forged").await;
     let package = library.get(&"forged".into()).unwrap();
     assert_eq!(package.hash, forged.hash);
-    assert!(!library.expects(&"forged".into()));
+    assert!(library.wanted(Duration::MAX).is_empty());
     sharing.abort();
 }

@@ -66,6 +66,9 @@ impl Check<'_> {
     }
 
     fn why_missing(&self, id: &ProblemId) -> String {
+        if let Err(why) = self.service.required_package(self.caller, id) {
+            return format!("is unavailable: {why}");
+        }
         let broken = self.service.contests.library.report().broken;
         let broken = broken.iter().find(|it| it.root.ends_with(id.as_str()));
         match broken.filter(|_| self.caller.is_operator()) {

@@ -123,6 +123,11 @@ impl Projection {
     }
 
     async fn update(self: &Arc<Self>, service: &Arc<Service>) -> Result<(), Refusal> {
+        if let Some(contest) = service.find_contest(&self.id) {
+            service
+                .once_arrived(|| service.check_arrived(&contest))
+                .await?;
+        }
         let asked_at = Instant::now();
         *self.used_at.lock() = asked_at;
         let mut updater = Arc::clone(&self.updater).lock_owned().await;

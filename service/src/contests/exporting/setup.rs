@@ -49,6 +49,7 @@ impl Service {
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
+        self.check_arrived(contest)?;
         let (mut list, mut missing, mut used) = (Vec::new(), String::new(), HashSet::new());
         for (ordinal, listed) in contest.problems.iter().enumerate() {
             // An import cannot name owners, and two owners may use the same name.
@@ -62,7 +63,11 @@ impl Service {
             }
             let resolved = self.resolve_for(&contest.tenant, &listed.id);
             let absolute = self.absolute_id(&resolved);
-            match self.managed_problem(caller, &absolute.as_str().into(), Scope::Upload) {
+            let managed = self.managed_id(caller, &absolute.as_str().into(), Scope::Upload);
+            match managed.and_then(|id| {
+                self.required_package(caller, &id)?
+                    .ok_or(Refusal::NoProblem)
+            }) {
                 Ok(package) => zip.add_problem(&format!("problems/{id}"), &package)?,
                 Err(refusal) => missing += &format!("{} ({absolute}): {refusal}\n", listed.label),
             }

@@ -119,7 +119,7 @@ impl Service {
         for listed in &prepared.import.problems {
             let name = ProblemId(listed.entry.id.clone());
             let (place, known) = (format!("problem {name}"), self.resolve_for(tenant, &name));
-            let package = self.package(caller, &known);
+            let package = self.version_in_use(caller, &known);
             let staged = bundle.as_mut().map(|bundle| {
                 self.stage_listed((caller, tenant), (bundle, &prepared.turn), listed)
             });

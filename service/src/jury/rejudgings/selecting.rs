@@ -221,7 +221,9 @@ impl Service {
         }
         if let Some(name) = asked.problem.as_deref() {
             let id = self.filtered_problem(caller, filter.contest.as_ref(), &name.into());
-            if self.package(caller, &id).is_none() || contest.is_some_and(|it| !it.lists(&id)) {
+            if self.version_in_use(caller, &id).is_none()
+                || contest.is_some_and(|it| !it.lists(&id))
+            {
                 let place = filter.contest.map_or("", |_| " in this contest");
                 let sentence = format!("problem: there is no problem {name:?}{place}");
                 return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
@@ -250,6 +252,7 @@ impl Service {
         if !self.is_problem_staff(caller, problem) {
             return Err(caller.may_not("choose a version of another owner's problem"));
         }
+        self.await_version(problem, hash).await?;
         let (library, problem) = (self.jury.library.clone(), problem.clone());
         let found = self.blocking(move |_| Ok(library.version(&problem, hash)));
         found.await??.ok_or(ProblemError::NoVersion)?;
@@ -298,7 +301,7 @@ impl Service {
         let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
         let entry = selected.by_problem.entry(head.problem.clone());
         let (version, submissions) = entry.or_insert_with(|| {
-            let in_use = self.package(caller, &head.problem).map(|it| it.hash);
+            let in_use = self.version_in_use(caller, &head.problem);
             (criteria.version.or(in_use), Vec::new())
         });
         let is_due = match &found.state {

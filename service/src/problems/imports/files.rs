@@ -60,19 +60,19 @@ pub(super) struct Description {
 pub(super) type Outcome = Result<UploadedView, Arc<Refusal>>;
 
 /// A job of this gateway. It continues when this value is dropped.
-pub struct ImportJob {
+pub(super) struct ImportJob {
     pub(super) description: Description,
     dir: PathBuf,
     outcome: watch::Sender<Option<Outcome>>,
 }
 
 impl ImportJob {
-    pub fn id(&self) -> &str {
+    pub(super) fn id(&self) -> &str {
         &self.description.record.id
     }
 
     /// Waits until the job has stored its problem or failed.
-    pub async fn ended(&self) -> Outcome {
+    pub(super) async fn ended(&self) -> Outcome {
         let mut outcome = self.outcome.subscribe();
         let ended = outcome.wait_for(Option::is_some).await;
         ended

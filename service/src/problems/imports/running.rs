@@ -12,12 +12,14 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::definitions::Editor;
 use judging::packages::{self, Leniency};
+use judging::records::Aggregate;
 
 use super::ImportJob;
 use super::status::JobRecord;
+use crate::commands::retrying;
 use crate::problems::sources::broken;
 use crate::problems::{
-    ConvertedProblem, ProblemError, Source, Turn, UploadedView, blocking, trial,
+    ConvertedProblem, Expected, HeldVersion, ProblemError, Source, UploadedView, blocking, trial,
 };
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
@@ -78,17 +80,20 @@ impl ImportRunner {
             let ended = AssertUnwindSafe(self.complete(&job, &mut record))
                 .catch_unwind()
                 .await;
-            let ended = ended.unwrap_or(Err(Refusal::Failed));
-            match &ended {
-                Ok((version, _)) => record.succeed(version.clone()),
+            outcome = ended.unwrap_or(Err(Refusal::Failed));
+            match &outcome {
+                Ok(version) => record.succeed(version.clone()),
                 Err(refusal) => record.fail(refusal),
             }
-            // The turn is still held, so no cancellation is confirmed for a stored problem.
-            let mut written = service.write_job(&record).await;
-            outcome = ended.map(|(version, _turn)| version);
-            while let Some(delay) = written.err().and_then(|it| it.retry_after()) {
+            // A success was committed with its version.
+            while outcome.is_err()
+                && let Some(delay) = service
+                    .write_job(&record)
+                    .await
+                    .err()
+                    .and_then(|it| it.retry_after())
+            {
                 tokio::time::sleep(delay).await;
-                written = service.write_job(&record).await;
             }
             tracing::info!(job = job.id(), problem = %record.problem, status = ?record.status, "an import ended");
         }
@@ -124,7 +129,7 @@ impl ImportRunner {
         &self,
         job: &Arc<ImportJob>,
         record: &mut JobRecord,
-    ) -> Result<(UploadedView, Turn), Refusal> {
+    ) -> Result<UploadedView, Refusal> {
         if !job.is_built() {
             let progress = ProgressSender::default();
             let built = tokio::select! {
@@ -166,9 +171,8 @@ impl ImportRunner {
     }
 
     /// Checks and stores the built problem like an upload.
-    async fn store(&self, job: &Arc<ImportJob>) -> Result<(UploadedView, Turn), Refusal> {
+    async fn store(&self, job: &Arc<ImportJob>) -> Result<UploadedView, Refusal> {
         let (service, description) = (&self.service, &job.description);
-        let id = &description.record.problem;
         // The request was authorised when the job started.
         let caller = Caller::new(
             description.tenant.clone(),
@@ -177,7 +181,9 @@ impl ImportRunner {
         );
         let (own, copied) = (Arc::clone(service), Arc::clone(job));
         let source = Source::Converted(blocking(move || copy(&own, &copied)).await?);
-        let mut pending = service.stage_version(&caller, source).await?;
+        let mut pending = service
+            .stage_version(&caller, source, Expected::Anything)
+            .await?;
         let package = Arc::clone(pending.package().ok_or(Refusal::Failed)?);
         let warning = trial::check(service, self.environment.as_deref(), &package).await;
         let warning = warning.map_err(|why| ProblemError::Package {
@@ -185,22 +191,54 @@ impl ImportRunner {
             message: why.message,
         })?;
         pending.warnings.extend(warning);
-        // The job may have stored its version just before a crash.
-        let library = &service.problems.library;
-        let is_stored =
-            library.get(id).is_some_and(|it| it.hash == package.hash) && !library.expects(id);
+        let mut held = service.hold_version(pending).await?;
+        held.pending
+            .warnings
+            .extend(service.statement_warnings(&held.package).await);
+        let stored = retrying(|| self.commit(job, &caller, &held)).await?;
+        service.settle_files().await;
+        (self.problems_changed)();
+        Ok(stored)
+    }
+
+    /// Commits the version and the end of its job together, unless the job must stop.
+    async fn commit(
+        &self,
+        job: &ImportJob,
+        caller: &Caller,
+        held: &HeldVersion,
+    ) -> Result<UploadedView, Refusal> {
+        let (service, mut record) = (&self.service, job.description.record.clone());
+        let id = &job.description.record.problem;
+        let mut tx = service.begin_jobs(&record.owner).await?;
+        tx.claim(Aggregate::problem(id))?;
+        // An earlier commit may have taken effect without a confirmation.
+        if let Some(version) = service
+            .problems
+            .records
+            .get(&record.key())?
+            .and_then(|it| it.result)
+        {
+            return Ok(version);
+        }
+        // Beside an older gateway, a crash can separate the version from the end of its job.
+        let is_stored = service.problems.library.in_use(id) == Some(held.package.hash);
         let superseded = self.superseded(job).filter(|_| !is_stored);
-        if let Some(reason) = service.stop_reason(&description.record)?.or(superseded) {
+        if let Some(reason) = service.stop_reason(&record)?.or(superseded) {
             return Err(reason.into());
         }
-        let visibility = service.decided_visibility(id);
-        if visibility != description.visibility {
-            pending.visibility = visibility;
-        }
-        let turn = Arc::clone(&pending._turn);
-        let stored = service.store_version(&caller, pending).await;
-        (self.problems_changed)();
-        Ok((stored?, turn))
+        let visibility = match service.decided_visibility(id) {
+            later if later != job.description.visibility => later,
+            _ => held.pending.visibility,
+        };
+        let version = service.write_held(&mut tx, caller, held, visibility)?;
+        service
+            .claim_quota(&mut tx, std::slice::from_ref(held))
+            .await?;
+        record.succeed(version.clone());
+        tx.set(&record.key(), &record);
+        tx.commit().await?;
+        Ok(version)
     }
 
     fn superseded(&self, job: &ImportJob) -> Option<ProblemError> {

@@ -10,12 +10,14 @@ use judging::packages;
 use judging::tenants::OPERATOR;
 use serde_json::{Value, json};
 
-use super::files::{Description, ImportJob};
+use super::StartedImport;
+use super::files::Description;
 use super::status::{HISTORY, JobRecord, Status};
+use crate::commands::retrying;
 use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
-use crate::problems::{ConvertedProblem, ProblemError, Turn, blocking};
+use crate::problems::{ConvertedProblem, Expected, ProblemError, Turn, blocking};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -25,6 +27,14 @@ const MAX_JOBS_OF_OWNER: usize = 32;
 const MAX_JOBS: usize = 256;
 /// No job starts unless the disk has this much room for its tests.
 const MIN_FREE_BYTES: u64 = 16 << 20;
+
+enum Recorded {
+    /// The job may build this many bytes of tests.
+    New {
+        max_bytes: u64,
+    },
+    Repeated(StartedImport),
+}
 
 impl Service {
     /// Returns the builds that this gateway offers to judgehosts.
@@ -38,54 +48,88 @@ impl Service {
         self: &Arc<Self>,
         caller: &Caller,
         problem: ConvertedProblem,
-    ) -> Result<Arc<ImportJob>, Refusal> {
+        expected: Expected,
+    ) -> Result<StartedImport, Refusal> {
         let turn = self.problems_turn(self.owner_of(&problem.id)).await?;
-        self.start_import_in_turn(caller, problem, turn).await
+        self.start_import_in_turn(caller, problem, expected, turn)
+            .await
     }
 
     pub(crate) async fn start_import_in_turn(
         self: &Arc<Self>,
         caller: &Caller,
         problem: ConvertedProblem,
+        expected: Expected,
         turn: Turn,
-    ) -> Result<Arc<ImportJob>, Refusal> {
+    ) -> Result<StartedImport, Refusal> {
         self.check_replaces_nothing(&problem.id)?;
         let (service, by) = (Arc::clone(self), caller.clone());
         let (mut new, problem) =
             blocking(move || Ok((service.describe(&by, &problem)?, problem))).await?;
-        let earlier = self.job_records(Some(&new.record.owner)).await?;
-        let is_rival = |it: &&JobRecord| it.is_open() && it.problem == problem.id;
-        let rivals = Vec::from_iter(earlier.iter().filter(is_rival));
-        let is_repeated = |job: &Arc<ImportJob>| {
-            rivals.iter().any(|it| it.id == job.id()) && new.repeats(&job.description)
-        };
-        if let Some(job) = self.problems.imports.jobs().into_iter().find(is_repeated) {
-            return Ok(job);
+        // Any change after `describe` cancels the job.
+        self.check_expected(&problem.id, expected)?;
+        match retrying(|| self.record_job(&new)).await? {
+            Recorded::Repeated(job) => return Ok(job),
+            Recorded::New { max_bytes } => new.spec.max_bytes = max_bytes,
         }
-        let service = Arc::clone(self);
-        let new = blocking(move || {
-            new.spec.max_bytes = service.admit_jobs(&new.record.owner, 1, new.bytes)?;
-            Ok(new)
-        })
-        .await?;
-        let ended = earlier.iter().filter(|it| !it.is_open());
-        let oldest = ended
-            .skip(HISTORY - 1)
-            .map(|it| it.key().deletion())
-            .collect();
-        self.problems.records.write_all(oldest).await?;
-        self.write_job(&new.record).await?;
-        for rival in rivals {
-            self.record_cancellation(rival, "the problem was uploaded again")
-                .await?;
-        }
-        let service = Arc::clone(self);
+        let (service, record) = (Arc::clone(self), Box::new(new.record.clone()));
         blocking(move || {
             let _turn = turn;
             let added = service.problems.imports.add(new, &problem.dir);
-            added.map_err(|error| Refusal::failed("store an import job", &error))
+            let local =
+                Some(added.map_err(|error| Refusal::failed("store an import job", &error))?);
+            Ok(StartedImport {
+                service,
+                record,
+                local,
+            })
         })
         .await
+    }
+
+    /// Commits a new job together with the cancellation of its rivals.
+    async fn record_job(self: &Arc<Self>, new: &Description) -> Result<Recorded, Refusal> {
+        let (owner, bytes) = (new.record.owner.clone(), new.bytes);
+        let mut tx = self.begin_jobs(&owner).await?;
+        let earlier = self.job_records(Some(&owner)).await?.into_iter();
+        let (mut rivals, ended): (Vec<_>, Vec<_>) = earlier.partition(JobRecord::is_open);
+        rivals.retain(|it| it.problem == new.record.problem);
+        let same = rivals.iter().find(|it| it.request == new.record.request);
+        if let Some(job) = same.and_then(|it| self.running_job(it)) {
+            return Ok(Recorded::Repeated(job));
+        }
+        let service = Arc::clone(self);
+        let max_bytes = blocking(move || service.admit_jobs(&owner, 1, bytes)).await?;
+        tx.write_all(Vec::from_iter(
+            ended.iter().skip(HISTORY - 1).map(|it| it.key().deletion()),
+        ));
+        tx.set(&new.record.key(), &new.record);
+        for rival in rivals {
+            tx.set(
+                &rival.cancellation_key(),
+                &"the problem was uploaded again".to_owned(),
+            );
+        }
+        tx.commit().await?;
+        Ok(Recorded::New { max_bytes })
+    }
+
+    /// Returns an open job, unless its files or its gateway are gone.
+    fn running_job(self: &Arc<Self>, record: &JobRecord) -> Option<StartedImport> {
+        let imports = &self.problems.imports;
+        let local = imports.jobs().into_iter().find(|it| it.id() == record.id);
+        let mut runs = local.is_some();
+        if let Some(members) = &self.problems.availability.members
+            && record.gateway != imports.gateway
+        {
+            runs |= !members.are_known();
+            members.each(|it| runs |= it.state.name == record.gateway);
+        }
+        runs.then(|| StartedImport {
+            service: Arc::clone(self),
+            record: Box::new(record.clone()),
+            local,
+        })
     }
 
     /// Whether the version in use is the result of a job for these files. Blocks.
@@ -124,7 +168,7 @@ impl Service {
         if owner == OPERATOR {
             return Ok(most);
         }
-        let used = self.used_bytes(owner)? + own().map(|it| it.bytes).sum::<u64>();
+        let used = self.used_bytes(owner) + own().map(|it| it.bytes).sum::<u64>();
         let (needed, quota) = (bytes, self.problems.problem_quota);
         let left = quota.checked_sub(used + needed);
         Ok(left
@@ -157,6 +201,16 @@ impl Service {
     ) -> Result<Description, Refusal> {
         let mut settings = stored_settings(&problem.settings);
         settings["visibility"] = json!(problem.settings.visibility);
+        let fingerprint = fingerprint(problem)?;
+        let last_change = self.problems.library.last_change(&problem.id);
+        let visibility = self.decided_visibility(&problem.id);
+        let request = json!([
+            fingerprint,
+            settings,
+            caller.tenant,
+            last_change,
+            visibility
+        ]);
         Ok(Description {
             record: JobRecord {
                 id: audit::ordered_id(),
@@ -164,7 +218,8 @@ impl Service {
                 owner: self.owner_of(&problem.id).to_owned(),
                 gateway: self.problems.imports.gateway.clone(),
                 source_format: problem.source_format.clone(),
-                fingerprint: fingerprint(problem)?,
+                fingerprint,
+                request: ContentHash::of(request.to_string().as_bytes()).to_string(),
                 created_at: times::now(),
                 status: Status::Queued,
                 progress: Progress {
@@ -183,17 +238,9 @@ impl Service {
             settings,
             warnings: problem.warnings.clone(),
             bytes: disk_bytes(problem.dir.path()),
-            last_change: self.problems.library.last_change(&problem.id),
-            visibility: self.decided_visibility(&problem.id),
+            last_change,
+            visibility,
         })
-    }
-}
-
-impl Description {
-    fn repeats(&self, old: &Self) -> bool {
-        self.record.fingerprint == old.record.fingerprint
-            && (&self.settings, &self.tenant) == (&old.settings, &old.tenant)
-            && (self.last_change, self.visibility) == (old.last_change, old.visibility)
     }
 }
 

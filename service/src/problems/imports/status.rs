@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use cluster::transfer::builds::Progress;
 use judging::ids::{ProblemId, Timestamp};
-use judging::records::{IMPORT, RecordType, TypedKey};
+use judging::records::{Aggregate, IMPORT, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
+use crate::commands::retrying;
 use crate::problems::{ProblemError, UploadedView, blocking};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -58,6 +60,9 @@ pub(super) struct JobRecord {
     pub(super) source_format: String,
     /// The hash of the unfinished package, the plan and the settings that change files.
     pub(super) fingerprint: String,
+    /// The hash of the whole request and of the problem's state, by which a repetition is known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) request: String,
     pub(super) created_at: Timestamp,
     pub(super) status: Status,
     pub(super) progress: Progress,
@@ -145,7 +150,7 @@ impl JobRecord {
         });
     }
 
-    fn cancellation_key(&self) -> TypedKey<String> {
+    pub(super) fn cancellation_key(&self) -> TypedKey<String> {
         CANCELLATIONS.key([&self.id])
     }
 }
@@ -179,35 +184,56 @@ impl Service {
         id: &str,
     ) -> Result<ImportView, Refusal> {
         let owner = self.job_record(caller, id).await?.owner;
-        let _turn = self.problems_turn(&owner).await?;
-        let record = self.job_record(caller, id).await?;
-        if record.is_open() {
-            self.record_cancellation(&record, "the import was cancelled")
-                .await?;
-            self.audit_problem(caller, &record.problem, "problem.import.cancel", id)
-                .await;
-        } else if record.status != Status::Cancelled {
-            return Err(Refusal::Conflict(
-                "this import has already ended".to_owned(),
-            ));
-        }
+        retrying(|| async {
+            let mut tx = self.begin_jobs(&owner).await?;
+            let record = self.job_record(caller, id).await?;
+            if record.is_open() {
+                tx.set(
+                    &record.cancellation_key(),
+                    &"the import was cancelled".to_owned(),
+                );
+                self.audit_problem(
+                    &mut tx,
+                    caller,
+                    &record.problem,
+                    "problem.import.cancel",
+                    id,
+                );
+            } else if record.status != Status::Cancelled {
+                return Err(Refusal::Conflict(
+                    "this import has already ended".to_owned(),
+                ));
+            }
+            Ok(tx.commit().await?)
+        })
+        .await?;
         self.problem_import(caller, id).await
     }
 
-    pub(super) async fn record_cancellation(
-        &self,
-        record: &JobRecord,
-        reason: &str,
-    ) -> Result<(), Refusal> {
+    /// Begins to change the jobs of an owner, or their cancellations.
+    pub(super) async fn begin_jobs(&self, owner: &str) -> Result<Transaction, Refusal> {
         Ok(self
             .problems
             .records
-            .set(&record.cancellation_key(), &reason.to_owned())
+            .begin([Aggregate::new("imports", &owner)])
             .await?)
     }
 
+    /// Writes the record of a job, unless the job has ended.
     pub(super) async fn write_job(&self, record: &JobRecord) -> Result<(), Refusal> {
-        Ok(self.problems.records.set(&record.key(), record).await?)
+        retrying(|| async {
+            let mut tx = self.begin_jobs(&record.owner).await?;
+            if self
+                .problems
+                .records
+                .get(&record.key())?
+                .is_none_or(|it| it.is_open())
+            {
+                tx.set(&record.key(), record);
+            }
+            Ok(tx.commit().await?)
+        })
+        .await
     }
 
     /// Returns why a job must stop, if it was cancelled or has expired.
@@ -256,7 +282,7 @@ impl Service {
     }
 
     /// Ends an open record that must stop, because its gateway may not be there to do so.
-    fn with_stop_reason(&self, mut record: JobRecord) -> Result<JobRecord, Refusal> {
+    pub(super) fn with_stop_reason(&self, mut record: JobRecord) -> Result<JobRecord, Refusal> {
         if record.is_open()
             && let Some(reason) = self.stop_reason(&record)?
         {

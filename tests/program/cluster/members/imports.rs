@@ -11,6 +11,7 @@ fn a_judgehost_builds_the_tests_and_every_gateway_knows_the_job() {
     let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let unwanted = anyone.start_import(first.url(), "unwanted", &["0"]);
     let job = anyone.start_import(first.url(), "built", &["0", "0"]);
+    assert_eq!(anyone.start_import(second.url(), "built", &["0", "0"]), job);
     anyone.await_import(second.url(), &job, "status", "queued");
     assert_eq!(anyone.cancel_import(second.url(), &unwanted).status, 200);
     anyone.await_import(first.url(), &unwanted, "status", "cancelled");

@@ -40,5 +40,6 @@ mod tasks;
 mod transfers;
 mod unlike;
 mod uploads;
+mod versions;
 mod watchers;
 mod workspaces;

@@ -1,0 +1,33 @@
+//! Holds a copy of a problem version for the gateway that is about to commit it.
+
+use actix_web::http::header;
+use actix_web::{HttpRequest, HttpResponse, web};
+use judging::ids::ProblemId;
+use serde::Deserialize;
+
+use super::{ClusterState, absent, parse};
+use crate::error::{ApiError, Code};
+
+#[derive(Deserialize)]
+pub(super) struct CopyQuery {
+    problem: ProblemId,
+}
+
+/// Responds when the version is durable here.
+pub(super) async fn hold(
+    state: web::Data<ClusterState>,
+    request: HttpRequest,
+    hash: web::Path<String>,
+    query: web::Query<CopyQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let given = request.headers().get(header::AUTHORIZATION);
+    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
+        let sentence = "storing a version requires the gateway secret";
+        return Err(ApiError::new(Code::Unauthorized, sentence));
+    }
+    let key = (query.into_inner().problem, parse(&hash)?);
+    let copies = state.copies.as_ref().ok_or_else(absent)?;
+    let held = copies.hold(&state.problems, &key).await;
+    held.map_err(|error| ApiError::internal("copy a version", &error))?;
+    Ok(HttpResponse::NoContent().finish())
+}

@@ -1,0 +1,138 @@
+//! Copies a new version to the other gateways and to the bucket before its commit.
+//!
+//! **Invariant**: a copy counts only when its holder has verified it and made it durable.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::problems::{ProblemLibrary, VersionKey};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use judging::packages::ProblemPackage;
+use judging::records::REVISION;
+use tokio::time::{Instant, sleep, timeout};
+use ureq::Agent;
+
+use super::members::Members;
+use super::sharing::{ShareError, fetch};
+use crate::transfer::{Secret, Transfer, TransferError, wire};
+
+/// How long an upload waits for the first copy. Proxies commonly give up after 60 s.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long it then waits for the others, so that they can serve the version at once.
+const REST_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time in which gateways learn of one that has just started.
+const DISCOVERY_TIME: Duration = Duration::from_secs(3);
+/// No upload waits for a gateway that has missed three announcements.
+const MAX_SILENCE_MS: u64 = 6500;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Both sides of the request to hold a version.
+#[derive(Clone)]
+pub struct Copies {
+    /// The name of this gateway.
+    pub name: String,
+    /// The other processes of the cluster.
+    pub members: Arc<Members>,
+    /// The client that fetches packages.
+    pub transfer: Transfer,
+    /// The secret of the cluster.
+    pub secret: Secret,
+}
+
+impl Copies {
+    /// Returns whether a second copy of a version exists now. Slower copies continue afterwards.
+    /// `has_peers` says whether the cluster is known to have other gateways.
+    pub async fn make(&self, package: &Arc<ProblemPackage>, has_peers: bool) -> bool {
+        let deadline = Instant::now() + DISCOVERY_TIME;
+        while has_peers
+            && self.peers().is_empty()
+            && !self.members.are_known()
+            && Instant::now() < deadline
+        {
+            sleep(POLL_INTERVAL).await;
+        }
+        let mut copies = FuturesUnordered::new();
+        for url in self.peers() {
+            copies.push(self.ask(url, (package.id.clone(), package.hash)).boxed());
+        }
+        let (transfer, package) = (self.transfer.clone(), Arc::clone(package));
+        let stored = tokio::spawn(async move {
+            transfer.store_in_bucket(&package).await.unwrap_or_else(|error| {
+                tracing::warn!(problem = %package.id, %error, "the bucket took no copy of a version");
+                false
+            })
+        });
+        copies.push(stored.map(|it| it.unwrap_or(false)).boxed());
+        let first = timeout(FIRST_TIMEOUT, copies.by_ref().any(std::future::ready)).await;
+        let _ = timeout(REST_TIMEOUT, copies.count()).await;
+        first.unwrap_or(false)
+    }
+
+    /// Fetches a version for another gateway, and keeps it for that gateway's commit.
+    ///
+    /// # Errors
+    /// If it cannot be fetched or stored.
+    pub async fn hold(&self, library: &ProblemLibrary, key: &VersionKey) -> Result<(), ShareError> {
+        let (own, wanted) = (library.clone(), key.clone());
+        if supervision::blocking(move || own.hold_stored(&wanted)).await? {
+            return Ok(());
+        }
+        let deadline = Instant::now() + DISCOVERY_TIME;
+        loop {
+            match fetch(&self.transfer, library, key).await {
+                Err(ShareError::Transfer(TransferError::NotFound(_)))
+                    if Instant::now() < deadline =>
+                {
+                    sleep(POLL_INTERVAL).await;
+                }
+                fetched => return fetched,
+            }
+        }
+    }
+
+    /// Returns the URLs of the other gateways that can hold a version.
+    fn peers(&self) -> Vec<String> {
+        let mut urls = Vec::new();
+        self.members.each(|it| {
+            let holds = it.state.reads.iter().any(|kind| kind == REVISION);
+            if holds && it.state.name != self.name && it.silent_ms < MAX_SILENCE_MS {
+                urls.extend(it.state.url.clone());
+            }
+        });
+        urls
+    }
+
+    async fn ask(&self, url: String, (problem, hash): VersionKey) -> bool {
+        // Proxies and redirects are disabled, so that the secret goes only to the named gateway.
+        let config = Agent::config_builder().proxy(None).max_redirects(0);
+        let agent = config
+            .timeout_global(Some(FIRST_TIMEOUT))
+            .build()
+            .new_agent();
+        let request = agent
+            .put(format!(
+                "{}{}/copies/{hash}",
+                url.trim_end_matches('/'),
+                wire::BASE
+            ))
+            .query("problem", problem.as_str())
+            .header("authorization", self.secret.gateways_bearer());
+        let gone = async {
+            while self.peers().contains(&url) {
+                sleep(POLL_INTERVAL).await;
+            }
+        };
+        let error = tokio::select! {
+            sent = supervision::blocking(move || request.send_empty()) => match sent {
+                Ok(Ok(response)) if response.status() == 204 => return true,
+                Ok(Ok(response)) => response.status().to_string(),
+                Ok(Err(error)) => error.to_string(),
+                Err(error) => error.to_string(),
+            },
+            () = gone => "it has left the cluster".to_owned(),
+        };
+        tracing::warn!(gateway = url, %problem, error, "a gateway took no copy of a version");
+        false
+    }
+}

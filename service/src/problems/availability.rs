@@ -1,0 +1,84 @@
+//! Gives requests the package in use. A problem whose files are not here gets a short wait and then
+//! 503, and never looks as if it did not exist.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::problems::Unavailable;
+use contests::Contest;
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::ProblemPackage;
+use tokio::time::{Instant, timeout_at};
+
+use super::ProblemError;
+use crate::{Caller, Refusal, Service};
+
+/// How long a request waits for files that are on their way.
+const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Service {
+    /// Repeats `read` for a short time while it fails because files are on their way.
+    pub async fn once_arrived<T>(
+        &self,
+        read: impl Fn() -> Result<T, Refusal>,
+    ) -> Result<T, Refusal> {
+        match read() {
+            Err(Refusal::Problem(ProblemError::Arriving)) => {}
+            result => return result,
+        }
+        // Boxed, because every submission would otherwise carry this future.
+        Box::pin(async move {
+            let deadline = Instant::now() + ARRIVAL_TIMEOUT;
+            loop {
+                let changed = self.problems.library.changed();
+                match read() {
+                    Err(Refusal::Problem(ProblemError::Arriving)) if Instant::now() < deadline => {}
+                    result => return result,
+                }
+                let _ = timeout_at(deadline, changed).await;
+            }
+        })
+        .await
+    }
+
+    /// Returns a problem's package, or `None` unless the problem exists and the caller may see it.
+    pub(crate) fn required_package(
+        &self,
+        caller: &Caller,
+        id: &ProblemId,
+    ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
+        let found = self.problems.library.current(id).transpose();
+        Ok(found.filter(|_| self.shows(caller, id)).transpose()?)
+    }
+
+    /// Like [`Service::required_package`], and waits briefly for the files.
+    pub(crate) async fn await_package(
+        &self,
+        caller: &Caller,
+        id: &ProblemId,
+    ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
+        self.once_arrived(|| self.required_package(caller, id))
+            .await
+    }
+
+    /// Fails if a version exists and its files are not here after a short wait.
+    pub(crate) async fn await_version(
+        &self,
+        id: &ProblemId,
+        hash: ContentHash,
+    ) -> Result<(), Refusal> {
+        self.once_arrived(|| Ok(self.problems.library.check_files(id, hash)?))
+            .await
+    }
+
+    /// Fails while a problem of a contest is on its way. A lost one does not block the others.
+    pub(crate) fn check_arrived(&self, contest: &Contest) -> Result<(), Refusal> {
+        for listed in &contest.problems {
+            let id = self.resolve_for(&contest.tenant, &listed.id);
+            if let Err(why @ Unavailable::Arriving) = self.problems.library.current(&id) {
+                return Err(why.into());
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,254 @@
+//! Commits a staged version together with its visibility and its audit entry.
+//!
+//! **Invariant**: the files are durable before the commit, and on a second machine if one is
+//! reachable. Whatever depends on other changes is checked inside the transaction.
+
+use std::sync::Arc;
+
+use actors::problems::{Summary, VersionRecord, VersionState};
+use cluster::gateway::roster::known_gateways;
+use judging::definitions::Visibility;
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::ProblemPackage;
+use judging::records::Aggregate;
+use judging::tenants::OPERATOR;
+use store::records::Transaction;
+
+use super::quota::disk_bytes;
+use super::visibility::write_visibility;
+use super::{PendingVersion, ProblemError, UploadedView, blocking};
+use crate::commands::retrying;
+use crate::views::times;
+use crate::{Caller, Refusal, Service};
+
+/// The parts of a package that JSON problems and plain folders may lack without a warning.
+const OPTIONAL: [&str; 3] = ["submissions", "problem_statement", "data/secret"];
+/// Keeps the record of a version small.
+const MAX_NAME_CHARS: usize = 1000;
+const ONLY_COPY: &str = "this version is on one gateway only, because no other gateway or bucket \
+                         confirmed a copy; it will be copied when one is reachable";
+
+/// A condition on the version in use, usually from `If-Match`.
+#[derive(Clone, Copy, Debug)]
+pub enum Expected {
+    Anything,
+    /// The problem must exist.
+    Existing,
+    /// This version must be in use.
+    Version(ContentHash),
+    /// No other version may be in use. An import that creates a problem must not replace one.
+    AbsentOr(ContentHash),
+}
+
+/// A version whose files are durable. They are removed later unless a commit names them.
+pub(crate) struct HeldVersion {
+    pub(super) pending: PendingVersion,
+    pub(crate) package: Arc<ProblemPackage>,
+    /// Its disk space, or `None` if only the visibility changes.
+    bytes: Option<u64>,
+}
+
+impl Service {
+    /// Stores a staged version and puts it in use. An edit that fails with
+    /// [`ProblemError::Outdated`] must be staged again.
+    pub async fn store_version(
+        self: &Arc<Self>,
+        caller: &Caller,
+        pending: PendingVersion,
+    ) -> Result<UploadedView, Refusal> {
+        let held = self.hold_version(pending).await?;
+        let (id, visibility) = (&held.pending.id, held.pending.visibility);
+        let mut view = retrying(|| async {
+            let mut tx = self
+                .problems
+                .records
+                .begin([Aggregate::problem(id)])
+                .await?;
+            let view = self.write_held(&mut tx, caller, &held, visibility)?;
+            self.claim_quota(&mut tx, std::slice::from_ref(&held))
+                .await?;
+            tx.commit().await?;
+            Ok(view)
+        })
+        .await?;
+        view.id = self.id_for(caller, id);
+        self.settle_files().await;
+        drop(held.pending);
+        view.warnings
+            .extend(self.statement_warnings(&held.package).await);
+        Ok(view)
+    }
+
+    /// Makes the files of a staged version durable, here and on other machines.
+    pub(crate) async fn hold_version(
+        &self,
+        mut pending: PendingVersion,
+    ) -> Result<HeldVersion, Refusal> {
+        self.check_unchanged(&pending)?;
+        let Some((incoming, staged)) = pending.files.take() else {
+            let (package, bytes) = (pending.base.clone().ok_or(Refusal::NoProblem)?, None);
+            return Ok(HeldVersion {
+                pending,
+                package,
+                bytes,
+            });
+        };
+        let (library, key) = (
+            self.problems.library.clone(),
+            (pending.id.clone(), staged.package.hash),
+        );
+        let (bytes, package) = blocking(move || {
+            let package = library.hold(&incoming, &key)?;
+            Ok((Some(disk_bytes(&package.root)), package))
+        })
+        .await?;
+        let mut warnings = staged.warnings;
+        warnings.retain(|it| {
+            pending.is_package || !OPTIONAL.iter().any(|part| it.path.ends_with(part))
+        });
+        pending
+            .warnings
+            .splice(..0, warnings.iter().map(ToString::to_string));
+        let has_peers = self.is_replica() && known_gateways(&self.problems.records)?.len() > 1;
+        let is_copied = match &self.problems.copies {
+            Some(copies) => copies.make(&package, has_peers).await,
+            None => false,
+        };
+        pending
+            .warnings
+            .extend((has_peers && !is_copied).then(|| ONLY_COPY.to_owned()));
+        Ok(HeldVersion {
+            pending,
+            package,
+            bytes,
+        })
+    }
+
+    /// Adds versions of one owner's problems to a transaction, and describes them.
+    pub(crate) async fn add_versions(
+        self: &Arc<Self>,
+        tx: &mut Transaction,
+        caller: &Caller,
+        all: &[HeldVersion],
+    ) -> Result<Vec<UploadedView>, Refusal> {
+        let mut views = Vec::new();
+        for held in all {
+            tx.claim(Aggregate::problem(&held.pending.id))?;
+            views.push(self.write_held(tx, caller, held, held.pending.visibility)?);
+        }
+        self.claim_quota(tx, all).await?;
+        Ok(views)
+    }
+
+    /// Adds a version to a transaction that has named its problem.
+    pub(super) fn write_held(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        held: &HeldVersion,
+        visibility: Option<Visibility>,
+    ) -> Result<UploadedView, Refusal> {
+        let (library, id, package) = (&self.problems.library, &held.pending.id, &held.package);
+        self.check_unchanged(&held.pending)?;
+        self.check_replaces_nothing(id)?;
+        let change = self.visibility_change(id, visibility);
+        // Beside an older gateway, these are separate steps. One that would ignore the visibility
+        // makes the first fail, and no secret is visible in between.
+        let is_last = change == Some(Visibility::Public) && !self.is_first_of_tenant(id);
+        write_visibility(tx, id, change.filter(|_| !is_last));
+        let record = held.bytes.map(|bytes| VersionRecord {
+            entry: library.next_entry(
+                (id.clone(), package.hash),
+                VersionState::Uploaded,
+                times::now(),
+            ),
+            summary: Some(Summary {
+                name: format!("{:.MAX_NAME_CHARS$}", package.name),
+                testcases: package.testcases.len(),
+                bytes: Some(bytes),
+            }),
+        });
+        tx.write_all(record.map(|it| it.write()));
+        write_visibility(tx, id, change.filter(|_| is_last));
+        let shown = change.unwrap_or_else(|| self.shown_visibility(id));
+        let detail = format!("{:.12}, {shown:?}", package.hash.to_string());
+        self.audit_problem(tx, caller, id, "problem.change", &detail);
+        Ok(self.uploaded_view(caller, held, shown, self.is_new_version(held)))
+    }
+
+    /// Checks that the new ones among these versions fit the quota of their owner.
+    pub(super) async fn claim_quota(
+        self: &Arc<Self>,
+        tx: &mut Transaction,
+        all: &[HeldVersion],
+    ) -> Result<(), Refusal> {
+        let needed: u64 = all
+            .iter()
+            .filter(|it| self.is_new_version(it))
+            .filter_map(|it| it.bytes)
+            .sum();
+        let owner = all
+            .first()
+            .map_or(OPERATOR, |it| self.owner_of(&it.pending.id));
+        if owner == OPERATOR || needed == 0 {
+            return Ok(());
+        }
+        tx.claim(Aggregate::problems_of(owner))?;
+        let (service, owner) = (Arc::clone(self), owner.to_owned());
+        blocking(move || service.check_quota(&owner, needed)).await
+    }
+
+    /// Returns what the uploader should know about the statements of a version.
+    pub(crate) async fn statement_warnings(&self, package: &Arc<ProblemPackage>) -> Vec<String> {
+        let statements = self.statements(package).await;
+        statements
+            .map(|it| Vec::from_iter(it.warnings()))
+            .unwrap_or_default()
+    }
+
+    pub(super) fn check_expected(
+        &self,
+        id: &ProblemId,
+        expected: Expected,
+    ) -> Result<(), ProblemError> {
+        match (expected, self.problems.library.in_use(id)) {
+            (Expected::Anything, _)
+            | (Expected::Existing, Some(_))
+            | (Expected::AbsentOr(_), None) => Ok(()),
+            (Expected::Version(hash) | Expected::AbsentOr(hash), Some(in_use))
+                if hash == in_use =>
+            {
+                Ok(())
+            }
+            (Expected::AbsentOr(_), _) => Err(ProblemError::Outdated),
+            _ => Err(ProblemError::Changed),
+        }
+    }
+
+    fn check_unchanged(&self, pending: &PendingVersion) -> Result<(), ProblemError> {
+        let in_use = self.problems.library.in_use(&pending.id);
+        if pending
+            .base
+            .as_ref()
+            .is_some_and(|it| Some(it.hash) != in_use)
+        {
+            return Err(ProblemError::Outdated);
+        }
+        self.check_expected(&pending.id, pending.expected)
+    }
+
+    fn is_new_version(&self, held: &HeldVersion) -> bool {
+        let (id, hash) = (&held.pending.id, held.package.hash);
+        held.bytes.is_some() && !self.problems.library.marks(|it| it.has(id, hash))
+    }
+
+    fn is_first_of_tenant(&self, id: &ProblemId) -> bool {
+        self.owner_of(id) != OPERATOR && !self.problems.library.is_uploaded(id)
+    }
+
+    /// Returns the visibility to write. A tenant's new problem is private by default.
+    fn visibility_change(&self, id: &ProblemId, asked: Option<Visibility>) -> Option<Visibility> {
+        let wanted = asked.or(self.is_first_of_tenant(id).then_some(Visibility::Private));
+        wanted.filter(|it| self.decided_visibility(id) != Some(*it))
+    }
+}

@@ -1,0 +1,80 @@
+//! Keeps the files of uploaded versions in step with their records, and writes the records of
+//! versions that have none: those of older releases, old backups and recovered stores.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use actors::problems::VersionRecord;
+use judging::records::Aggregate;
+
+use super::blocking;
+use crate::views::times;
+use crate::{Refusal, Service};
+
+/// The interval of checks for files that are no longer used, and the delay after a failure.
+const INTERVAL: Duration = Duration::from_secs(2);
+/// The number of versions that one commit adopts.
+const BATCH: usize = 256;
+
+impl Service {
+    /// Runs forever.
+    pub async fn keep_versions(&self) {
+        let settling = async {
+            loop {
+                let changed = self.problems.library.changed();
+                if self.settle_files().await {
+                    let _ = tokio::time::timeout(INTERVAL, changed).await;
+                } else {
+                    tokio::time::sleep(INTERVAL).await;
+                }
+            }
+        };
+        // This may wait for the broker, which must not delay the loading of a version.
+        let recording = async {
+            loop {
+                if let Err(error) = self.reconcile_versions().await {
+                    tracing::debug!(%error, "some versions on disk have no record yet");
+                }
+                tokio::time::sleep(INTERVAL).await;
+            }
+        };
+        tokio::join!(settling, recording);
+    }
+
+    /// Applies commits to the disk, and returns whether that worked. A failure is logged and
+    /// repaired later, because the commits count without it.
+    pub(super) async fn settle_files(&self) -> bool {
+        let library = self.problems.library.clone();
+        blocking(move || Ok(library.settle()?)).await.is_ok()
+    }
+
+    async fn reconcile_versions(&self) -> Result<(), Refusal> {
+        let (library, records, now) =
+            (&self.problems.library, &self.problems.records, times::now());
+        if !library.has_expired_holds(now) && library.unrecorded(1).is_empty() {
+            return Ok(());
+        }
+        self.access().catch_up().await?;
+        library.release_expired_holds(now);
+        loop {
+            let before = library.unrecorded(BATCH);
+            let problems = BTreeSet::from_iter(before.iter().map(|it| it.problem.clone()));
+            if problems.is_empty() {
+                return Ok(());
+            }
+            let aggregates = Vec::from_iter(problems.iter().map(Aggregate::problem));
+            let mut tx = records.begin(aggregates).await?;
+            let mut entries = library.unrecorded(BATCH);
+            entries.retain(|it| problems.contains(&it.problem));
+            tx.write_all(Vec::from_iter(
+                entries
+                    .into_iter()
+                    .map(|it| VersionRecord::from(it).write()),
+            ));
+            tx.commit().await?;
+            if library.unrecorded(BATCH) == before {
+                return Err(Refusal::Unconfirmed);
+            }
+        }
+    }
+}
