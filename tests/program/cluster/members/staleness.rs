@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::looks::system;
 use super::records::digest;
 use super::socket::Socket;
 use crate::cluster::fixture::member::{Member, Start};
@@ -56,6 +57,10 @@ fn without_the_broker_only_a_gateway_that_no_peer_is_ahead_of_answers() {
         .member("gateway", "g3")
         .set("cluster.stale_reads=true");
     let (mut lenient, lenient_relay) = relayed(&fixture, start);
+    within("the first gateway can ask its peers", WAIT_TIMEOUT, || {
+        let members = system(&first)["cluster"]["members"].take();
+        (0..3).all(|at| members[at]["url"].is_string())
+    });
     create(&first, "cup");
     assert_eq!([name(&second, "cup"), name(&lenient, "cup")], ["Old"; 2]);
     let socket = Socket::connect(second.url());
