@@ -98,12 +98,18 @@ impl ReadBarrier {
         }
     }
 
-    /// Returns the result of the last round.
+    /// Says whether this gateway is up to date, as far as it knows without a new round.
     ///
     /// # Errors
-    /// [`Stale`] if it failed.
+    /// [`Stale`] if the last round failed, or the replica is not near the end of the stream.
     pub fn state(&self) -> Result<(), Stale> {
-        self.ended.borrow().1.clone()
+        self.ended.borrow().1.clone()?;
+        let shared = &self.peers.log.shared;
+        let has_broker = *shared.broker.state().borrow() == BrokerState::Up;
+        match shared.lag() {
+            Some(lag) if lag <= MAX_WAIT || !has_broker => Ok(()),
+            _ => Err(Stale::Behind),
+        }
     }
 
     /// Waits until this gateway has been stale for so long that its clients should move.

@@ -9,7 +9,7 @@ use actors::problems::ProblemLibrary;
 use cluster::broker::{Broker, BrokerState};
 use cluster::duty::Duty;
 use cluster::gateway::{
-    ClusterLanguages, Copies, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing, Stale,
+    ClusterLanguages, Copies, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing,
     StreamRecords,
 };
 use cluster::intake::service::Intake;
@@ -200,15 +200,6 @@ impl Gateway {
             bounds(config, service.ceilings()),
             link.name.clone(),
         )
-    }
-
-    /// Returns why this replica is not up to date. It must have reached the stream once.
-    pub(crate) fn why_stale(&self) -> Option<Stale> {
-        let is_starting = self.log.lag().is_none();
-        self.barrier
-            .state()
-            .err()
-            .or(is_starting.then_some(Stale::Behind))
     }
 
     /// Stops accepting submissions from the broker.

@@ -115,7 +115,7 @@ fn why_behind(gateway: &Gateway) -> Option<String> {
     if gateway.log.lacks_history() {
         return Some("this gateway lacks older events and is waiting for a snapshot".to_owned());
     }
-    gateway.why_stale().map(|it| it.to_string())
+    gateway.barrier.state().err().map(|it| it.to_string())
 }
 
 /// Whether every language is disabled in every pool of this machine.

@@ -98,9 +98,9 @@ pub(crate) fn add(
     transaction.set(&AUDIT_ENTRIES.key([&subject.name(), &ordered_id()]), &entry);
 }
 
-/// Writes an entry. Call it after the checks and before the change, so that no change is missing
-/// from the log.
-pub(crate) async fn write(
+/// Writes the entry of an action that changes no record. Call it after the checks and before the
+/// action, so that no action is missing from the log.
+async fn write(
     records: &Records,
     caller: &Caller,
     subject: Subject<'_>,
@@ -113,7 +113,7 @@ pub(crate) async fn write(
 }
 
 /// Like [`write()`], for an action that must work even while the entry cannot be stored, for
-/// example beside an older gateway. The entry then goes to the server's log.
+/// example without the broker. The entry then goes to the server's log.
 pub(crate) async fn note(
     records: &Records,
     caller: &Caller,

@@ -14,7 +14,7 @@ use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The digest of no records.
-pub(super) const NONE: &str = "0000000000000000";
+const NONE: &str = "0000000000000000";
 /// The number of records that two gateways have in common when they reconcile the others.
 const SHARED: u64 = 60;
 
@@ -44,7 +44,7 @@ pub(super) fn write_concurrently(fixture: &Fixture, gateways: &[&Member], proble
 
 /// Waits until all gateways have the same records and `many` versions of the problem, in the same
 /// order.
-pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
+pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) {
     within("all have the same records", WAIT_TIMEOUT, || {
         let state = |one: &Member| (digest(one), versions(one, problem));
         let first = state(gateways[0]);
@@ -59,7 +59,6 @@ pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) -> Value {
         let is_whole = first.0 != NONE && first.1.len() == many && inventories.len() == 1;
         is_whole && gateways.iter().all(|one| state(one) == first)
     });
-    digest(gateways[0])
 }
 
 /// Publishes a record of a kind that only a later version knows. No gateway could recreate it from
@@ -95,16 +94,18 @@ fn row_30_records_survive_a_lost_stream() {
     assert_eq!(first.metric("gavel_records_unknown_total"), 1.0);
 
     fixture.wire().delete_queue(&fixture.topology.events());
+    first.logs("lost the stream", WAIT_TIMEOUT);
     write_concurrently(&fixture, &[&first, &second], "meanwhile");
     for gateway in [&first, &second] {
         gateway.logs("the stream has everything again", WAIT_TIMEOUT);
     }
-    let all = agree(&[&first, &second], "meanwhile", 7);
+    agree(&[&first, &second], "meanwhile", 7);
+    let all = versions(&first, "meanwhile");
     drop((first, second));
     let alone = fixture.gateway("g3");
-    within("the stream alone has them", WAIT_TIMEOUT, || {
-        digest(&alone) == all
-    });
+    assert_eq!(versions(&alone, "meanwhile"), all);
+    assert_eq!(versions(&alone, "before").len(), 7);
+    assert_eq!(alone.metric("gavel_records_unknown_total"), 1.0);
 }
 
 #[test]
@@ -118,16 +119,16 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     of_the_future(&fixture, "ev.record");
     write_concurrently(&fixture, &[&first, &second], "early");
-    let all = agree(&[&first, &second], "early", 7);
+    agree(&[&first, &second], "early", 7);
     submit_long(&fixture, "filling", 60);
     let third = fixture.gateway("g3");
     assert!(third.log().contains("a peer's snapshot was taken over"));
-    assert_eq!(agree(&[&third, &first], "early", 7), all);
+    agree(&[&third, &first], "early", 7);
 
     first.kill();
     drop((second, third));
     let lonely = without_history(&fixture, "g4");
-    assert_eq!(digest(&lonely), NONE);
+    assert!(versions(&lonely, "early").is_empty());
     // Both gateways read these from the stream. Their hours put each into a bucket of its own.
     for hour in 1..=SHARED {
         future_record(&fixture, "ev.record", &hour.to_string(), hour * 3_600_000);

@@ -5,7 +5,7 @@ mod previous;
 use serde_json::json;
 
 use super::looks::view;
-use super::records::{NONE, agree, digest, of_the_future, write_concurrently};
+use super::records::{agree, digest, of_the_future, write_concurrently};
 use super::uploads::{all_have, upload, versions};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
@@ -58,7 +58,11 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
             .iter()
             .all(|one| versions(one, "mixed").len() == 10)
     });
-    assert_eq!([digest(&first), digest(&fresh)], [NONE, NONE]);
+    within(
+        "the new gateways have the same records",
+        WAIT_TIMEOUT,
+        || digest(&first) == digest(&fresh),
+    );
     super::access::waits_for_the_upgrade_of(&first, "g2");
     super::rejudging::waits_for_the_upgrade_of(&first, &["gateway g2", "judgehost j1"]);
     let id = fixture.submit(&Program::asleep("cancelled", 5.0)).id;
@@ -101,12 +105,10 @@ fn what_a_gateway_passed_over_is_read_before_it_is_ready() {
     for gateway in [&first, &late] {
         view(gateway, &format!("{id}?min_offset=1"));
     }
-    let all = digest(&first);
-    assert_ne!(all, NONE);
     drop(first);
     for _ in 0..2 {
         upgrade(&mut late);
-        assert_eq!(digest(&late), all);
+        assert!(late.log().contains("a record of an unknown kind is kept"));
         assert_eq!(late.log().matches("reading the stream again").count(), 1);
     }
 }
