@@ -30,7 +30,7 @@ pub(super) struct Account {
     pub(super) rights: Rights,
     /// The argon2id hash, as a PHC string.
     pub(super) password: String,
-    created_at: Timestamp,
+    pub(super) created_at: Timestamp,
     /// This is a record of its own, which an older gateway must not overlook.
     #[serde(skip)]
     pub(super) disabled: bool,
