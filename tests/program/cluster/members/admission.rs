@@ -52,10 +52,7 @@ fn no_rate_limit_is_multiplied_or_divided_by_the_number_of_gateways() {
     admin(data, "init");
     admin(data, "tenant add a");
     for limit in ["--burst 3 --per-second 0.001", "--per-day 3"] {
-        let key = admin(
-            data,
-            &format!("key add --tenant a --name k{} {limit}", limit.len()),
-        );
+        let key = admin(data, &format!("key add --tenant a {limit}"));
         admits_three(&Caller::of(&key), 2);
     }
 
