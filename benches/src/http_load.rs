@@ -93,7 +93,8 @@ async fn repeat(
 ) -> anyhow::Result<Vec<f64>> {
     let mut connection = Connection::open(address).await?;
     let mut latencies = Vec::new();
-    while Instant::now() < until {
+    // On a busy machine, a short round can be over before the connection is open.
+    while latencies.is_empty() || Instant::now() < until {
         let begin = Instant::now();
         let (status, body) = connection.ask(request).await?;
         latencies.push(begin.elapsed().as_secs_f64() * 1e3);
