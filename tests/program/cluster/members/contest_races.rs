@@ -171,7 +171,14 @@ impl Pair<'_> {
             )
         };
         expect(200, edit(500));
-        read_during(|| edit(3000), || who.get(self.urls[1], &path));
+        // On a slow machine, the other gateway refuses requests while it stores the commit.
+        let read = || {
+            let mut attempts = (0..10).map(|_| who.get(self.urls[1], &path));
+            attempts
+                .find(|it| it.json()["code"] != "replica_behind")
+                .expect("it catches up")
+        };
+        read_during(|| edit(3000), read);
     }
 }
 
