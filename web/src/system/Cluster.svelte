@@ -5,10 +5,11 @@
   import Table from "../parts/Table.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
   import { Action } from "../server/requests.svelte";
+  import type { SystemStatus } from "./attention";
 
   type Member = Schemas["MemberName"];
 
-  const { cluster, changed }: { cluster: Schemas["ClusterView"]; changed: () => void } = $props();
+  const { cluster, changed }: { cluster: NonNullable<SystemStatus["cluster"]>; changed: () => void } = $props();
   const { members, absent, commits } = $derived(cluster);
   const TONES: Record<string, string> = { ready: "good", up: "good", unready: "bad", silent: "bad" };
   const action = new Action();
