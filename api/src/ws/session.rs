@@ -11,7 +11,9 @@ mod forwarding;
 pub(crate) mod frames;
 mod terminals;
 
+use std::cell::Cell;
 use std::collections::HashMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -76,6 +78,9 @@ pub(crate) struct Session {
     /// Whether a subscription has ever succeeded. From then on the identity cannot change.
     has_subscribed: bool,
     allowance: Allowance,
+    /// Whether bytes have arrived since the last read barrier began. Messages that arrived together
+    /// share one barrier.
+    pub(super) has_new_input: Rc<Cell<bool>>,
     /// The buffer for a fragmented message.
     pieces: Vec<u8>,
     /// The time of the last ping.
@@ -140,6 +145,7 @@ impl Session {
             grant,
             expiry: None,
             has_subscribed: false,
+            has_new_input: Rc::default(),
             pieces: Vec::new(),
             asked: now,
             unanswered: 0,
@@ -158,14 +164,17 @@ impl Session {
                 Ok(Request::Ping | Request::Type(..))
             )
         };
-        if self.system.gateway().is_none() || reads_nothing() {
+        if self.system.gateway().is_none() || reads_nothing() || !self.has_new_input.take() {
             return self.obey(text, ctx);
         }
         let (access, text) = (Arc::clone(self.system.service().access()), text.to_owned());
         let caught_up = wrap_future::<_, Self>(async move { access.catch_up().await });
         ctx.wait(caught_up.map(move |result, session, ctx| match result {
             Ok(()) => session.obey(&text, ctx),
-            Err(_) => session.send_elsewhere(BEHIND, ctx),
+            Err(_) => {
+                session.has_new_input.set(true);
+                session.send_elsewhere(BEHIND, ctx);
+            }
         }));
     }
 

@@ -3,6 +3,7 @@
 use actix_web::http::header::{SEC_WEBSOCKET_KEY, UPGRADE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use actix_web_actors::ws::WsResponseBuilder;
+use futures_util::StreamExt;
 
 use super::session::{Place, Session, frames};
 use crate::error::{ApiError, Code};
@@ -44,8 +45,10 @@ pub(crate) async fn open(
         .retry_after(limits.ping_interval.0)
     })?;
     let frame = limits.max_frame.bytes();
-    let stream = frames::limited(stream, frame);
-    WsResponseBuilder::new(Session::new(system, caller, grant, place), &request, stream)
+    let session = Session::new(system, caller, grant, place);
+    let has_new_input = std::rc::Rc::clone(&session.has_new_input);
+    let stream = frames::limited(stream, frame).inspect(move |_| has_new_input.set(true));
+    WsResponseBuilder::new(session, &request, stream)
         .frame_size(frame)
         .start()
 }

@@ -215,7 +215,7 @@ impl Service {
         Ok(self
             .problems
             .records
-            .begin([Aggregate::new("imports", &owner)])
+            .begin([Aggregate::new("imports", owner)])
             .await?)
     }
 
