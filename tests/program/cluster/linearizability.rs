@@ -9,17 +9,16 @@ mod history;
 mod model;
 mod requests;
 
-use std::time::{Duration, Instant};
-
 use super::fixture::Fixture;
+use super::fixture::relay::Relay;
 use crate::common::random::Random;
 use clients::Clients;
 use faults::{Cluster, Fault};
 
 /// The successful writes between two faults.
 const WRITES_BETWEEN_FAULTS: usize = 20;
-/// The timeout for the checker to notice a rule that is switched off.
-const DETECTION_TIMEOUT: Duration = Duration::from_secs(120);
+/// How often the clients start again until two commits have raced.
+const MAX_ROUNDS: usize = 20;
 
 fn seed() -> u64 {
     let seed = std::env::var("LINEARIZABILITY_SEED").map_or(1, |text| text.parse().unwrap());
@@ -32,7 +31,7 @@ fn three_gateways_are_linearizable_during_faults() {
     let seed = seed();
     let mut random = Random::new(seed);
     let fixture = Fixture::with_broker("linearizability", &[]);
-    let mut cluster = Cluster::start(&fixture, &[]);
+    let mut cluster = Cluster::start(&fixture, |start| start);
     fixture.broker.run("settle", &[]);
     let clients = Clients::start(cluster.api(), &mut random, 0);
     for fault in Fault::plan(&mut random) {
@@ -50,29 +49,38 @@ fn three_gateways_are_linearizable_during_faults() {
 
 #[test]
 fn the_checker_notices_commits_without_conditions() {
-    assert_violation("debug.skip_commit_conditions=true");
+    let (fixture, mut random) = (Fixture::new(), Random::new(seed()));
+    let cluster = Cluster::start(&fixture, |start| {
+        start
+            .set("debug.faults=true")
+            .set("debug.skip_commit_conditions=true")
+    });
+    let violation = (0..MAX_ROUNDS).find_map(|round| {
+        let clients = Clients::start(cluster.api(), &mut random, round);
+        clients.wait_for_writes(2 * WRITES_BETWEEN_FAULTS);
+        clients.finish().violation()
+    });
+    eprintln!("as expected, {}", violation.expect("a violation"));
 }
 
 #[test]
 fn the_checker_notices_reads_without_the_barrier() {
-    assert_violation("debug.skip_read_barrier=true");
-}
-
-/// Runs the same clients in short rounds, until the checker rejects a history.
-fn assert_violation(setting: &str) {
-    let mut random = Random::new(seed());
-    let fixture = Fixture::new();
-    let mut cluster = Cluster::start(&fixture, &["debug.faults=true", setting]);
-    let deadline = Instant::now() + DETECTION_TIMEOUT;
-    for round in 0.. {
-        assert!(Instant::now() < deadline, "no violation with {setting}");
-        let clients = Clients::start(cluster.api(), &mut random, round);
-        for gateway in 0..requests::GATEWAYS.len() {
-            clients.wait_for_writes(WRITES_BETWEEN_FAULTS);
-            cluster.inject(Fault::Pause(gateway, Duration::from_millis(300)));
+    let (fixture, mut relay) = (Fixture::new(), None);
+    let cluster = Cluster::start(&fixture, |mut start| {
+        if start.name == "g3" {
+            relay = Some(Relay::before(&mut start));
         }
-        if let Some(violation) = clients.finish().violation() {
-            return eprintln!("as expected, in round {round}: {violation}");
-        }
-    }
+        start
+            .set("debug.faults=true")
+            .set("debug.skip_read_barrier=true")
+    });
+    // The stream usually arrives before a client's next request, so one gateway is held back.
+    let relay = relay.unwrap();
+    relay.cut();
+    let clients = Clients::start(cluster.api(), &mut Random::new(seed()), 0);
+    clients.wait_for_writes(WRITES_BETWEEN_FAULTS);
+    clients.read_all("g3");
+    relay.restore();
+    let violation = clients.finish().violation();
+    eprintln!("as expected, {}", violation.expect("a violation"));
 }

@@ -93,6 +93,17 @@ impl Clients {
         });
     }
 
+    /// Reads every object at one gateway.
+    pub(super) fn read_all(&self, gateway: &'static str) {
+        let objects: Vec<Object> = self.shared.history.lock().objects.keys().cloned().collect();
+        for object in &objects {
+            let what = format!("{gateway} reads {object:?}");
+            within(&what, PROGRESS_TIMEOUT, || {
+                self.shared.send(gateway, object, Request::Read, "").0 != Outcome::Unknown
+            });
+        }
+    }
+
     /// Stops the clients, reads every object at every gateway, and waits for the verdicts.
     pub(super) fn finish(mut self) -> History {
         let shared = &self.shared;
@@ -100,15 +111,8 @@ impl Clients {
         for thread in self.threads.drain(..) {
             thread.join().expect("a client failed");
         }
-        let objects: Vec<Object> = shared.history.lock().objects.keys().cloned().collect();
-        for object in &objects {
-            for gateway in GATEWAYS {
-                within(
-                    &format!("{gateway} reads {object:?}"),
-                    PROGRESS_TIMEOUT,
-                    || shared.send(gateway, object, Request::Read, "").0 != Outcome::Unknown,
-                );
-            }
+        for gateway in GATEWAYS {
+            self.read_all(gateway);
         }
         for (id, problem, mut operation) in shared.submitted.lock().drain(..) {
             let Request::Submit(answer) = operation.request else {

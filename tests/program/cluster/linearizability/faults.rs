@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use super::requests::{Api, GATEWAYS};
 use crate::cluster::fixture::Fixture;
 use crate::cluster::fixture::clock::Clock;
-use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::member::{Member, Start};
 use crate::common::people::{Caller, admin};
 use crate::common::random::Random;
 use crate::common::waiting::until;
@@ -65,11 +65,11 @@ pub(super) struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Starts the members, with further settings for the gateways, and creates an operator.
-    pub(super) fn start(fixture: &'a Fixture, settings: &[&str]) -> Self {
+    /// Starts the members, with the gateways' options from `adjust`, and creates an operator.
+    pub(super) fn start(fixture: &'a Fixture, mut adjust: impl FnMut(Start) -> Start) -> Self {
         let gateways = GATEWAYS.map(|name| {
-            let all = SETTINGS.iter().chain(settings);
-            let mut start = all.fold(fixture.member("gateway", name), |start, it| start.set(it));
+            let start = adjust(fixture.member("gateway", name));
+            let mut start = SETTINGS.iter().fold(start, |start, it| start.set(it));
             let clock = Clock::install(&mut start);
             (fixture.start(start), clock)
         });
