@@ -96,7 +96,8 @@ impl ProblemLibrary {
     ) -> Entry {
         let latest = self.marks(|it| it.latest(&problem));
         let at = latest.map_or(now, |it| Timestamp(it.0.saturating_add(1)).max(now));
-        let number = 0;
+        let is_committed = self.marks(|it| it.is_committed(&problem));
+        let number = if is_committed { Mark::COMMITTED } else { 0 };
         let mark = Mark { at, number, fate };
         Entry {
             problem,

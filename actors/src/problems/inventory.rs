@@ -5,7 +5,7 @@
 //! inventories use the same version. No clock is read here. Which deletions are forgotten depends
 //! only on their marks, so all gateways forget the same ones.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
@@ -26,18 +26,37 @@ pub enum VersionState {
     Uploaded,
 }
 
-/// An operation on a version and its time. Later marks compare as greater.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// An operation on a version and its time. Later marks compare as greater, and those of a
+/// cluster's commits are above all others. An older gateway therefore cannot displace them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     /// The time. It is later than every mark that the gateway knew for the problem, regardless of
     /// its clock.
     pub at: Timestamp,
     /// Orders operations within one millisecond in marks from older Gavel versions. Newer versions
-    /// set it to 0.
+    /// set it to 0, or to [`Mark::COMMITTED`].
     #[serde(default)]
     pub number: u64,
     /// The operation.
     pub fate: VersionState,
+}
+
+impl Mark {
+    /// The number of the marks that a cluster writes once its commits have started.
+    pub const COMMITTED: u64 = 1 << 32;
+}
+
+impl Ord for Mark {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let key = |it: &Self| (it.number == Self::COMMITTED, it.at, it.number, it.fate);
+        key(self).cmp(&key(other))
+    }
+}
+
+impl PartialOrd for Mark {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// One version.
@@ -108,6 +127,12 @@ impl Inventory {
     pub fn latest(&self, problem: &ProblemId) -> Option<Timestamp> {
         let versions = self.marks.get(problem)?;
         versions.values().map(|mark| mark.at).max()
+    }
+
+    /// Whether a cluster has committed an operation on any version of a problem.
+    pub(super) fn is_committed(&self, problem: &ProblemId) -> bool {
+        let mut marks = self.marks.get(problem).into_iter().flatten();
+        marks.any(|(_, mark)| mark.number == Mark::COMMITTED)
     }
 
     /// Returns the entries that `other` lacks or has with an earlier mark.

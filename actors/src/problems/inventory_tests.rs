@@ -126,3 +126,13 @@ proptest! {
         prop_assert_eq!(&one, &bounded(heard(&one, &other)), "and go on so");
     }
 }
+
+#[test]
+fn an_older_gateway_neither_displaces_nor_deletes_a_committed_version() {
+    let mut committed = entry(0, 1, 5, VersionState::Uploaded);
+    committed.mark.number = Mark::COMMITTED;
+    let upload = entry(0, 2, 8, VersionState::Uploaded);
+    let expected = [committed.hash, upload.hash];
+    let all = inventory(&[committed, upload, entry(0, 1, 9, VersionState::Deleted)]);
+    assert_eq!(all.versions(&"p0".into()), expected);
+}

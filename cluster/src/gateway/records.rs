@@ -9,7 +9,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use judging::amendments::Amendment;
 use judging::events::Event;
 use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, RecordSet};
-use store::event_log::{EventLog, LogError};
+use store::event_log::EventLog;
 use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
@@ -78,15 +78,7 @@ impl RecordLog for StreamRecords {
         Box::pin(async move {
             self.check_support(&kinds).await?;
             let records = Records::new(&self.log.shared.store, self.clone());
-            if roster::commits_started(&records)? {
-                return Ok(true);
-            }
-            records.catch_up().await?;
-            let gateways = roster::with_live(roster::known_gateways(&records)?, &self.members);
-            if gateways.iter().all(|(_, it)| it.reads_commits) {
-                records.set(&roster::COMMITS_STARTED.key([]), &true).await?;
-            }
-            roster::commits_started(&records)
+            roster::start_commits(&records, &self.members).await
         })
     }
 
@@ -108,14 +100,7 @@ impl RecordLog for StreamRecords {
 impl StreamRecords {
     /// Waits until all members are known, and fails if a gateway would ignore one of these kinds.
     async fn check_support(&self, kinds: &[&str]) -> Result<(), RecordError> {
-        let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
-            while !self.members.are_known() {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-        });
-        known
-            .await
-            .map_err(|_| RecordError::Write(LogError::Busy))?;
+        roster::await_members(&self.members).await?;
         for kind in kinds.iter().filter(|it| !OPTIONAL_KINDS.contains(it)) {
             if let Some(member) = self.members.gateway_ignoring(kind) {
                 let kind = (*kind).to_owned();

@@ -6,17 +6,21 @@ use std::time::Duration;
 
 use judging::records::{CLUSTER, REVISION, RecordType};
 use serde::{Deserialize, Serialize};
+use store::event_log::LogError;
 use store::records::{RecordError, Records};
 
 use super::{Members, ReadBarrier};
 use crate::rules::presence::Role;
+use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
 /// The marker after which gateways write commits.
-pub(super) const COMMITS_STARTED: RecordType<bool, 0> = RecordType::new(CLUSTER, "commits");
+const COMMITS_STARTED: RecordType<bool, 0> = RecordType::new(CLUSTER, "commits");
 
 /// The interval between comparisons of the live gateways with the known ones.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The interval between checks whether all members are known.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What a gateway last announced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +59,33 @@ pub async fn forget_gateway(records: &Records, name: &str) -> Result<(), RecordE
 /// [`RecordError`] when the records cannot be read.
 pub fn commits_started(records: &Records) -> Result<bool, RecordError> {
     Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
+}
+
+/// Starts commits if every known gateway reads them. Returns whether they have started.
+///
+/// # Errors
+/// [`RecordError`] when the members are unknown, or the records cannot be read or written.
+pub async fn start_commits(records: &Records, members: &Members) -> Result<bool, RecordError> {
+    if commits_started(records)? {
+        return Ok(true);
+    }
+    await_members(members).await?;
+    records.catch_up().await?;
+    let gateways = with_live(known_gateways(records)?, members);
+    if gateways.iter().all(|(_, it)| it.reads_commits) {
+        records.set(&COMMITS_STARTED.key([]), &true).await?;
+    }
+    commits_started(records)
+}
+
+/// Waits until this process has heard from all live members.
+pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> {
+    let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
+        while !members.are_known() {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    });
+    known.await.map_err(|_| RecordError::Write(LogError::Busy))
 }
 
 /// Adds the live gateways to the known ones. Runs forever.

@@ -107,7 +107,7 @@ impl Service {
             .await?
         {
             tracing::info!(%problem, %version, "deleting an old version that nothing uses");
-            self.write_deletions(&mut tx, problem, &[version]);
+            self.write_deletions(&mut tx, problem, &[version])?;
         }
         Ok(tx.commit().await?)
     }

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use actors::problems::{Summary, VersionRecord, VersionState};
-use cluster::gateway::roster::known_gateways;
+use actors::problems::{Entry, Mark, Summary, VersionRecord, VersionState};
+use cluster::gateway::roster::{commits_started, known_gateways, start_commits};
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -84,6 +84,7 @@ impl Service {
         &self,
         mut pending: PendingVersion,
     ) -> Result<HeldVersion, Refusal> {
+        self.prepare_marks().await?;
         self.check_unchanged(&pending)?;
         let Some((incoming, staged)) = pending.files.take() else {
             let (package, bytes) = (pending.base.clone().ok_or(Refusal::NoProblem)?, None);
@@ -148,7 +149,7 @@ impl Service {
         held: &HeldVersion,
         visibility: Option<Visibility>,
     ) -> Result<UploadedView, Refusal> {
-        let (library, id, package) = (&self.problems.library, &held.pending.id, &held.package);
+        let (id, package) = (&held.pending.id, &held.package);
         self.check_unchanged(&held.pending)?;
         self.check_replaces_nothing(id)?;
         let change = self.visibility_change(id, visibility);
@@ -156,12 +157,9 @@ impl Service {
         // makes the first fail, and no secret is visible in between.
         let is_last = change == Some(Visibility::Public) && !self.is_first_of_tenant(id);
         write_visibility(tx, id, change.filter(|_| !is_last));
+        let entry = self.next_entry(id, package.hash, VersionState::Uploaded)?;
         let record = held.bytes.map(|bytes| VersionRecord {
-            entry: library.next_entry(
-                (id.clone(), package.hash),
-                VersionState::Uploaded,
-                times::now(),
-            ),
+            entry,
             summary: Some(Summary {
                 name: format!("{:.MAX_NAME_CHARS$}", package.name),
                 testcases: package.testcases.len(),
@@ -174,6 +172,29 @@ impl Service {
         let detail = format!("{:.12}, {shown:?}", package.hash.to_string());
         self.audit_problem(tx, caller, id, "problem.change", &detail);
         Ok(self.uploaded_view(caller, held, shown, self.is_new_version(held)))
+    }
+
+    /// Starts the commits of a cluster if it can, because [`Service::next_entry`] depends on that.
+    pub(super) async fn prepare_marks(&self) -> Result<(), Refusal> {
+        if let Some(members) = &self.problems.availability.members {
+            start_commits(&self.problems.records, members).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the entry for an operation on a version, which is later than all known ones.
+    pub(super) fn next_entry(
+        &self,
+        id: &ProblemId,
+        hash: ContentHash,
+        fate: VersionState,
+    ) -> Result<Entry, Refusal> {
+        let library = &self.problems.library;
+        let mut entry = library.next_entry((id.clone(), hash), fate, times::now());
+        if commits_started(&self.problems.records)? {
+            entry.mark.number = Mark::COMMITTED;
+        }
+        Ok(entry)
     }
 
     /// Checks that the new ones among these versions fit the quota of their owner.

@@ -132,6 +132,7 @@ impl Service {
         expected: Expected,
     ) -> Result<(), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
+        self.prepare_marks().await?;
         retrying(|| async {
             let mut tx = self
                 .problems
@@ -158,7 +159,7 @@ impl Service {
                 None => service.check_unused(&by, &problem).map(|()| None),
             })
             .await?;
-            self.write_deletions(&mut tx, &id, &gone);
+            self.write_deletions(&mut tx, &id, &gone)?;
             let which = only.map_or_else(|| "all versions".to_owned(), |hash| hash.to_string());
             self.audit_problem(&mut tx, caller, &id, "problem.delete", &which);
             tx.commit().await?;
@@ -174,13 +175,13 @@ impl Service {
         tx: &mut Transaction,
         id: &ProblemId,
         newest_first: &[ContentHash],
-    ) {
-        let (library, now) = (&self.problems.library, times::now());
+    ) -> Result<(), Refusal> {
         // Beside an older gateway, the writes are not atomic, and no old version may come into use.
         for hash in newest_first.iter().rev() {
-            let entry = library.next_entry((id.clone(), *hash), VersionState::Deleted, now);
+            let entry = self.next_entry(id, *hash, VersionState::Deleted)?;
             tx.write_all([VersionRecord::from(entry).write()]);
         }
+        Ok(())
     }
 
     /// Fails if the problem is in use, because submissions to a deleted problem end as JE. Blocks.
