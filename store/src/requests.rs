@@ -137,9 +137,17 @@ pub(crate) enum Replication {
 impl Replication {
     pub(crate) fn records(&self) -> usize {
         match self {
-            Self::Fold(entries) => entries.len(),
+            Self::Fold(entries) => {
+                let records = entries.iter().map(|entry| match &entry.aside {
+                    Some(Aside::Commit(commit)) => {
+                        1 + commit.writes.len() + commit.amendments.len()
+                    }
+                    _ => 1,
+                });
+                records.sum()
+            }
             Self::Records(sets) => sets.len(),
-            Self::Commit(commit) => commit.writes.len(),
+            Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
             Self::Forget | Self::Repaired | Self::Understood | Self::Purge(_) => 1,
         }
     }

@@ -32,6 +32,10 @@ use crate::{Shared, StoreError, arrivals, replica, retention, snapshot};
 const MAX_RECORDS: usize = 100;
 /// Maximum bytes per group commit. sled can hang permanently on a deep queue of unflushed writes.
 const MAX_BYTES: usize = 128 * 1024;
+/// Writing and settling a request with more records may take longer than the watchdog allows.
+const LARGE_REQUEST: usize = 2000;
+/// How long after such a request the watchdog is still asked to wait.
+const LARGE_REQUEST_PAUSE: Duration = Duration::from_secs(60);
 /// How long the thread waits for requests before it counts as idle.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The heartbeat interval of an idle thread: two heartbeats per check of the root supervisor.
@@ -52,8 +56,10 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
     }
     let (mut news, mut rush) = (WakeSchedule::default(), LoadEstimate::default());
     let mut is_idle = false;
+    let mut pause: Option<Arc<Instant>> = None;
     loop {
         beat.tick();
+        pause.take_if(|began| began.elapsed() > LARGE_REQUEST_PAUSE);
         let has_room = room(shared) == Room::Plenty;
         shared.has_room.store(has_room, Ordering::Relaxed);
         if let Some(wanted) = rush.wanted() {
@@ -71,6 +77,9 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
                 {
                     snapshot::answer(shared, snapshot, reply, beat);
+                }
+                if requests.iter().any(|it| it.records() > LARGE_REQUEST) {
+                    pause = Some(shared.supervision.announce_pause());
                 }
                 let group = requests.len();
                 let committed = commit(shared, requests, &mut rush);
