@@ -98,6 +98,7 @@ fn secrets_are_nowhere() {
     );
     wire.declare(&copies, FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "#");
+    wire.bind(&copies, &fixture.topology.repair_exchange(), "");
 
     let given = [
         format!("init --password-file {file}"),
