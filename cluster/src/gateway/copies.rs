@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use ureq::Agent;
 
 use super::members::Members;
+use super::roster::{KnownGateway, with_live};
 use super::sharing::{ShareError, fetch};
 use crate::transfer::{Secret, Transfer, TransferError, wire};
 
@@ -41,6 +42,14 @@ pub struct Copies {
 }
 
 impl Copies {
+    /// Whether another gateway is live or known. One that has just started, including this one, is
+    /// not stored yet.
+    #[must_use]
+    pub fn has_peers(&self, known: Vec<(String, KnownGateway)>) -> bool {
+        let all = with_live(known, &self.members);
+        all.iter().any(|(name, _)| *name != self.name)
+    }
+
     /// Returns whether a second copy of a version exists now. Slower copies continue afterwards.
     /// `has_peers` says whether the cluster is known to have other gateways.
     pub async fn make(&self, package: &Arc<ProblemPackage>, has_peers: bool) -> bool {

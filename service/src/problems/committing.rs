@@ -110,10 +110,13 @@ impl Service {
         pending
             .warnings
             .splice(..0, warnings.iter().map(ToString::to_string));
-        let has_peers = self.is_replica() && known_gateways(&self.problems.records)?.len() > 1;
-        let is_copied = match &self.problems.copies {
-            Some(copies) => copies.make(&package, has_peers).await,
-            None => false,
+        let known = known_gateways(&self.problems.records)?;
+        let (has_peers, is_copied) = match &self.problems.copies {
+            Some(copies) => {
+                let has_peers = copies.has_peers(known);
+                (has_peers, copies.make(&package, has_peers).await)
+            }
+            None => (self.is_replica() && known.len() > 1, false),
         };
         pending
             .warnings
