@@ -10,6 +10,7 @@ mod attempt;
 mod build;
 pub mod building;
 mod calling;
+mod checker_trial;
 mod communication;
 mod compile;
 mod conduct;

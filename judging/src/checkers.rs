@@ -31,7 +31,7 @@ pub enum Convention {
     Testlib {
         /// The kind of program.
         role: TestlibRole,
-        /// Whether the package declares the convention. Otherwise it was guessed from the sources.
+        /// Whether the package declares the convention. Otherwise it is assumed.
         declared: bool,
     },
     /// The convention of CMS and TPS: arguments `input answer output`, and a score from 0 to 1 on

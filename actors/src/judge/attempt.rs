@@ -204,7 +204,7 @@ impl<'a> Attempt<'a> {
         };
         let mut validators = jury::output_validators(env, package, lease).await?;
         for validator in validators.iter_mut().flatten() {
-            validator.calling.show_source(&self.job.submission);
+            validator.calling.show_source(&self.job.submission.files);
         }
         Ok(Prepared {
             package,

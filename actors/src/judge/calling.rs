@@ -6,7 +6,7 @@ use std::sync::Arc;
 use judging::checkers::{Convention, DEFAULT_FULL_SCORE, Protocol};
 use judging::grading::largest_testcase_score;
 use judging::packages::{ProblemPackage, ProgramSource, Testcase};
-use judging::submissions::Submission;
+use judging::submissions::SourceFile;
 use sandboxes::sandbox::{BOX_DIR, Content, PlacedFile, WORK_DIR};
 
 use super::pass::Turn;
@@ -61,13 +61,13 @@ impl Calling {
     }
 
     /// Adds the submitted source to the data files, if the convention provides it.
-    pub(super) fn show_source(&mut self, submission: &Submission) {
+    pub(super) fn show_source(&mut self, files: &[SourceFile]) {
         let name = match self.convention.protocol() {
             Protocol::Syzoj => "code",
             Protocol::HydroTestlib if self.convention.is_checker() => "user_code",
             _ => return,
         };
-        let source = submission.files.first().map(|it| it.content.clone());
+        let source = files.first().map(|it| it.content.clone());
         self.data
             .push(placed(name, Content::Bytes(source.unwrap_or_default())));
     }

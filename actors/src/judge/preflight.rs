@@ -8,7 +8,7 @@ use judging::packages::{ProblemPackage, TimeLimit};
 use super::communication;
 use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};
-use super::{jury, measure};
+use super::{checker_trial, jury, measure};
 use crate::pool::Urgency;
 use crate::problems::ProblemLibrary;
 
@@ -55,7 +55,7 @@ fn needs_limit(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
 
 /// Compiles the package's programs and, if it has no time limit, judges an accepted submission.
 /// Leases a slot when no submission needs one. Returns a warning if this machine cannot complete
-/// the check.
+/// the check, or if the checker fails its trial.
 ///
 /// # Errors
 /// The reason if the package cannot be used for judging.
@@ -93,19 +93,23 @@ pub async fn try_out(
             "the {pool} pool of this machine cannot judge it: {why}"
         )));
     }
-    if !needs_limit(&env.library, package) {
-        return Ok(None);
-    }
-    match measure::why_unmeasurable(env, package, &lease).await {
-        Ok(None) => Ok(None),
-        Err(error) => not_checked(error),
-        Ok(Some(reasons)) => {
-            let why = format!(
-                "there is no time limit, and no accepted submission could be measured \
-                 ({reasons}); {TIME_LIMIT_ADVICE}"
-            );
-            Err(unjudgeable(package, "package_no_time_limit", &why))
+    if needs_limit(&env.library, package) {
+        match measure::why_unmeasurable(env, package, &lease).await {
+            Ok(None) => {}
+            Err(error) => return not_checked(error),
+            Ok(Some(reasons)) => {
+                let why = format!(
+                    "there is no time limit, and no accepted submission could be measured \
+                     ({reasons}); {TIME_LIMIT_ADVICE}"
+                );
+                return Err(unjudgeable(package, "package_no_time_limit", &why));
+            }
         }
+    }
+    match Box::pin(checker_trial::warning(env, package, &lease)).await {
+        Ok(warning) => Ok(warning),
+        Err(JudgingFailure::Attempt(error)) => not_checked(error),
+        Err(JudgingFailure::Permanent(why)) => Err(unjudgeable(package, "package_program", &why)),
     }
 }
 

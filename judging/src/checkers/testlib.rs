@@ -15,7 +15,8 @@ use super::{Checked, Points, Printed, TestlibRole};
 use crate::validators::Decision;
 
 /// Advice for staff when a checker seems to follow another convention.
-const ADVICE: &str = "if it follows another convention, set validator_convention in problem.yaml";
+const ADVICE: &str = "if it follows another convention, set validator_convention in problem.yaml \
+    or checker.convention in JSON";
 /// How Python and Java report an uncaught exception. They then exit with 1, as for a wrong answer.
 const CRASHES: [&str; 2] = [
     "Traceback (most recent call last):",
@@ -73,7 +74,9 @@ pub(super) fn read(
             let ok = find(&|it| it == Status::Ok).map(|(_, message)| message);
             let is_silent = printed.stderr.trim().is_empty();
             // testlib makes a checker print its status, but lets an interactor just return.
-            let needs_no_status = declared || (role == TestlibRole::Interactor && is_silent);
+            // Handwritten checkers print their `ok` on standard output too.
+            let may_be_silent = role == TestlibRole::Interactor || printed.stdout.trim() == "ok";
+            let needs_no_status = declared || (may_be_silent && is_silent);
             let gives_points = ok.is_none() && !statuses.is_empty();
             if gives_points || reports_as_cms(printed, ok.is_some()) {
                 return Err(disagreement(code));

@@ -83,6 +83,8 @@ fn exit_code_0_alone_does_not_accept() {
         ("", "wrong answer 1st differs\n"),
         ("", "points 0\n"),
         ("", "okay, but wrong\n"),
+        ("wrong answer\n", ""),
+        ("ok\nwrong answer\n", ""),
         ("", ""),
     ] {
         check(GUESSED, 0, stdout, stderr, "JE validator_convention");
@@ -96,6 +98,7 @@ fn exit_code_0_alone_does_not_accept() {
     );
     check(INTERACTOR, 0, "", "Wrong Answer", "JE validator_convention");
     check(INTERACTOR, 0, "", "", "Accept | ");
+    check(GUESSED, 0, "ok\n", "", "Accept | ");
 }
 
 #[test]

@@ -91,7 +91,7 @@ pub struct Checker {
     pub language: String,
     /// Its source code.
     pub source: String,
-    /// How it is called. Defaults to `testlib`.
+    /// How it is called. Without it, `testlib` is assumed, and the checker must print `ok`.
     pub convention: Option<CheckerConvention>,
 }
 

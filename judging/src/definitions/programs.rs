@@ -31,6 +31,7 @@ impl Editor<'_> {
         self.remove("output_validator")?;
         self.remove("output_validators")?;
         self.metadata.remove("validator_convention");
+        self.metadata.remove("validator_convention_assumed");
         self.metadata.remove("validator_flags");
         let Some(checker) = &body.checker else {
             return self.set_flags(&flags(body)?);
@@ -43,6 +44,10 @@ impl Editor<'_> {
         let convention = checker.convention.unwrap_or(CheckerConvention::Testlib);
         self.metadata
             .insert("validator_convention".into(), json!(convention));
+        if checker.convention.is_none() {
+            self.metadata
+                .insert("validator_convention_assumed".into(), true.into());
+        }
         self.set_flags(&[])
     }
 

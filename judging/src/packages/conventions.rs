@@ -8,12 +8,15 @@ use super::package::ProgramSource;
 use crate::checkers::{Convention, TestlibRole};
 
 const KEY: &str = "validator_convention";
+/// Says that nobody chose `testlib`. It is a key of its own, so that Gavel 0.2.0 reads the package.
+const ASSUMED: &str = "validator_convention_assumed";
 
 /// A convention that a package has declared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Declared {
     Kattis,
     Testlib,
+    AssumedTestlib,
     Cms,
 }
 
@@ -23,6 +26,7 @@ impl Declared {
         Ok(match fields.choice(KEY)?.as_deref() {
             None => None,
             Some("kattis") => Some(Self::Kattis),
+            Some("testlib") if fields.flag(ASSUMED)? == Some(true) => Some(Self::AssumedTestlib),
             Some("testlib") => Some(Self::Testlib),
             Some("cms") => Some(Self::Cms),
             Some(_) => return Err(fields.wrong(KEY, "kattis, testlib or cms")),
@@ -47,7 +51,9 @@ impl Declared {
             .filter(|it| it.settings.convention.is_none())
         {
             let role = match validator.convention.testlib_role() {
-                _ if !is_interactive || self != Self::Testlib => TestlibRole::Checker,
+                _ if !is_interactive || matches!(self, Self::Kattis | Self::Cms) => {
+                    TestlibRole::Checker
+                }
                 _ if is_alone => TestlibRole::Interactor,
                 Some(role) => role,
                 None if validator.name.starts_with("interact") => TestlibRole::Interactor,
@@ -62,9 +68,9 @@ impl Declared {
             validator.convention = match self {
                 Self::Kattis => Convention::Kattis,
                 Self::Cms => Convention::Cms,
-                Self::Testlib => Convention::Testlib {
+                Self::Testlib | Self::AssumedTestlib => Convention::Testlib {
                     role,
-                    declared: true,
+                    declared: self == Self::Testlib,
                 },
             };
         }

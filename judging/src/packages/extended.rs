@@ -22,7 +22,7 @@ impl ProblemPackage {
         };
         let is_declared = |validator: &ProgramSource| match validator.convention {
             Convention::Kattis => false,
-            Convention::Testlib { declared, .. } => declared,
+            Convention::Testlib { declared, .. } => declared || !validator.includes_testlib,
             Convention::Cms | Convention::Other { .. } => true,
         };
         [

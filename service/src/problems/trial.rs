@@ -10,8 +10,8 @@ use judging::packages::ProblemPackage;
 
 use crate::Service;
 
-/// Checks `package`, and returns a warning if the check was incomplete. Its programs run in
-/// `environment`, or on a judgehost if there is none.
+/// Checks `package`, and returns a warning if the check was incomplete or the checker is doubtful.
+/// Its programs run in `environment`, or on a judgehost if there is none.
 ///
 /// # Errors
 /// Fails if every submission to the package would end in a judge error.

@@ -56,7 +56,8 @@
     <div class="field">
       <label for="{id}-convention">Checker convention</label>
       <select id="{id}-convention" bind:value={settings.checker.convention}>
-        <option value="testlib">testlib</option><option value="kattis">Kattis</option><option value="cms">CMS</option>
+        <option value={null}>testlib, printing "ok"</option><option value="testlib">testlib, exit code only</option>
+        <option value="kattis">Kattis</option><option value="cms">CMS</option>
       </select>
     </div>
   {/if}

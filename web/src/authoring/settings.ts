@@ -57,7 +57,7 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
     statement: definition?.statement ?? "",
     comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
     tolerance: definition?.tolerance ?? null,
-    checker: { language: "", source: "", convention: "testlib" },
+    checker: { language: "", source: "", convention: null },
     groups: definition?.groups.map((group) => ({ ...group })) ?? [],
     solutions: [],
   };

@@ -169,10 +169,11 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
     refused.refused(422, "package_program");
     assert!(refused.text.contains("does not compile"), "{refused:?}");
     assert_eq!(anyone.get(gateway.url(), "problems/broken").status, 404);
-    assert_eq!(
-        warnings("good", Some("int main() { return 42; }")),
-        json!([])
-    );
+    let good = "#include <stdio.h>\nint main(int n, char **v) {\n\
+        return fgetc(fopen(v[2], \"r\")) != '1' || fputs(\"ok\", stderr) < 0; }";
+    assert_eq!(warnings("good", Some(good)), json!([]));
+    let strict = warnings("strict", Some("int main() { return 1; }")).to_string();
+    assert!(strict.contains("rejects the jury's answer"), "{strict}");
 
     // The accepted submission fails, so no time limit can be measured.
     let root = big(&fixture, "uploads");

@@ -1,0 +1,155 @@
+//! Tries the output validators of a new package with the jury's answer, an empty output and
+//! nonsense.
+//!
+//! The findings are warnings: an answer file need not be a valid output, and a problem may allow
+//! any output.
+
+use std::time::Duration;
+
+use judging::checkers::Points;
+use judging::packages::{ProblemPackage, Testcase};
+use judging::validators::Decision;
+use sandboxes::outcome::Captured;
+
+use super::environment::Environment;
+use super::errors::{AttemptError, JudgingFailure};
+use super::feedback::Feedback;
+use super::jury;
+use super::pass::Turn;
+use super::validator::Validators;
+use crate::pool::SlotLease;
+use crate::problems::{Answer, OpenTestcase, OpenTestcases};
+
+/// The wrong outputs, with their names in messages.
+const WRONG_OUTPUTS: [(&str, &str); 2] = [
+    ("an empty output", ""),
+    ("nonsense", "zq7#x -9081726354 nonsense\n"),
+];
+/// The CPU time of one try. Three must fit into the time that an upload waits.
+const MAX_CPU: Duration = Duration::from_secs(4);
+
+/// What the validators made of one output.
+struct Tried {
+    decision: Decision,
+    /// The points of an accepted output. They are infinite if the validator gave no number.
+    points: f64,
+}
+
+impl Tried {
+    fn of((decision, feedback): (Decision, Feedback)) -> Self {
+        let written = feedback.score.or(feedback.score_multiplier);
+        let points = match feedback.points {
+            _ if decision != Decision::Accept => Some(0.0),
+            Some(Points::Absolute(points) | Points::Fraction(points)) => Some(points),
+            None => written.and_then(|it| it.trim().parse().ok()),
+        };
+        Self {
+            decision,
+            points: points.unwrap_or(f64::INFINITY),
+        }
+    }
+}
+
+/// Returns a warning if the validators seem unable to tell a right output from a wrong one.
+pub(super) async fn warning(
+    env: &Environment,
+    package: &ProblemPackage,
+    lease: &SlotLease,
+) -> Result<Option<String>, JudgingFailure> {
+    let programs = jury::output_validators(env, package, lease).await?;
+    let Some((mut programs, (index, testcase))) = programs.zip(choose_testcase(package)) else {
+        return Ok(None);
+    };
+    // In these problems, one call does not decide a testcase.
+    let kind = package.kind;
+    if kind.multi_pass
+        || package.communication.is_some()
+        || (kind.interactive && programs.len() > 1)
+    {
+        return Ok(None);
+    }
+    for program in &mut programs {
+        program.calling.show_source(&[]);
+        program.limits.cpu = program.limits.cpu.min(MAX_CPU);
+    }
+    // The library's cache must not keep the files of a version that may be discarded.
+    let files = OpenTestcases::default().get(package, index);
+    let files = files.map_err(AttemptError::Package)?;
+    let turn = Turn::first(testcase, &files);
+    let mut validators = Validators::new(lease, &programs, false);
+    let mut wrong = Vec::new();
+    for (name, text) in WRONG_OUTPUTS {
+        let judged = validators
+            .judge(&turn, &Captured::of_bytes(text.into()))
+            .await;
+        let tried = Tried::of(judged.map_err(AttemptError::Backend)?);
+        if kind.interactive && tried.points <= 0.0 {
+            return Ok(None);
+        }
+        wrong.push((name, tried));
+    }
+    let finding = if kind.interactive {
+        Some("the interactor accepts an empty output and nonsense".to_owned())
+    } else {
+        let answer = answer_of(&files).map_err(AttemptError::Package)?;
+        let judged = validators.judge(&turn, &answer).await;
+        let right = Tried::of(judged.map_err(AttemptError::Backend)?);
+        let is_blank = matches!(&files.answer, Answer::Bytes(it) if it.trim_ascii().is_empty());
+        describe(&right, &wrong, is_blank, package.function.is_some())
+    };
+    Ok(finding.map(|it| format!("on {}, {it:.1000}", testcase.name)))
+}
+
+/// Prefers a small secret testcase whose answer is more than a line break.
+fn choose_testcase(package: &ProblemPackage) -> Option<(usize, &Testcase)> {
+    let all = package.testcases.iter().enumerate();
+    all.filter(|(_, it)| it.static_validation.is_none())
+        .min_by_key(|(_, it)| {
+            (
+                it.answer_bytes < 2,
+                it.is_sample,
+                it.input_bytes + it.answer_bytes,
+            )
+        })
+}
+
+fn answer_of(files: &OpenTestcase) -> std::io::Result<Captured> {
+    Ok(match &files.answer {
+        Answer::Bytes(bytes) => Captured::of_bytes(bytes.clone()),
+        Answer::File(file, len) => Captured::of_file(file.try_clone()?, *len),
+    })
+}
+
+/// Describes the worst finding. A blank answer may be right or may be a placeholder. The checker of
+/// a function problem gets only values of the right type, so it need not cope with others.
+fn describe(
+    right: &Tried,
+    wrong: &[(&str, Tried)],
+    is_blank: bool,
+    is_function: bool,
+) -> Option<String> {
+    let accepted = wrong
+        .iter()
+        .filter(|(_, it)| it.points > 0.0 && it.points >= right.points);
+    let accepted = Vec::from_iter(accepted.map(|(name, _)| *name));
+    if accepted.len() == wrong.len() || !(accepted.is_empty() || is_blank || is_function) {
+        return Some(format!(
+            "the checker accepts {}, so wrong programs may get AC; check it and its convention",
+            accepted.join(" and ")
+        ));
+    }
+    let failure = |name: &str, tried: &Tried| match &tried.decision {
+        Decision::JudgeError(reason) => Some(format!(
+            "the checker fails for {name}, which gives JE: {reason}"
+        )),
+        Decision::Accept | Decision::Reject => None,
+    };
+    if right.decision == Decision::Reject && !is_blank {
+        let text = "the checker rejects the jury's answer; if that is a correct output, check the \
+            checker and its convention";
+        return Some(text.to_owned());
+    }
+    let mut possible = wrong.iter().filter(|_| !is_function);
+    failure("the jury's answer", right)
+        .or_else(|| possible.find_map(|(name, it)| failure(name, it)))
+}
