@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::decimal::Decimal;
 use super::flags::{Flags, Tolerance};
-use super::floats::parse_float;
+use super::floats::{parse_float, scientific};
 use crate::invisible::Invisible;
 
 /// The result of comparing an output with an answer.
@@ -174,7 +174,7 @@ fn token_difference(got: &[u8], expected: &[u8], flags: &Flags) -> Option<Differ
 /// original text.
 fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
     if s.0 == a.0 && s.0.is_infinite() {
-        return true;
+        return huge_numbers_match(s.1, a.1, flags);
     }
     let within = |tolerance: &Tolerance, relative: bool| {
         let bound = if relative {
@@ -202,6 +202,17 @@ fn numbers_match(s: (f64, &[u8]), a: (f64, &[u8]), flags: &Flags) -> bool {
             .relative
             .as_ref()
             .is_some_and(|tolerance| within(tolerance, true))
+}
+
+/// Compares two numbers of the same sign that overflow an `f64`, by their leading digits. An
+/// absolute tolerance does not reach those.
+fn huge_numbers_match(s: &[u8], a: &[u8], flags: &Flags) -> bool {
+    let Some(((s, s_exponent), (a, a_exponent))) = scientific(s).zip(scientific(a)) else {
+        return false;
+    };
+    let shift = (s_exponent - a_exponent).clamp(-400, 400) as i32;
+    let relative = flags.relative.as_ref().map_or(0.0, Tolerance::value);
+    (s * 10_f64.powi(shift) - a).abs() <= relative * a
 }
 
 /// 2^-64. A smaller relative difference is lost in a `long double`, which the reference

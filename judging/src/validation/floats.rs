@@ -57,6 +57,20 @@ pub(crate) fn parse_float(token: &[u8]) -> Option<f64> {
     std::str::from_utf8(token).ok()?.parse().ok()
 }
 
+/// Returns the magnitude of a number as a fraction from 0.1 to 1 and a power of ten.
+pub(super) fn scientific(token: &[u8]) -> Option<(f64, i64)> {
+    let parts = split_float(token)?;
+    let written: i32 = match parts.exponent {
+        [] => 0,
+        text => std::str::from_utf8(text).ok()?.parse().ok()?,
+    };
+    let all = || parts.whole.iter().chain(parts.fraction);
+    let zeros = all().position(|digit| *digit != b'0')?;
+    let leading = Vec::from_iter(b".".iter().chain(all().skip(zeros).take(20)).copied());
+    let exponent = i64::from(written) + parts.whole.len() as i64 - zeros as i64;
+    Some((parse_float(&leading)?, exponent))
+}
+
 fn digits(bytes: &[u8]) -> (&[u8], &[u8]) {
     let end = bytes
         .iter()

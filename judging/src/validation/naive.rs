@@ -434,3 +434,20 @@ fn ten_megabytes_are_compared_to_the_end() {
     };
     assert_eq!((difference.line, difference.token), (1, 1_500_000));
 }
+
+#[test]
+fn numbers_that_overflow_are_still_compared() {
+    let flags = Flags::parse(&["float_tolerance", "1e-6"]).unwrap();
+    let nines = "9".repeat(400);
+    for (output, is_right) in [
+        ("8".repeat(400), false),
+        ("9".repeat(401), false),
+        (format!("-{nines}"), false),
+        ("1e99999999999".to_owned(), false),
+        (format!("0{nines}.0"), true),
+        ("0.01e402".to_owned(), true),
+    ] {
+        let compared = compare(output.as_bytes(), nines.as_bytes(), &flags);
+        assert_eq!(compared.is_accepted(), is_right, "{output}");
+    }
+}
