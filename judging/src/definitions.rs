@@ -5,7 +5,9 @@
 //! the earlier version through hard links.
 
 mod body;
+mod comparison;
 mod editor;
+mod effects;
 mod error;
 mod programs;
 mod reading;
@@ -19,5 +21,6 @@ pub use body::{
     Solution, TestcaseBody, Visibility, parse,
 };
 pub use editor::{Edit, Editor, SourceName};
+pub use effects::Requested;
 pub use error::DefinitionError;
 pub use reading::{Definition, TestcaseContent};

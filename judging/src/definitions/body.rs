@@ -34,8 +34,10 @@ pub struct ProblemBody {
     /// How output is compared with the answer. Defaults to `tokens`.
     pub comparison: Option<Comparison>,
     /// The absolute or relative error that numbers may have. It is 1e-6 by default if `comparison`
-    /// is `tolerance`.
-    pub tolerance: Option<f64>,
+    /// is `tolerance`. Null removes it, if `comparison` is given too.
+    #[serde(default, deserialize_with = "present")]
+    #[schema(value_type = Option<f64>)]
+    pub tolerance: Option<Option<f64>>,
     /// A program that judges the output, in place of a comparison.
     pub checker: Option<Checker>,
     /// The file that programs read in place of standard input. Empty: standard input.
@@ -116,7 +118,7 @@ pub struct Group {
     pub name: String,
     /// The maximum score.
     pub points: f64,
-    /// Defaults to `all`.
+    /// Defaults to `all`. An edit without `testcases` keeps the current value.
     pub scoring: Option<GroupScoring>,
 }
 
@@ -188,6 +190,11 @@ pub fn parse<T: DeserializeOwned>(json: Value) -> Result<T, DefinitionError> {
         // The reason may quote a value of any length.
         invalid(field, format!("{:.400}", error.into_inner().to_string()))
     })
+}
+
+/// Tells a null from an absent field.
+fn present<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Option<f64>>, D::Error> {
+    Option::deserialize(value).map(Some)
 }
 
 /// Reads an integer that may be written like `1000.0`, as a problem's `timeLimitMs` is.

@@ -66,7 +66,7 @@ impl<'a> Editor<'a> {
             is_legacy: false,
             largest_answer: 0,
         };
-        editor.set_fields(&body)?;
+        editor.set_fields(&body, None)?;
         editor.finish()
     }
 
@@ -94,7 +94,7 @@ impl<'a> Editor<'a> {
             found.ok_or(DefinitionError::NoTestcase)
         };
         match edit {
-            Edit::Fields(body) => editor.set_fields(body)?,
+            Edit::Fields(body) => editor.set_fields(body, Some(package))?,
             Edit::AddTestcase(body) => editor.add_testcase(body)?,
             Edit::ReplaceTestcase(number, body) => {
                 editor.replace_testcase(testcase(number)?, body)?
@@ -122,7 +122,11 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    fn set_fields(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
+    fn set_fields(
+        &mut self,
+        body: &ProblemBody,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
         if let Some(function) = &body.function {
             let checked = function.validate();
             checked.map_err(|reason| invalid("function", reason))?;
@@ -130,7 +134,7 @@ impl<'a> Editor<'a> {
         }
         self.set_settings(body)?;
         self.set_testcases_and_groups(body)?;
-        self.set_validation(body)?;
+        self.set_validation(body, stored)?;
         body.solutions
             .iter()
             .try_for_each(|all| self.set_solutions(all))

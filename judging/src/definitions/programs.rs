@@ -2,20 +2,25 @@
 
 use serde_json::{Map, json};
 
-use super::body::{CheckerConvention, Comparison, ExpectedVerdict, ProblemBody, Solution};
+use super::body::{CheckerConvention, ExpectedVerdict, ProblemBody, Solution};
+use super::comparison::flags;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use crate::packages::ProblemPackage;
 
 const MAX_SOLUTIONS: usize = 64;
 /// The maximum size of a checker's source, which may include testlib.
 const MAX_CHECKER_BYTES: usize = 1 << 20;
 /// The default code limit of the package format.
 const MAX_SOLUTION_BYTES: usize = 128 << 10;
-const DEFAULT_TOLERANCE: f64 = 1e-6;
 
 impl Editor<'_> {
-    pub(super) fn set_validation(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
-        let compares = body.comparison.is_some() || body.tolerance.is_some();
+    pub(super) fn set_validation(
+        &mut self,
+        body: &ProblemBody,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
+        let compares = body.comparison.is_some() || body.tolerance.flatten().is_some();
         let field = match &body.checker {
             Some(_) if compares => {
                 return Err(invalid(
@@ -28,27 +33,32 @@ impl Editor<'_> {
             None => return Ok(()),
         };
         self.needs_new_format(field)?;
+        let convention = body.checker.as_ref().and_then(|it| it.convention);
+        if convention.is_none() && stored.is_some_and(|it| it.kind.interactive) {
+            let reason = "would replace the interactor; to do so, send a checker with a convention";
+            return Err(invalid(field, reason));
+        }
         self.remove("output_validator")?;
         self.remove("output_validators")?;
         self.metadata.remove("validator_convention");
         self.metadata.remove("validator_convention_assumed");
         self.metadata.remove("validator_flags");
         let Some(checker) = &body.checker else {
-            return self.set_flags(&flags(body)?);
+            return self.set_flags(&flags(body, stored, true)?, &flags(body, stored, false)?);
         };
         if checker.source.len() > MAX_CHECKER_BYTES {
             return Err(invalid("checker.source", "must be at most 1 MiB"));
         }
         let (_, file) = self.source("checker", &checker.language)?;
         self.write(&format!("output_validator/{file}"), &checker.source)?;
-        let convention = checker.convention.unwrap_or(CheckerConvention::Testlib);
+        let convention = convention.unwrap_or(CheckerConvention::Testlib);
         self.metadata
             .insert("validator_convention".into(), json!(convention));
         if checker.convention.is_none() {
             self.metadata
                 .insert("validator_convention_assumed".into(), true.into());
         }
-        self.set_flags(&[])
+        self.set_flags(&[], &[])
     }
 
     /// Replaces all reference solutions.
@@ -93,9 +103,9 @@ impl Editor<'_> {
     }
 
     /// Sets the validator's arguments for the samples and for the other testcases.
-    fn set_flags(&self, flags: &[String]) -> Result<(), DefinitionError> {
+    fn set_flags(&self, samples: &[String], others: &[String]) -> Result<(), DefinitionError> {
         const KEY: &str = "output_validator_args";
-        for dir in ["data/sample", "data/secret"] {
+        for (dir, flags) in [("data/sample", samples), ("data/secret", others)] {
             self.update_yaml(&format!("{dir}/test_group.yaml"), |settings| {
                 settings.remove(KEY);
                 settings.extend((!flags.is_empty()).then(|| (KEY.into(), json!(flags))));
@@ -103,28 +113,4 @@ impl Editor<'_> {
         }
         Ok(())
     }
-}
-
-/// Returns the flags of the default validator.
-fn flags(body: &ProblemBody) -> Result<Vec<String>, DefinitionError> {
-    let mut flags = vec!["case_sensitive".to_owned()];
-    let mut tolerance = body.tolerance;
-    match body.comparison.unwrap_or(Comparison::Tolerance) {
-        Comparison::Tokens => {}
-        Comparison::Lines => flags.push("line_sensitive".into()),
-        Comparison::Exact if tolerance.is_some() => {
-            return Err(invalid(
-                "tolerance",
-                "cannot be combined with the comparison exact",
-            ));
-        }
-        Comparison::Exact => flags.push("space_change_sensitive".into()),
-        Comparison::Tolerance => tolerance = tolerance.or(Some(DEFAULT_TOLERANCE)),
-    }
-    match tolerance {
-        Some(error) if error < 0.0 => return Err(invalid("tolerance", "must be at least 0")),
-        Some(error) => flags.extend(["float_tolerance".into(), format!("{error:e}")]),
-        None => {}
-    }
-    Ok(flags)
 }

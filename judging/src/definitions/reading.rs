@@ -166,7 +166,7 @@ fn summary((number, testcase): (usize, &Testcase)) -> TestcaseSummary {
     }
 }
 
-fn comparison(flags: &Flags) -> Comparison {
+pub(super) fn comparison(flags: &Flags) -> Comparison {
     if flags.space_change_sensitive {
         Comparison::Exact
     } else if flags.line_sensitive {

@@ -177,13 +177,19 @@ impl Editor<'_> {
             return Err(invalid("groups", reason));
         }
         for (dir, group) in dirs.iter().zip(groups) {
-            let aggregation = match group.scoring.unwrap_or(GroupScoring::All) {
-                GroupScoring::All => "pass-fail",
-                GroupScoring::Each => "sum",
-            };
             self.update_yaml(&format!("{SECRET}/{dir}/{SETTINGS}"), |settings| {
                 settings.insert("max_score".into(), score(group.points));
-                settings.insert("score_aggregation".into(), aggregation.into());
+                let aggregation = settings
+                    .entry("score_aggregation")
+                    .or_insert_with(|| "pass-fail".into());
+                match group.scoring {
+                    Some(GroupScoring::Each) => *aggregation = "sum".into(),
+                    // A definition shows `min` as `all`.
+                    Some(GroupScoring::All) if *aggregation != "min" => {
+                        *aggregation = "pass-fail".into()
+                    }
+                    _ => {}
+                }
             })?;
         }
         self.update_yaml(&format!("{SECRET}/{SETTINGS}"), |settings| {
@@ -222,6 +228,21 @@ impl Editor<'_> {
                 format!("{at}args"),
                 "is only for a problem with a function",
             ));
+        }
+        for (field, other, has_both) in [
+            ("input", "args", body.input.is_some() && body.args.is_some()),
+            (
+                "output",
+                "expected",
+                body.output.is_some() && body.expected.is_some(),
+            ),
+        ] {
+            if has_both {
+                return Err(invalid(
+                    format!("{at}{field}"),
+                    format!("cannot be combined with {other}"),
+                ));
+            }
         }
         let args = body.args.as_ref().map(|args| format!("{}\n", json!(args)));
         let expected = body.expected.as_ref().map(|value| format!("{value}\n"));

@@ -4,6 +4,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+mod patches;
+
 use super::*;
 use crate::packages::{self, ProblemPackage, Validation};
 

@@ -52,14 +52,18 @@ impl Source {
     }
 
     pub(super) fn visibility(&self) -> Option<Visibility> {
+        self.settings()?.visibility
+    }
+
+    pub(super) fn settings(&self) -> Option<&ProblemBody> {
         match self {
             Self::Json(body)
             | Self::Archive { settings: body, .. }
             | Self::Edit {
                 edit: Edit::Fields(body),
                 ..
-            } => body.visibility,
-            Self::Converted(problem) => problem.settings.visibility,
+            } => Some(body),
+            Self::Converted(problem) => Some(&problem.settings),
             Self::Edit { .. } => None,
         }
     }
@@ -167,6 +171,12 @@ impl Service {
         Ok(archives::unpack(file, &archive.unpacked(), bounds)?)
     }
 
+    /// Returns the id of a language and the name of its source file.
+    pub(super) fn source_name(&self, language: &str) -> Option<(String, String)> {
+        let language = self.named(language, false).ok()?;
+        Some((language.id.0, language.file_name))
+    }
+
     pub(super) fn archive_bounds(&self, caller: &Caller) -> archives::Bounds {
         let mut bounds = archives::Bounds::default();
         if !caller.is_operator() {
@@ -182,10 +192,7 @@ impl Service {
         current: Option<&ProblemPackage>,
         root: &Path,
     ) -> Result<Vec<String>, Refusal> {
-        let source_name = |language: &str| {
-            let language = self.named(language, false).ok()?;
-            Some((language.id.0, language.file_name))
-        };
+        let source_name = |language: &str| self.source_name(language);
         let failed = |error| Refusal::failed("stage a package", &error);
         // Editing a copy follows no link of the archive.
         let apply = |settings: Box<ProblemBody>, copy: PathBuf| -> Result<(), Refusal> {
@@ -246,6 +253,7 @@ pub(super) fn changes_files(body: &ProblemBody) -> bool {
     let bare = ProblemBody {
         id: body.id.clone(),
         visibility: body.visibility,
+        tolerance: body.tolerance.filter(Option::is_none),
         ..ProblemBody::default()
     };
     *body != bare

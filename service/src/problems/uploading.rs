@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actors::problems::{Incoming, Staged};
-use judging::definitions::{Edit, Visibility};
+use judging::definitions::{Edit, Requested, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::{Format, ProblemPackage};
 use serde::{Deserialize, Serialize};
@@ -116,12 +116,19 @@ impl Service {
         let service = Arc::clone(self);
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
+            let requested = source.settings().map(Requested::of);
             let incoming = service.problems.library.incoming()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();
             pending.warnings = service.write_version(source, current.as_deref(), &root)?;
             let staged = Staged::read(&incoming, &id)?;
             service.check_allowance(&owner, &staged.package, 0)?;
+            if let Some(requested) = requested {
+                let source_name = |language: &str| service.source_name(language);
+                let found =
+                    requested.warnings(pending.base.as_deref(), &staged.package, &source_name);
+                pending.warnings.extend(found);
+            }
             let replaces = current.is_some_and(|it| it.hash != staged.package.hash);
             pending.warnings.extend(replacement.filter(|_| replaces));
             pending.files = Some((incoming, staged));

@@ -87,8 +87,9 @@ export function changedFields(settings: Settings, saved = settingsOf()): Changed
   if (comparison === "checker") {
     if (checker.source) body.checker = checker;
   } else if (comparison && (changed("comparison") || (allowsTolerance(settings) && tolerance !== saved.tolerance))) {
-    // The server replaces both at once.
-    [body.comparison, body.tolerance] = [comparison, tolerance ?? undefined];
+    body.comparison = comparison;
+    // Null removes the saved tolerance.
+    if (tolerance !== null || saved.tolerance !== null) Object.assign(body, { tolerance });
   }
   return body;
 }

@@ -72,7 +72,7 @@ impl From<UploadQuery> for ProblemBody {
             time_limit_ms: query.time_limit_ms,
             memory_limit_bytes: query.memory_limit_bytes,
             comparison: query.comparison,
-            tolerance: query.tolerance,
+            tolerance: query.tolerance.map(Some),
             input_file: query.input_file,
             output_file: query.output_file,
             fork_server: query.fork_server,

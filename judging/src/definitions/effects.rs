@@ -1,0 +1,133 @@
+//! Compares the settings of a request with the package that it made, and warns of those that have
+//! no effect or that changed something else.
+
+use super::body::{Comparison, ProblemBody};
+use super::editor::SourceName;
+use crate::packages::{ProblemPackage, TimeLimit, Validation};
+use crate::validation::{Flags, Tolerance};
+
+/// The settings of a request, without its testcases and programs.
+pub struct Requested(ProblemBody);
+
+impl Requested {
+    /// Copies the settings of a body.
+    #[must_use]
+    pub fn of(body: &ProblemBody) -> Self {
+        Self(ProblemBody {
+            time_limit_ms: body.time_limit_ms,
+            memory_limit_bytes: body.memory_limit_bytes,
+            output_limit_bytes: body.output_limit_bytes,
+            comparison: body.comparison,
+            tolerance: body.tolerance,
+            languages: body.languages.clone(),
+            fork_server: body.fork_server,
+            ..ProblemBody::default()
+        })
+    }
+
+    /// Returns the warnings about the `new` package. `old` is the version that was edited.
+    #[must_use]
+    pub fn warnings(
+        &self,
+        old: Option<&ProblemPackage>,
+        new: &ProblemPackage,
+        source_name: SourceName<'_>,
+    ) -> Vec<String> {
+        let mut all = self.of_runs(new);
+        all.extend(self.of_comparison(old, new));
+        let languages = self.0.languages.iter().flatten();
+        let unknown = languages.filter(|it| source_name(it).is_none());
+        all.extend(unknown.map(|it| format!("languages: this server does not know {it}")));
+        all
+    }
+
+    fn of_runs(&self, new: &ProblemPackage) -> Vec<String> {
+        let body = &self.0;
+        if new.kind.submit_answer {
+            let fields = applying([
+                (body.time_limit_ms.is_some(), "timeLimitMs"),
+                (body.memory_limit_bytes.is_some(), "memoryLimitBytes"),
+                (body.fork_server == Some(true), "forkServer"),
+            ]);
+            let warning = |it| format!("{it}: has no effect, because this problem runs no program");
+            return fields.iter().map(warning).collect();
+        }
+        let is_in_force = |ms: u32| match new.time_limit {
+            TimeLimit::Given { limit, .. } => limit.as_millis().abs_diff(ms.into()) <= 1,
+            TimeLimit::Infer(_) => false,
+        };
+        let (output, asked) = (new.limits.output_bytes, body.output_limit_bytes);
+        applying([
+            (
+                body.time_limit_ms.is_some_and(|it| !is_in_force(it)),
+                "timeLimitMs: has no effect, because another file of the package sets the limit",
+            ),
+            (
+                asked.is_some_and(|it| output.saturating_sub(it) >= 1 << 20),
+                "outputLimitBytes: was raised to twice the largest answer",
+            ),
+            (
+                asked.is_some() && new.testcases.iter().any(|it| it.answer_bytes > output),
+                "outputLimitBytes: is less than the largest answer",
+            ),
+        ])
+    }
+
+    fn of_comparison(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
+        let (wanted, tolerance) = (self.0.comparison, self.0.tolerance);
+        let is_in_force = |flags: &Flags| {
+            let own = flags.absolute.as_ref().or(flags.relative.as_ref());
+            let is_wanted = |it| {
+                flags.preset.is_none()
+                    && flags.line_sensitive == (it == Comparison::Lines)
+                    && flags.space_change_sensitive == (it == Comparison::Exact)
+                    && (own.is_some() || it != Comparison::Tolerance)
+            };
+            wanted.is_none_or(is_wanted)
+                && tolerance
+                    .flatten()
+                    .is_none_or(|it| own.map(Tolerance::value) == Some(it))
+        };
+        let has_tolerance = |package: &ProblemPackage| {
+            package
+                .testcases
+                .iter()
+                .any(|it| it.flags.compares_numbers())
+        };
+        let replaced = old.filter(|_| wanted.is_some());
+        let mut judged = new
+            .testcases
+            .iter()
+            .filter(|it| it.static_validation.is_none());
+        applying([
+            (
+                judged.any(|it| !is_in_force(&it.flags)),
+                "comparison, tolerance: have no effect where a testcase or group has its own flags",
+            ),
+            (
+                new.function.is_some()
+                    && matches!(wanted, Some(Comparison::Lines | Comparison::Exact)),
+                "comparison: has no effect, because a function problem compares values",
+            ),
+            (
+                replaced.is_some_and(|it| matches!(it.validation, Validation::Custom { .. })),
+                "comparison: replaces the checker",
+            ),
+            (
+                tolerance.is_none() && replaced.is_some_and(has_tolerance) && !has_tolerance(new),
+                "comparison: removes the tolerance",
+            ),
+            (
+                tolerance.is_none() && wanted == Some(Comparison::Tokens) && has_tolerance(new),
+                "comparison: the tolerance stays; add \"tolerance\": null to remove it",
+            ),
+        ])
+    }
+}
+
+fn applying<const N: usize>(all: [(bool, &str); N]) -> Vec<String> {
+    all.into_iter()
+        .filter(|it| it.0)
+        .map(|it| it.1.to_owned())
+        .collect()
+}
