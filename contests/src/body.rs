@@ -11,8 +11,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, Medals, Pause, Scoring, Settings, Team,
-    TeamStatus, Teams, Times,
+    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, Scoring, Settings,
+    Team, TeamStatus, Teams, Times,
 };
 use crate::contest::letters;
 
@@ -100,7 +100,7 @@ pub struct ContestBody {
     /// Whether an unknown team is added by its first submission.
     pub open_registration: Option<bool>,
     /// How many ranks get each medal.
-    pub medals: Option<Medals>,
+    pub medals: Option<MedalsBody>,
     /// A plain text for contestants.
     pub rules: Option<String>,
     /// Replaces the list of problems.
@@ -261,7 +261,7 @@ impl ContestBody {
         to.scoring = self.scoring.unwrap_or(to.scoring);
         to.feedback = self.feedback.unwrap_or(to.feedback);
         to.open_registration = self.open_registration.unwrap_or(to.open_registration);
-        to.medals = self.medals.unwrap_or(to.medals);
+        to.medals = self.medals.unwrap_or_default().over(to.medals);
         Ok(())
     }
 }

@@ -65,6 +65,38 @@ pub struct Medals {
     pub bronze: u16,
 }
 
+/// New numbers of medals. An omitted one stays as it is.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MedalsBody {
+    /// The number of gold medals.
+    pub gold: Option<u16>,
+    /// The number of silver medals.
+    pub silver: Option<u16>,
+    /// The number of bronze medals.
+    pub bronze: Option<u16>,
+}
+
+impl MedalsBody {
+    pub(crate) fn over(self, old: Medals) -> Medals {
+        Medals {
+            gold: self.gold.unwrap_or(old.gold),
+            silver: self.silver.unwrap_or(old.silver),
+            bronze: self.bronze.unwrap_or(old.bronze),
+        }
+    }
+}
+
+impl From<Medals> for MedalsBody {
+    fn from(all: Medals) -> Self {
+        Self {
+            gold: Some(all.gold),
+            silver: Some(all.silver),
+            bronze: Some(all.bronze),
+        }
+    }
+}
+
 impl Default for Settings {
     fn default() -> Self {
         Self {

@@ -116,7 +116,9 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
             notes,
             as_in_json,
         ),
-        medals: entry.typed(&["medals"], "like {gold: 4, silver: 4}", notes, medals),
+        medals: entry
+            .typed(&["medals"], "like {gold: 4, silver: 4}", notes, medals)
+            .map(Into::into),
         penalty_minutes: entry.typed(&["penalty_time", "penalty"], "minutes", notes, minutes),
         ..ContestBody::default()
     }

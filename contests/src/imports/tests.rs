@@ -128,7 +128,10 @@ fn the_contest_file_of_domjudge_is_read() {
             "2027-05-01T11:00:00.000Z"
         ]
     );
-    assert_eq!((it.penalty_minutes, it.medals.unwrap().gold), (Some(10), 1));
+    assert_eq!(
+        (it.penalty_minutes, it.medals.unwrap().gold),
+        (Some(10), Some(1))
+    );
     assert_eq!(
         import.notes.warnings,
         ["contest.yaml: the key \"activate_time\" is ignored"]

@@ -44,7 +44,10 @@ impl Service {
                 .await?;
             let contest = self.write_new(&mut tx, caller, blank(&tenant), body.clone())?;
             tx.commit().await?;
-            Ok(self.contest_view(caller, &contest))
+            Ok(ContestView {
+                warnings: body.warnings(None, &contest),
+                ..self.contest_view(caller, &contest)
+            })
         })
         .await
     }
@@ -62,14 +65,17 @@ impl Service {
             let (mut tx, tenant) = self.begin_creation(caller, &owner, &body).await?;
             tx.rely_on(Aggregate::contest(id))?;
             let mut copy = Contest::clone(&*self.organised(caller, id)?);
-            let body = with_lengths_of(&std::mem::take(&mut copy.schedule), body.clone());
+            let whole = with_lengths_of(&std::mem::take(&mut copy.schedule), body.clone());
             if !with_teams {
                 copy.teams = Teams::default();
             }
             (copy.tenant, copy.file) = (tenant, None);
-            let contest = self.write_new(&mut tx, caller, copy, body)?;
+            let contest = self.write_new(&mut tx, caller, copy, whole)?;
             tx.commit().await?;
-            Ok(self.contest_view(caller, &contest))
+            Ok(ContestView {
+                warnings: body.warnings(None, &contest),
+                ..self.contest_view(caller, &contest)
+            })
         })
         .await
     }

@@ -92,7 +92,9 @@ impl Service {
             }
             self.claim_problems(&mut edit.tx, caller, Some(&old), &edit.new)?;
             self.check_references(caller, Some(&old), &mut edit.new)?;
-            self.finish_edit(caller, edit, "edit").await
+            let warnings = body.warnings(Some(&old), &edit.new);
+            let view = self.finish_edit(caller, edit, "edit").await?;
+            Ok(ContestView { warnings, ..view })
         })
         .await
     }
@@ -124,6 +126,8 @@ impl Service {
         expected: &Precondition,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
+        let contest = self.organised(caller, id)?;
+        let warning = contest.teams.get(team).and_then(|it| body.warning(it));
         self.change_teams(caller, id, expected, "team.edit", |edit| {
             edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
             let mut body = body.clone();
@@ -134,6 +138,10 @@ impl Service {
             Ok(())
         })
         .await
+        .map(|view| ContestView {
+            warnings: Vec::from_iter(warning),
+            ..view
+        })
     }
 
     /// Removes a team. Its submissions are kept, and count again if it is added again.

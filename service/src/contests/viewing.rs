@@ -10,6 +10,12 @@ use crate::{Caller, Refusal, Scope, Service};
 
 /// Returns the hash that identifies a view in `ETag` and `If-Match`.
 pub fn version(view: &ContestView) -> blake3::Hash {
+    if !view.warnings.is_empty() {
+        return version(&ContestView {
+            warnings: Vec::new(),
+            ..view.clone()
+        });
+    }
     // Serialisation fails only for maps with non-string keys, and the view has none.
     blake3::hash(&serde_json::to_vec(view).unwrap_or_default())
 }
@@ -120,6 +126,7 @@ impl Service {
             languages: settings.languages.clone(),
             open_registration: settings.open_registration,
             medals: settings.medals,
+            warnings: Vec::new(),
             rules: settings.rules.clone(),
             tenant: contest.tenant.clone(),
             public: settings.public,

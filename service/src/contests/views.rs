@@ -49,6 +49,9 @@ pub struct ContestView {
     /// Whether an unknown team is added by its first submission.
     pub open_registration: bool,
     pub medals: Medals,
+    /// In the response to a change: its fields that have no effect, or that changed another.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     /// A plain text for contestants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rules: Option<String>,

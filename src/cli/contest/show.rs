@@ -41,6 +41,9 @@ pub(super) fn created(contest: &ContestView) {
 }
 
 pub(super) fn state(contest: &ContestView) {
+    for warning in &contest.warnings {
+        anstream::eprintln!("warning: {}", plain(warning));
+    }
     println!("{}", summary(contest));
 }
 
