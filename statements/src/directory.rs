@@ -12,6 +12,7 @@ use judging::ids::ContentHash;
 use crate::comments::{self, Stripped};
 use crate::converters::{Converter, Jobs};
 use crate::downloads::PackageFile;
+use crate::samples::Sample;
 
 /// The maximum size of a source. Real statements have about 8 kB.
 pub(crate) const MOST_SOURCE: usize = 256 << 10;
@@ -68,6 +69,8 @@ pub(crate) struct Directory<'a, 'j> {
     pub(crate) url: &'a str,
     pub(crate) linked: &'a mut BTreeMap<String, LinkedFile>,
     pub(crate) jobs: &'a mut Jobs<'j>,
+    /// The samples that the page shows beside the statement.
+    pub(crate) samples: &'a [Sample],
     pub(crate) missing: Vec<String>,
 }
 
@@ -160,6 +163,9 @@ impl Directory<'_, '_> {
 
     /// Attaches the PDF version of a statement and returns its URL.
     pub(crate) fn pdf(&mut self, path: &Path) -> Option<String> {
+        if beginning(path, 1024).is_ok_and(|start| !start.windows(4).any(|it| it == b"%PDF")) {
+            self.record_missing("the PDF is empty or has another format");
+        }
         self.attach(path, ("pdf", PDF), kept)
             .map_err(|why| self.record_missing(&format!("the PDF {why}")))
             .ok()

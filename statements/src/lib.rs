@@ -12,6 +12,7 @@ mod comments;
 mod converters;
 mod directory;
 mod downloads;
+mod examples;
 mod figures;
 mod formulas;
 mod html;

@@ -4,6 +4,7 @@
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 use regex_lite::Captures;
 
+use crate::directory::Directory;
 use crate::patterns::pattern;
 use crate::words;
 
@@ -18,10 +19,10 @@ pub(crate) const OPTIONS: Options = Options::ENABLE_TABLES
 const MAX_KEPT_TAGS: usize = 1000;
 
 /// Converts a source that has no comments.
-pub(crate) fn to_html(source: &str, language: &str) -> String {
+pub(crate) fn to_html(source: &str, language: &str, directory: &mut Directory<'_, '_>) -> String {
     let source = tighten(source);
     let (mut text, mut notes, mut in_note) = (Vec::new(), Vec::new(), false);
-    let mut tags_left = MAX_KEPT_TAGS;
+    let (mut tags_left, mut in_code) = (MAX_KEPT_TAGS, false);
     for mut event in Parser::new_ext(&source, OPTIONS) {
         in_note |= matches!(event, Event::Start(Tag::FootnoteDefinition(_)));
         let to = if in_note { &mut notes } else { &mut text };
@@ -31,6 +32,12 @@ pub(crate) fn to_html(source: &str, language: &str) -> String {
         }
         if let Event::Start(Tag::Image { dest_url, .. }) = &mut event {
             *dest_url = file_name(dest_url).to_owned().into();
+        }
+        match &event {
+            Event::Start(Tag::CodeBlock(_)) => in_code = true,
+            Event::End(TagEnd::CodeBlock) => in_code = false,
+            Event::Text(text) if !in_code => report_tex(text, directory),
+            _ => {}
         }
         to.push(match event {
             Event::Html(html) | Event::InlineHtml(html) => raw(&html, &mut tags_left),
@@ -43,6 +50,17 @@ pub(crate) fn to_html(source: &str, language: &str) -> String {
     pulldown_cmark::html::push_html(&mut html, text.into_iter().chain(notes));
     html.replace("{{nextsample}}", r#"<div class="samplehere"></div>"#)
         .replace("{{remainingsamples}}", r#"<div class="samplesrest"></div>"#)
+}
+
+/// Reports a TeX command outside of formulas. Statements that are typeset through LaTeX have them.
+fn report_tex(text: &str, directory: &mut Directory<'_, '_>) {
+    let commands = pattern!(r"\\[a-zA-Z]{2,}\{|^\\[a-zA-Z]{4,}$");
+    if text.contains('\\')
+        && let Some(found) = commands.find(text)
+    {
+        let name = found.as_str().trim_end_matches('{');
+        directory.record_missing(&format!("{name:.40} is TeX, and is shown as it is written"));
+    }
 }
 
 /// Keeps the supported tags, and escapes the rest.

@@ -127,6 +127,7 @@ impl Statements {
                 url,
                 linked: &mut all.linked,
                 jobs: &mut jobs,
+                samples: &all.samples,
                 missing: Vec::new(),
             };
             let rendered = render(package, language, directory);
@@ -154,7 +155,7 @@ fn render<'a>(
     let pending = directory.jobs.pending;
     let pdf = file("pdf").filter(|_| !budget::is_spent());
     let pdf = pdf.and_then(|(_, path)| directory.pdf(path));
-    let (mut html, mut text) = (None, None);
+    let (mut html, mut text) = (None::<String>, None);
     if let Some((format, path)) = file("md").or_else(|| file("tex")) {
         directory.path = Path::parent(path).unwrap_or(directory.root);
         let source = directory::text(path).map_err(|error| error.to_string());
@@ -162,6 +163,10 @@ fn render<'a>(
         match made.and_then(|it| to_html(package, language, format, it, &mut directory)) {
             Ok(made) => html = Some(made),
             Err(why) => directory.record_missing(&why),
+        }
+        let has_title = source.as_ref().is_ok_and(|it| it.contains(r"\problemname"));
+        if html.as_ref().is_some_and(|it| it.trim().is_empty()) && !has_title {
+            directory.record_missing("it has no text");
         }
         let source = source.ok().filter(|_| html.is_none() && pdf.is_none());
         text = source.map(|it| comments::without_comments(format, &it));
@@ -191,7 +196,7 @@ fn to_html(
         let source = directory.uncommented(comments::of_markdown(source));
         let source = constants::substitute(source.as_bytes(), &package.constants);
         directory::check_expanded(&source)?;
-        markdown::to_html(&String::from_utf8_lossy(&source), language)
+        markdown::to_html(&String::from_utf8_lossy(&source), language, directory)
     } else {
         tex::to_html(source, language, &package.constants, directory)?
     };

@@ -10,13 +10,18 @@ use crate::comments::{self, Lines};
 use crate::converters::Converter;
 use crate::directory::{self, Directory, MOST_SOURCE};
 use crate::patterns::{in_tex, pattern};
-use crate::{budget, figures, words};
+use crate::{budget, examples, figures, words};
 
 /// Commands that only affect page layout, and can be dropped without a warning.
 const LAYOUT: &str = "bgroup egroup begingroup endgroup noindent indent vspace hspace vskip hskip vfill hfill centering raggedright raggedleft smallskip medskip bigskip newpage clearpage \
     pagebreak nopagebreak linebreak nolinebreak nobreak allowbreak samepage enlargethispage setlength addtolength itemsep parskip parindent tabcolsep relax \
     protect sloppy tiny scriptsize footnotesize small normalsize large Large LARGE huge Huge quad qquad phantom hphantom vphantom strut rule hrule \
-    captionsetup lstset usepackage usetikzlibrary definecolor color cellcolor rowcolor label selectlanguage hyphenation textwidth linewidth xspace leavevmode";
+    captionsetup lstset usepackage usetikzlibrary definecolor color cellcolor rowcolor label selectlanguage hyphenation textwidth linewidth xspace leavevmode \
+    frenchspacing nonfrenchspacing raggedbottom flushbottom fussy justifying pagestyle thispagestyle \
+    pagenumbering cleardoublepage goodbreak smallbreak medbreak bigbreak filbreak needspace Needspace \
+    FloatBarrier hfil vfil null unskip ignorespaces normalfont selectfont fontsize linespread setstretch \
+    singlespacing onehalfspacing doublespacing makeatletter makeatother newlength settowidth columnbreak \
+    hypersetup graphicspath setlist tikzset geometry newgeometry restoregeometry arrayrulecolor";
 
 /// Converts a source, or returns why it cannot be converted.
 pub(crate) fn to_html(
@@ -29,7 +34,8 @@ pub(crate) fn to_html(
     let source = include(source, directory, &mut room);
     // An included file may define a switch or a macro that hides text in another file.
     let source = directory.uncommented(comments::of_tex(&source, Lines::Kept));
-    let source = simplify(&olympiad_idioms(&substitute(&source, constants)?, language));
+    let source = examples::expand(&substitute(&source, constants)?, language, directory);
+    let source = simplify(&olympiad_idioms(&source, language));
     if pattern!(r"^[\s%]*(?:\\problemname\{[^{}]*\})?[\s%]*$").is_match(&source) {
         return Ok(String::new());
     }
@@ -124,14 +130,13 @@ fn olympiad_idioms(source: &str, language: &str) -> String {
         .into_owned()
 }
 
-/// Removes the header and the examples of `olymp.sty`, because the page shows both anyway.
+/// Removes the header of `olymp.sty`, because the page shows it anyway.
 fn olympiad_structure(source: &str) -> String {
     let parts = in_tex!(
-        r"(?<header>\\begin\{problem\})(?:\s*\{(?:[^{}]|\{[^{}]*\})*\}){4,6}|(?<examples>(?s:\\begin\{example\w*\}[\s%]*\\exmp.*?\\end\{example\w*\}))|(?<interaction>\n\\Interaction\b)"
+        r"(?<header>\\begin\{problem\})(?:\s*\{(?:[^{}]|\{[^{}]*\})*\}){4,6}|(?<interaction>\n\\Interaction\b)"
     );
     let replace = |it: &Captures<'_>| match it.name("header") {
         Some(header) => format!("{}\\relax ", header.as_str()),
-        None if it.name("examples").is_some() => String::new(),
         None if it.name("interaction").is_some() => "\n\\InteractionHeading{}".to_owned(),
         None => it[0].to_owned(),
     };

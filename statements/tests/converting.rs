@@ -152,6 +152,12 @@ fn what_is_lost_is_named_and_nothing_leaks() {
         ),
         ("tex", r"\heading{Input}", r"\heading"),
         ("tex", r"$\nosuch$", "formula"),
+        ("tex", r"\exmpfile{../data/secret/1.in}{b}", "example"),
+        ("tex", r"\exmp{1}", r"\exmp"),
+        ("tex", "% SECRET\n", "no text"),
+        ("md", "", "no text"),
+        ("pdf", "", "empty"),
+        ("md", r"\testfile{0-01.in}", r"\testfile is TeX"),
         ("tex", r"\input{../data/secret/1.ans}", "directory"),
         ("tex", r"\input{problem.en}", "too long"),
         (
@@ -361,4 +367,19 @@ fn only_public_files_are_offered() {
         Vec::from_iter(entries).join(" "),
         "1.ans=out 1.files/map.txt=map 1.in=in 2.in=download 2.interaction=log"
     );
+}
+
+#[test]
+fn examples_are_kept_unless_the_samples_show_them() {
+    let package = Package::new();
+    package.write("data/sample/1.in", "71 72\n");
+    package.write("data/sample/1.ans", "73\n");
+    let source = "\\frenchspacing\\frame{\\includegraphics{kite.svg}}\n\\begin{example}\n\
+        \\exmpfile{gone.in}{gone.out}%\n\\exmp{\n71 72\n}{73}%\n\
+        \\exmp{%\n\\#.~--\n<b>\n}{5\\%}%\n\\exmp{\\emph{wait}}{}{A note}\n\\end{example}\n";
+    package.write("statement/problem.en.tex", source);
+    let made = &of(&package.root()).by_language["en"];
+    let parts = "<img | Input 3 | <code>#. --\n&lt;b&gt;</code> | 5% | <em>wait | A note";
+    assert_eq!(faults("examples", made, parts), None);
+    assert!(!made.html.as_ref().unwrap().contains("71 72"));
 }

@@ -1,7 +1,7 @@
 //! Reads what contestants get: statements, attachments and examples.
 //!
 //! **Invariant**: the judged samples and the graders share secret strings, so neither is published
-//! as it is.
+//! as it is. Only a task without a grader, a manager and an input header shows its judged samples.
 
 use super::task::{Task, short_name};
 use crate::model::{Content, NamedFile, Problem, Statement};
@@ -50,7 +50,27 @@ pub(super) fn add(task: &Task<'_>, problem: &mut Problem) -> Result<()> {
         }
     }
     problem.attachments = files;
+    show_judged_samples(source, problem);
     Ok(())
+}
+
+/// Shows the tests of the subtask `samples`, if there are no other examples and no secret strings.
+fn show_judged_samples(source: &Source, problem: &mut Problem) {
+    let has_secrets = !problem.judging.graders.is_empty()
+        || problem.manager.is_some()
+        || ["gen/input.header", "gen/input.footer"].iter().any(|path| {
+            !source
+                .find(path)
+                .is_ok_and(|it| it.is_none_or(|file| file.size() == 0))
+        });
+    if has_secrets || problem.output_only || !problem.samples.is_empty() {
+        return;
+    }
+    let subtasks = problem.scoring.subtasks.iter();
+    let samples = subtasks.filter(|it| it.name == "samples" && it.points == Some(0.0));
+    for member in samples.flat_map(|it| &it.tests) {
+        problem.tests[member.test].is_sample = true;
+    }
 }
 
 fn listed(task: &Task<'_>) -> Result<Vec<NamedFile>> {

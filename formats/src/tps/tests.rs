@@ -55,6 +55,27 @@ fn testsets_are_included_transitively_and_built_once() {
 }
 
 #[test]
+fn a_task_without_secret_strings_shows_its_judged_samples() {
+    let subtasks = r#"{"subtasks": {"samples": {"index": 0, "score": 0},
+        "a": {"index": 1, "score": 100}}}"#;
+    for (has_grader, header, is_shown) in
+        [(false, "", true), (true, "", false), (false, "x", false)]
+    {
+        let settings = format!(r#"{{"type": "Batch", "has_grader": {has_grader}}}"#);
+        let problem = read(&[
+            ("problem.json", &settings),
+            ("subtasks.json", subtasks),
+            ("gen/input.header", header),
+            ("gen/data", "@subtask samples\ngen 1\n@subtask a\ngen 2"),
+        ]);
+        assert_eq!(
+            Vec::from_iter(problem.tests.iter().map(|it| it.is_sample)),
+            [is_shown, false]
+        );
+    }
+}
+
+#[test]
 fn secret_strings_are_not_published() {
     let problem = read_dir(&example("tps/twice"));
     assert!(problem.tests.iter().all(|test| !test.is_sample));
