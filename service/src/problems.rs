@@ -8,6 +8,7 @@ mod availability;
 mod bundles;
 mod committing;
 mod error;
+mod footprint;
 mod foreign;
 pub(crate) mod functions;
 mod imports;

@@ -40,7 +40,7 @@ pub struct Summary {
     pub name: String,
     /// The number of testcases.
     pub testcases: usize,
-    /// The disk space that counts towards its owner's quota, if it was measured.
+    /// Its disk space including the files that it shares, if it was measured.
     pub bytes: Option<u64>,
 }
 

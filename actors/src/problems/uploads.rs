@@ -125,6 +125,7 @@ impl ProblemLibrary {
         incoming: &Incoming,
         key: &VersionKey,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
+        self.share_files(&key.0, &incoming.path().join(key.0.as_str()));
         sync_all(incoming.path()).map_err(UploadError::Disk)?;
         match self.place(incoming, key, false) {
             // Its files were there already, and are damaged.

@@ -98,8 +98,8 @@ impl Service {
         {
             return Ok(None);
         }
-        self.check_allowance(self.owner_of(id), &staged.package, bundle.staged_bytes)?;
-        bundle.staged_bytes += disk_bytes(&staged.package.root);
+        bundle.staged_bytes +=
+            self.check_allowance(self.owner_of(id), &staged.package, bundle.staged_bytes)?;
         let hash = staged.package.hash;
         Ok(Some(BundledProblem::Ready(PendingVersion {
             id: id.clone(),

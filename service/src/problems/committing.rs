@@ -206,20 +206,22 @@ impl Service {
         tx: &mut Transaction,
         all: &[HeldVersion],
     ) -> Result<(), Refusal> {
-        let needed: u64 = all
-            .iter()
-            .filter(|it| self.is_new_version(it))
-            .filter_map(|it| it.bytes)
-            .sum();
+        let new = all.iter().filter(|it| self.is_new_version(it));
+        let new = Vec::from_iter(new.map(|it| Arc::clone(&it.package)));
         let owner = all
             .first()
             .map_or(OPERATOR, |it| self.owner_of(&it.pending.id));
-        if owner == OPERATOR || needed == 0 {
+        if owner == OPERATOR || new.is_empty() {
             return Ok(());
         }
         tx.claim(Aggregate::problems_of(owner))?;
         let (service, owner) = (Arc::clone(self), owner.to_owned());
-        blocking(move || service.check_quota(&owner, needed)).await
+        blocking(move || {
+            service
+                .check_quota(&owner, new.iter().map(Arc::as_ref), 0)
+                .map(drop)
+        })
+        .await
     }
 
     /// Returns what the uploader should know about the statements of a version.

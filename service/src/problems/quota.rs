@@ -5,13 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::ids::{ContentHash, ProblemId};
+use judging::ids::ProblemId;
 use judging::packages::{ProblemPackage, TimeLimit};
 use judging::tenants::OPERATOR;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 
 use super::ProblemError;
+use super::footprint::{Footprint, cost};
 use crate::{Refusal, Service};
 
 /// The number of archives that one tenant may send at a time. Each may have `http.max_package`.
@@ -37,7 +38,7 @@ struct OfTenant {
     builds: Arc<Semaphore>,
     turn: Arc<tokio::sync::Mutex<()>>,
     /// Versions never change, so each is measured once.
-    sizes: Mutex<HashMap<(ProblemId, ContentHash), u64>>,
+    sizes: Mutex<HashMap<ProblemId, Footprint>>,
 }
 
 impl Uploading {
@@ -87,30 +88,40 @@ impl Uploading {
 
 impl Service {
     /// Checks that a tenant's new version fits its quota and the server's limits. `pending_bytes`
-    /// are those of other versions that will be stored with it. Blocks.
+    /// are those of other versions that will be stored with it. Returns the bytes that it takes
+    /// of the quota. Blocks.
     pub(super) fn check_allowance(
         &self,
         owner: &str,
         package: &ProblemPackage,
         pending_bytes: u64,
-    ) -> Result<(), Refusal> {
+    ) -> Result<u64, Refusal> {
         if owner == OPERATOR {
-            return Ok(());
+            return Ok(0);
         }
         self.check_time_limits(package)?;
-        if self
-            .problems
-            .library
-            .marks(|it| it.has(&package.id, package.hash))
-        {
-            return Ok(());
+        let library = &self.problems.library;
+        if library.marks(|it| it.has(&package.id, package.hash)) {
+            return Ok(0);
         }
-        self.check_quota(owner, disk_bytes(&package.root) + pending_bytes)
+        library.share_files(&package.id, &package.root);
+        self.check_quota(owner, [package], pending_bytes)
     }
 
-    /// Checks that a tenant has room for `needed` more bytes. Blocks.
-    pub(super) fn check_quota(&self, owner: &str, needed: u64) -> Result<(), Refusal> {
+    /// Checks that a tenant has room for new versions and for `pending_bytes`. Returns the bytes
+    /// that the versions add. Blocks.
+    pub(super) fn check_quota<'a>(
+        &self,
+        owner: &str,
+        new: impl IntoIterator<Item = &'a ProblemPackage>,
+        pending_bytes: u64,
+    ) -> Result<u64, Refusal> {
         let (used, quota) = (self.used_bytes(owner), self.problems.problem_quota);
+        let tenant = self.problems.uploading.of(owner);
+        let (sizes, none) = (tenant.sizes.lock(), Footprint::default());
+        let growth = |it: &ProblemPackage| sizes.get(&it.id).unwrap_or(&none).growth(&it.root);
+        let added: u64 = new.into_iter().map(growth).sum();
+        let needed = added + pending_bytes;
         if used + needed > quota {
             return Err(ProblemError::OverQuota {
                 needed,
@@ -119,31 +130,34 @@ impl Service {
             }
             .into());
         }
-        Ok(())
+        Ok(added)
     }
 
     /// Returns the disk space of a tenant's versions. Blocks.
     pub(super) fn used_bytes(&self, owner: &str) -> u64 {
         let (library, tenant) = (&self.problems.library, self.problems.uploading.of(owner));
-        let versions = library.marks(|all| {
+        let mut sizes = tenant.sizes.lock();
+        let problems: HashMap<_, _> = library.marks(|all| {
             let own = all
                 .problems()
                 .filter(|id| id.split().is_some_and(|(of, _)| of == owner));
-            Vec::from_iter(
-                own.flat_map(|id| all.versions(id).into_iter().map(move |it| (id.clone(), it))),
-            )
+            own.map(|id| (id.clone(), all.versions(id))).collect()
         });
-        let known = std::mem::take(&mut *tenant.sizes.lock());
-        let mut sizes = HashMap::new();
-        for key in versions {
-            let recorded = || library.summary(&key.0, key.1)?.bytes;
-            let measured = || Some(disk_bytes(&library.version_dir(&key.0, key.1)?));
-            let bytes = known.get(&key).copied().or_else(recorded).or_else(measured);
-            // Files that have not arrived are measured next time.
-            sizes.extend(bytes.filter(|it| *it > 0).map(|it| (key, it)));
+        sizes.retain(|id, _| problems.contains_key(id));
+        let mut used = 0;
+        for (id, versions) in problems {
+            // Versions that have not arrived probably share most of their files with each other.
+            let (mut dirs, mut largest_absent) = (Vec::new(), None);
+            for hash in versions {
+                if let Some(dir) = library.version_dir(&id, hash).filter(|it| it.exists()) {
+                    dirs.push(dir);
+                } else {
+                    let recorded = library.summary(&id, hash).and_then(|it| it.bytes);
+                    largest_absent = recorded.max(largest_absent);
+                }
+            }
+            used += sizes.entry(id).or_default().measure(dirs) + largest_absent.unwrap_or(0);
         }
-        let used = sizes.values().sum();
-        *tenant.sizes.lock() = sizes;
         used
     }
 
@@ -186,16 +200,7 @@ impl Service {
     }
 }
 
-/// Returns the disk space of a directory tree, in whole blocks. A file that versions share counts
-/// for each of them, so that the sum is the same at every gateway.
+/// Returns the disk space that a copy of a directory tree would take, in whole blocks.
 pub(super) fn disk_bytes(path: &Path) -> u64 {
-    const BLOCK: u64 = 4096;
-    match path.symlink_metadata() {
-        Ok(found) if found.is_dir() => {
-            let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
-            BLOCK + entries.map(|entry| disk_bytes(&entry.path())).sum::<u64>()
-        }
-        Ok(found) => found.len().max(1).next_multiple_of(BLOCK),
-        Err(_) => 0,
-    }
+    cost(path, |_| true)
 }
