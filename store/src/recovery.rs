@@ -100,6 +100,24 @@ impl StoppedStore {
         self.examine(&database, &mut |_, _| Ok(()), progress)
     }
 
+    /// Returns the readable values of the records of a kind. That of a deleted one is empty.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the database cannot be read.
+    pub fn record_values(
+        &self,
+        kind: &str,
+        progress: &dyn Progress,
+    ) -> Result<Vec<String>, StoreError> {
+        let (dir, mut values) = (self.data.join("store"), Vec::new());
+        let database = OfflineDatabase::read(&dir, progress)?;
+        for record in audit::readable_records(&database) {
+            let record = record?;
+            values.extend((record.kind == kind).then_some(record.value));
+        }
+        Ok(values)
+    }
+
     /// Passes every row and every file that a row refers to to `sink`.
     ///
     /// # Errors

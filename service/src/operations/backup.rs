@@ -14,9 +14,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use actors::checksummed;
-use actors::problems::{ProblemLibrary, StoredPackages};
+use actors::problems::{Entry, ProblemLibrary, StoredPackages, VersionState};
 use gavel_config::model::Paths;
 use judging::ids::ContentHash;
+use judging::records::PACKAGE;
 use store::{
     Compacted, ExportSink, Losses, ObjectTier, Progress, Report, StoppedStore, Store, StoreError,
 };
@@ -113,6 +114,11 @@ impl Source {
             }
         }
         checked.other_damage = other_files(&self.paths.data, progress)?.damage;
+        if checked.damage.is_empty() {
+            checked
+                .other_damage
+                .extend(self.missing_versions(progress)?);
+        }
         Ok(checked)
     }
 
@@ -122,6 +128,35 @@ impl Source {
             SourceStore::Running(store, _) => Ok(store.compact(progress)?),
             SourceStore::Stopped(_) => Err(StoreError::NotOpen.into()),
         }
+    }
+
+    /// Returns a sentence for each version that has a record and no files.
+    fn missing_versions(&self, progress: &dyn Progress) -> Result<Vec<String>, StoreError> {
+        let entries: Vec<Entry> = match &self.store {
+            SourceStore::Running(_, library) => library.marks(|it| it.entries().collect()),
+            SourceStore::Stopped(store) => {
+                let values = store.record_values(PACKAGE, progress)?;
+                values
+                    .iter()
+                    .filter_map(|it| serde_json::from_str(it).ok())
+                    .collect()
+            }
+        };
+        let (root, mut missing) = (self.paths.data.join(PACKAGES), Vec::new());
+        for Entry {
+            problem,
+            hash,
+            mark,
+        } in entries
+        {
+            let dir = root.join(format!("{problem}/{hash}"));
+            if mark.fate == VersionState::Uploaded && !dir.exists() {
+                missing.push(format!(
+                    "version {hash} of problem {problem} is missing: upload it again or delete it"
+                ));
+            }
+        }
+        Ok(missing)
     }
 
     fn keep_packages(&self) -> Option<Arc<()>> {

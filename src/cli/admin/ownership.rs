@@ -1,8 +1,9 @@
 //! Gives files that root has written into a data directory to the user of the server.
 
+use std::collections::HashMap;
 use std::fs;
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -17,15 +18,25 @@ pub(super) fn give_to_owner(data: &Path) -> io::Result<()> {
         return Ok(());
     }
     give(
-        dir.as_fd(),
+        &dir,
         Uid::from_raw(owner.uid()),
         Gid::from_raw(owner.gid()),
+        &mut HashMap::new(),
     )
 }
 
 /// The user can change the directory meanwhile. Each file is therefore opened relative to its
-/// directory without following links, and files with a second name are left alone.
-fn give(dir: BorrowedFd, user: Uid, group: Gid) -> io::Result<()> {
+/// directory without following links. A file with several names is given away only if all of them
+/// are found in directories that the user cannot write to. `names` counts them.
+fn give(
+    dir: &fs::File,
+    user: Uid,
+    group: Gid,
+    names: &mut HashMap<(u64, u64), u64>,
+) -> io::Result<()> {
+    let own = dir.metadata()?;
+    let other_writers = if own.gid() == 0 { 0o002 } else { 0o022 };
+    let is_protected = own.uid() == 0 && own.mode() & other_writers == 0;
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     for entry in fs::read_dir(format!("/proc/self/fd/{}", dir.as_raw_fd()))? {
         let file = match openat(dir, entry?.file_name(), flags, Mode::empty()) {
@@ -38,11 +49,15 @@ fn give(dir: BorrowedFd, user: Uid, group: Gid) -> io::Result<()> {
             continue;
         }
         if metadata.is_dir() {
-            give(file.as_fd(), user, group)?;
+            give(&file, user, group, names)?;
+        } else if metadata.nlink() != 1 {
+            let found = names.entry((metadata.dev(), metadata.ino())).or_default();
+            *found += u64::from(is_protected);
+            if !is_protected || *found != metadata.nlink() {
+                continue;
+            }
         }
-        if metadata.is_dir() || metadata.nlink() == 1 {
-            fchown(&file, Some(user), Some(group))?;
-        }
+        fchown(&file, Some(user), Some(group))?;
     }
     Ok(())
 }

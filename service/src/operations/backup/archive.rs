@@ -19,6 +19,7 @@ pub(super) const FORMAT: u32 = 1;
 pub(super) const MANIFEST: &str = "gavel-backup.json";
 pub(super) const ROWS: &str = "rows";
 pub(super) const CHECKSUM: &str = "checksum";
+pub(super) const NO_STORE: &str = "it has no store in a known format";
 pub(super) const BUFFER_BYTES: usize = 1 << 20;
 /// The header and the content of the last entry, and the two empty blocks that end a tar archive.
 const TRAILER_BYTES: u64 = 4 * 512;
@@ -36,6 +37,9 @@ pub struct Manifest {
     pub problems: Vec<PathBuf>,
     /// The configured directories that it has as `contests/0`, `contests/1` and so on.
     pub contests: Vec<PathBuf>,
+    /// Whether shared files are hard links. Before 0.3.0, each version had its own copies.
+    #[serde(default)]
+    pub hard_links: bool,
 }
 
 /// Writes an archive.
@@ -153,11 +157,14 @@ impl Archive {
             let version = &manifest.version;
             return Err(refused(path, &format!("it needs Gavel {version} or newer")));
         }
+        if manifest.format == 0 || !has_store(&start) {
+            return Err(refused(path, NO_STORE));
+        }
         Ok(manifest)
     }
 }
 
-fn refused(path: &Path, reason: &str) -> BackupError {
+pub(super) fn refused(path: &Path, reason: &str) -> BackupError {
     BackupError::Archive {
         path: path.to_owned(),
         reason: reason.to_owned(),
@@ -175,6 +182,14 @@ fn read_manifest(start: &[u8]) -> Option<Manifest> {
     let entry = archive.entries().ok()?.next()?.ok()?;
     let is_manifest = entry.path().ok()? == Path::new(MANIFEST);
     serde_json::from_reader(io::BufReader::new(is_manifest.then_some(entry)?)).ok()
+}
+
+/// Whether a part of the store follows the manifest.
+fn has_store(start: &[u8]) -> bool {
+    let mut archive = tar::Archive::new(start);
+    let second = archive.entries().ok().and_then(|mut all| all.nth(1)?.ok());
+    let name = second.and_then(|it| Some(it.path().ok()?.into_owned()));
+    name.is_some_and(|it| it.starts_with(ROWS) || it.starts_with("artifacts"))
 }
 
 fn matches_checksum(file: &mut impl Content, progress: &dyn Progress) -> io::Result<bool> {
@@ -201,19 +216,24 @@ mod tests {
     use super::*;
 
     fn archive(format: u32) -> Vec<u8> {
+        archive_with(format, "rows/1")
+    }
+
+    fn archive_with(format: u32, entry: &str) -> Vec<u8> {
         let manifest = Manifest {
             format,
             version: "9.0.0".to_owned(),
             created_at: String::new(),
             problems: Vec::new(),
             contests: Vec::new(),
+            hard_links: true,
         };
         let mut bytes = Vec::new();
         let mut writer = Writer::new(&mut bytes, &(), 1);
         writer
             .add(MANIFEST, &serde_json::to_vec(&manifest).unwrap())
             .unwrap();
-        writer.add("rows/1", b"rows").unwrap();
+        writer.add(entry, b"rows").unwrap();
         let size = writer.finish().unwrap();
         assert_eq!(size, bytes.len() as u64);
         bytes
@@ -237,6 +257,23 @@ mod tests {
             assert!(refusal(&changed).is_some(), "changed at {at}");
         }
         assert!(refusal(&[&intact[..], &[0; 512]].concat()).is_some());
+    }
+
+    #[test]
+    fn an_empty_or_unknown_archive_is_never_restored() {
+        let dir = tempfile::tempdir().unwrap();
+        for (bytes, reason) in [
+            (Vec::new(), "not a backup"),
+            (vec![0; 10240], "not a backup"),
+            (archive(0), NO_STORE),
+            (archive_with(FORMAT, "notes.txt"), NO_STORE),
+            (archive_with(FORMAT, "artifacts/1"), NO_STORE),
+        ] {
+            let archive = Archive::new("backup.tar".into(), io::Cursor::new(bytes));
+            let error = super::super::restore(archive, dir.path(), &(), || Ok(())).unwrap_err();
+            assert!(error.to_string().contains(reason), "{error}");
+            assert_eq!(dir.path().read_dir().unwrap().count(), 0);
+        }
     }
 
     #[test]

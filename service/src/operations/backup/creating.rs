@@ -59,6 +59,7 @@ impl Source {
             created_at: times::iso(now),
             problems: configured(&self.paths.problems),
             contests: configured(&self.paths.contests),
+            hard_links: true,
         };
         let mut writer = Writer::new(out, progress, u64::try_from(now.0 / 1000).unwrap_or(0));
         serde_json::to_vec_pretty(&manifest)
@@ -67,7 +68,8 @@ impl Source {
             .map_err(BackupError::Write)?;
         self.add_store(&mut writer, progress)?;
 
-        let others = other_files(data, progress)?;
+        let mut others = other_files(data, progress)?;
+        others.damage.extend(self.missing_versions(progress)?);
         let mut walker = Walker::new(&mut writer, data, &self.paths.linked);
         let small = CHECKSUMMED
             .iter()

@@ -7,13 +7,16 @@
 use std::fs::{self, DirBuilder};
 use std::io::{self, BufReader, Read};
 use std::os::unix::fs::DirBuilderExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use actors::problems::SharedFiles;
 use judging::ids::ContentHash;
 use store::{Loader, Progress, Restoring, artifact_path};
 
-use super::BackupError;
-use super::archive::{Archive, BUFFER_BYTES, CHECKSUM, MANIFEST, Manifest, ROWS, size_and_rewind};
+use super::archive::{
+    Archive, BUFFER_BYTES, CHECKSUM, MANIFEST, Manifest, NO_STORE, ROWS, refused, size_and_rewind,
+};
+use super::{BackupError, PACKAGES};
 
 /// Far above the size of the entries with rows that a backup writes.
 const MAX_ROWS_BYTES: u64 = 64 << 20;
@@ -32,7 +35,7 @@ pub fn restore(
     let created = DirBuilder::new().recursive(true).mode(0o700).create(data);
     created.map_err(&failed)?;
     let restoring = Restoring::begin(data)?;
-    let restored = unpack(archive, data, progress).and_then(|()| {
+    let restored = unpack(archive, &manifest, data, progress).and_then(|()| {
         finish()
             .and_then(|()| restoring.complete())
             .map_err(&failed)
@@ -51,12 +54,18 @@ fn unpacking(data: &Path) -> impl Fn(io::Error) -> BackupError + '_ {
     }
 }
 
-fn unpack(archive: Archive, data: &Path, progress: &dyn Progress) -> Result<(), BackupError> {
+fn unpack(
+    archive: Archive,
+    manifest: &Manifest,
+    data: &Path,
+    progress: &dyn Progress,
+) -> Result<(), BackupError> {
     let (path, mut file) = (archive.path.as_path(), archive.content);
     let unreadable = BackupError::reading(path);
     let total = size_and_rewind(&mut file).map_err(&unreadable)?;
     let mut loader = Loader::create(&data.join("store"))?;
     let mut archive = tar::Archive::new(BufReader::with_capacity(BUFFER_BYTES, file));
+    let (mut has_rows, mut copies) = (false, Copies::default());
     for entry in archive.entries().map_err(&unreadable)? {
         let mut entry = entry.map_err(&unreadable)?;
         progress.report("Restoring", entry.raw_file_position(), Some(total));
@@ -66,6 +75,7 @@ fn unpack(archive: Archive, data: &Path, progress: &dyn Progress) -> Result<(), 
             let read = entry.by_ref().take(MAX_ROWS_BYTES).read_to_end(&mut rows);
             read.map_err(&unreadable)?;
             loader.add_exported(&rows)?;
+            has_rows = true;
             entry.size() <= MAX_ROWS_BYTES
         } else if name == Path::new(MANIFEST) || name == Path::new(CHECKSUM) {
             true
@@ -82,9 +92,38 @@ fn unpack(archive: Archive, data: &Path, progress: &dyn Progress) -> Result<(), 
         if let Some(hash) = artifact_of(&name) {
             move_to_shard(data, &name, &hash).map_err(unpacking(data))?;
         }
+        if !manifest.hard_links && name.starts_with(PACKAGES) {
+            copies.merge(data, &name).map_err(unpacking(data))?;
+        }
+    }
+    if !has_rows {
+        return Err(refused(path, NO_STORE));
     }
     progress.report("Opening the restored store", 0, None);
     Ok(loader.finish()?)
+}
+
+/// The restored files of one problem, from an archive that has a copy for each version.
+#[derive(Default)]
+struct Copies {
+    problem: PathBuf,
+    files: SharedFiles,
+}
+
+impl Copies {
+    /// Makes a restored entry a link to an equal one of the same problem.
+    fn merge(&mut self, data: &Path, entry: &Path) -> io::Result<()> {
+        let problem: PathBuf = entry.components().take(2).collect();
+        if problem != self.problem {
+            (self.problem, self.files) = (problem, SharedFiles::default());
+        }
+        let path = data.join(entry);
+        let file = path.symlink_metadata()?;
+        if !self.files.share(&path, &file, data) {
+            self.files.offer(&path, &file);
+        }
+        Ok(())
+    }
 }
 
 fn artifact_of(entry: &Path) -> Option<ContentHash> {

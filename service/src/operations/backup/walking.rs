@@ -3,18 +3,27 @@
 //! A symbolic link is stored as a link, except where the server would follow it out of a
 //! configured directory: directly in that directory, and into `paths.linked`. There the archive
 //! gets the link's target, so that the restored packages are complete.
+//!
+//! A file with several names is stored once. Its other names become hard links.
 
+use std::collections::HashMap;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use tar::Header;
+use tar::{EntryType, Header};
 
 use super::BackupError;
 use super::archive::Writer;
 
 /// Directories nested deeper than this are refused. It also ends cycles of links.
 const MAX_DEPTH: usize = 64;
+/// A file is stored again after this many links, because file systems limit their number.
+const MAX_LINKS: u32 = 30_000;
+
+/// The device, the inode and the modification time, because the number of an inode can be reused.
+type FileId = (u64, u64, i64, i64);
 
 /// Adds trees to an archive.
 pub(super) struct Walker<'a, 'b> {
@@ -22,6 +31,8 @@ pub(super) struct Walker<'a, 'b> {
     /// The data directory, which is left out where a configured directory contains it.
     data: Option<PathBuf>,
     linked: Vec<PathBuf>,
+    /// The name of each stored file that has others, and the number of links to it.
+    stored: HashMap<FileId, (PathBuf, u32)>,
 }
 
 /// Which links are followed below a path.
@@ -41,6 +52,7 @@ impl<'a, 'b> Walker<'a, 'b> {
             writer,
             data: data.canonicalize().ok(),
             linked: linked.collect(),
+            stored: HashMap::new(),
         }
     }
 
@@ -119,6 +131,22 @@ impl<'a, 'b> Walker<'a, 'b> {
         let metadata = file.metadata().map_err(&failed)?;
         let mut header = Header::new_gnu();
         header.set_metadata(&metadata);
+        let id = (
+            metadata.dev(),
+            metadata.ino(),
+            metadata.mtime(),
+            metadata.mtime_nsec(),
+        );
+        if let Some((first, links)) = self.stored.get_mut(&id).filter(|it| it.1 < MAX_LINKS) {
+            *links += 1;
+            header.set_entry_type(EntryType::Link);
+            header.set_size(0);
+            let appended = self.writer.tar.append_link(&mut header, name, first);
+            return appended.map_err(BackupError::Write);
+        }
+        if metadata.nlink() > 1 {
+            self.stored.insert(id, (name.to_owned(), 0));
+        }
         let mut content = file.take(metadata.len());
         let appended = self.writer.tar.append_data(&mut header, name, &mut content);
         appended.map_err(BackupError::Write)?;

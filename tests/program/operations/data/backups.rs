@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{Site, files, says};
 use crate::common::disk::Disk;
-use crate::common::people::{gavel, try_admin};
+use crate::common::people::{Caller, admin, gavel, try_admin};
 use crate::common::server::Server;
 
 fn backup(data: &Path, file: &Path) -> Output {
@@ -154,6 +154,41 @@ fn a_backup_never_passes_over_damage() {
     says(&backup(&data, &file), 2, "gavel admin recover");
     assert!(fs::read(&file).unwrap() == earlier);
     says(&try_admin(&data, "check"), 1, "is missing or was changed");
+}
+
+#[test]
+fn shared_test_data_counts_once_and_a_missing_version_is_reported() {
+    let site = Site::new();
+    let [data, restored, file] = ["data", "new", "backup.tar"].map(|it| site.dir.path().join(it));
+    let start =
+        |data: &Path| Server::start(site.options_for(data).with("access.problem_quota=2MiB"));
+    let mut server = start(&data);
+    admin(&data, "init");
+    admin(&data, "tenant add a");
+    let key = Caller::of(&admin(&data, "key add --tenant a --role admin"));
+    let upload = |server: &Server, digit: &str, output: &str| {
+        let testcase = json!({"input": digit.repeat(1 << 20), "output": output});
+        let body = json!({"id": "large", "timeLimitMs": 1000, "testcases": [testcase]});
+        key.send(server.url(), "POST /api/v1/problems", &body)
+    };
+    for output in ["1", "2"] {
+        assert_eq!(upload(&server, "7", output).status, 201);
+        let line = "PATCH /api/v1/problems/large/testcases/1";
+        let edited = key.send(server.url(), line, &json!({"output": output.repeat(2)}));
+        assert_eq!(edited.status, 200, "{edited:?}");
+    }
+    says(&backup(&data, &file), 0, "Wrote");
+    assert!(file.metadata().unwrap().len() < 2 << 20);
+    says(&restore(&file, &restored), 0, "Restored the backup");
+    let copy = start(&restored);
+    assert_eq!(upload(&copy, "7", "3").status, 201);
+    upload(&copy, "8", "3").refused(413, "quota_disk");
+
+    fs::remove_dir_all(data.join("packages/a~large")).unwrap();
+    says(&backup(&data, &file), 1, "a~large is missing");
+    server.kill();
+    says(&backup(&data, &file), 1, "a~large is missing");
+    says(&try_admin(&data, "check"), 1, "a~large is missing");
 }
 
 #[test]
