@@ -29,6 +29,7 @@ pub mod networks;
 pub mod outputs;
 pub mod packages;
 pub mod records;
+pub mod reserve;
 pub mod rules;
 pub mod snippets;
 pub mod sorting;

@@ -60,6 +60,8 @@ pub enum Refusal {
     Behind,
     #[error("the store is restarting")]
     StoreAway,
+    #[error("the server's disk is too full for this request; delete data or add space, and retry")]
+    DiskFull,
     #[error("the sources or outputs are in an object store that is unavailable; retry later")]
     ObjectStoreUnavailable,
     #[error("the change was not confirmed but may have been applied; retry the request")]
@@ -102,6 +104,7 @@ impl Refusal {
             Self::AlreadyJudged => Code::AlreadyJudged,
             Self::TooManyTopics => Code::TooManyTopics,
             Self::Behind => Code::ReplicaBehind,
+            Self::DiskFull => Code::StoreFull,
             Self::StoreAway => Code::StoreUnavailable,
             Self::ObjectStoreUnavailable => Code::ObjectStoreUnavailable,
             Self::Unconfirmed => Code::StoreFailed,
@@ -120,6 +123,7 @@ impl Refusal {
             Self::Contended | Self::Behind | Self::StoreAway | Self::Unconfirmed => {
                 Some(Duration::from_secs(1))
             }
+            Self::DiskFull => Some(Duration::from_secs(30)),
             Self::ObjectStoreUnavailable => Some(Duration::from_secs(5)),
             // This is how long a stopped cluster member is remembered.
             Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),
@@ -136,7 +140,12 @@ impl Refusal {
         drafts::DraftError::new(Code::InvalidRequest, sentence).into()
     }
 
-    pub(super) fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
+    /// Logs a failure of ours. The client learns the cause only if it is a full disk.
+    pub fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
+        if store::room::is_cause_of(cause) {
+            tracing::warn!(step, cause = in_full(cause), "the disk is full");
+            return Self::DiskFull;
+        }
         tracing::error!(step, cause = in_full(cause), "request failed");
         Self::Failed
     }
@@ -176,6 +185,7 @@ impl From<RecordError> for Refusal {
         match error {
             RecordError::UpgradeUnfinished { .. } => Self::UpgradeUnfinished(error.to_string()),
             RecordError::Conflict => Self::Contended,
+            RecordError::DiskFull => Self::DiskFull,
             RecordError::Behind => Self::Behind,
             RecordError::CutOff => {
                 admission::AdmissionError::without_broker(&error.to_string()).into()

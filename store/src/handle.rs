@@ -118,6 +118,12 @@ impl Store {
         self.shared.has_room.load(Ordering::Relaxed)
     }
 
+    /// Whether the store has failed on a full disk, and waits for room.
+    #[must_use]
+    pub fn is_out_of_space(&self) -> bool {
+        self.shared.ran_full.load(Ordering::Relaxed)
+    }
+
     /// Groups the appends that the closure makes into as few commits as the size limits allow. The
     /// closure must not wait for any of them.
     pub fn together<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {

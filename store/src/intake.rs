@@ -119,6 +119,13 @@ impl Intake {
         ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
+    /// Fails the queued requests for which `stays` is false.
+    pub(crate) fn retain(&self, stays: impl Fn(&Request) -> bool) {
+        let mut waiting = self.waiting.lock();
+        waiting.requests.retain(|it| stays(&it.0));
+        waiting.bytes = waiting.requests.iter().map(|it| it.1).sum();
+    }
+
     /// Rejects new requests. Queued ones can still be taken.
     pub(crate) fn close(&self) {
         self.waiting.lock().closed = true;

@@ -12,6 +12,7 @@ mod amendments;
 mod arrivals;
 mod artifacts;
 mod audit;
+mod ballast;
 mod blobs;
 mod bodies;
 pub mod bucket;

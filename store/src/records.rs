@@ -5,6 +5,7 @@
 //! **Invariant**: when a write returns successfully, it is durable on this server and has taken
 //! effect.
 
+mod growth;
 mod legacy;
 #[cfg(test)]
 mod tests;
@@ -80,6 +81,9 @@ pub enum RecordError {
     /// A commit has more than [`MAX_COMMIT_BYTES`].
     #[error("the change is too large: it may write at most {MAX_COMMIT_BYTES} bytes")]
     CommitTooLarge,
+    /// The disk has no room for the change, and nothing was written.
+    #[error("the disk is full")]
+    DiskFull,
     /// Another commit came first, and nothing was written.
     #[error("another change came first")]
     Conflict,
@@ -239,6 +243,7 @@ impl Records {
     pub async fn write_all(&self, writes: Vec<Write>) -> Result<(), RecordError> {
         let sets = writes.into_iter().map(|write| self.stamp(write));
         let sets = sets.collect::<Result<Vec<_>, _>>()?;
+        self.check_room(&sets)?;
         for batch in sets.chunks(BATCH) {
             self.log.append_all(batch.to_vec()).await?;
         }

@@ -46,6 +46,19 @@ pub(crate) enum Request {
 }
 
 impl Request {
+    /// Whether it stays queued while a full disk keeps the store closed. Verdicts and the entries
+    /// of a stream do. Commands fail, because their clients are waiting.
+    pub(crate) fn waits_for_room(&self) -> bool {
+        match self {
+            Self::Append { .. } | Self::Snapshot { .. } => true,
+            Self::Replicate { replication, .. } => !matches!(
+                replication,
+                Replication::Records(_) | Replication::Commit(_) | Replication::Purge(_)
+            ),
+            Self::Clean { .. } | Self::Sweep { .. } => false,
+        }
+    }
+
     /// The approximate number of records that this request writes.
     pub(crate) fn records(&self) -> usize {
         match self {

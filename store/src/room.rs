@@ -1,6 +1,7 @@
 //! Checks free disk space. Judging an accepted submission needs more writes, so new submissions are
 //! refused before the disk is full.
 
+use std::error::Error;
 use std::io;
 use std::path::Path;
 
@@ -30,7 +31,7 @@ pub fn remains_after(dir: &Path, bytes: u64) -> bool {
     free_and_reserved(dir, RESERVE).is_none_or(|(free, reserved)| free >= bytes + 2 * reserved)
 }
 
-fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
+pub(crate) fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
     let disk = rustix::fs::statvfs(dir).ok()?;
     let (free, whole) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
     Some((free, reserve.min(whole / 20)))
@@ -50,6 +51,14 @@ fn of(free: u64, reserve: u64) -> Room {
 pub fn is_lacking(error: &io::Error) -> bool {
     use io::ErrorKind::{QuotaExceeded, StorageFull};
     matches!(error.kind(), StorageFull | QuotaExceeded)
+}
+
+/// Whether a full disk is among the causes of an error.
+#[must_use]
+pub fn is_cause_of(error: &(dyn Error + 'static)) -> bool {
+    error.downcast_ref().is_some_and(is_lacking)
+        || matches!(error.downcast_ref(), Some(sled::Error::Io(cause)) if is_lacking(cause))
+        || error.source().is_some_and(is_cause_of)
 }
 
 #[cfg(test)]

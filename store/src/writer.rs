@@ -17,6 +17,7 @@ use judging::records::{DECISION, WORKSPACE};
 use supervision::Heartbeat;
 use tokio::sync::oneshot;
 
+use crate::ballast::Ballast;
 use crate::database::{Database, applied};
 use crate::error::in_full;
 use crate::event_log::LogError;
@@ -55,13 +56,13 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
         tracing::debug!(%error, "failed to raise the store thread's scheduling priority");
     }
     let (mut news, mut rush) = (WakeSchedule::default(), LoadEstimate::default());
-    let mut is_idle = false;
+    let (mut is_idle, mut is_unsettled) = (false, false);
+    let mut ballast = Ballast::new(&shared.config);
+    check_disk(shared, &mut ballast, false);
     let mut pause: Option<Arc<Instant>> = None;
     loop {
         beat.tick();
         pause.take_if(|began| began.elapsed() > LARGE_REQUEST_PAUSE);
-        let has_room = room(shared) == Room::Plenty;
-        shared.has_room.store(has_room, Ordering::Relaxed);
         if let Some(wanted) = rush.wanted() {
             rush.got(shared.intake.await_many(wanted, LINGER));
         }
@@ -71,7 +72,10 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
             IDLE_TIMEOUT
         };
         let max_wait = news.max_wait().unwrap_or(usual);
-        match shared.intake.take(MAX_RECORDS, MAX_BYTES, max_wait) {
+        let taken = shared.intake.take(MAX_RECORDS, MAX_BYTES, max_wait);
+        is_unsettled |= !matches!(taken, Taken::Nothing);
+        let has_room = check_disk(shared, &mut ballast, is_unsettled);
+        match taken {
             Taken::Requests(mut requests) => {
                 if let Some(Request::Snapshot { snapshot, reply }) =
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
@@ -93,6 +97,7 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
             // Settling when idle frees memory and makes the next start fast.
             Taken::Nothing => {
                 or_fail(shared, "settling", settle(shared, true));
+                is_unsettled = false;
                 // Check a full disk more often.
                 is_idle = has_room;
             }
@@ -128,6 +133,16 @@ fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
             database.settle_when_due(shared.config.redo_bytes)
         }
     })
+}
+
+/// Notes and returns whether the disk has room for more submissions.
+fn check_disk(shared: &Shared, ballast: &mut Ballast<'_>, will_write: bool) -> bool {
+    let room = room(shared);
+    shared
+        .has_room
+        .store(room == Room::Plenty, Ordering::Relaxed);
+    ballast.adjust(room, will_write);
+    room == Room::Plenty
 }
 
 fn room(shared: &Shared) -> Room {
@@ -278,7 +293,10 @@ fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
         }
         if !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None {
             match reopen(shared).map_err(|error| shared.stop_if_damaged(error)) {
-                Ok(()) => return true,
+                Ok(()) => {
+                    shared.ran_full.store(false, Ordering::Relaxed);
+                    return true;
+                }
                 Err(StoreError::Damaged { .. }) => continue,
                 Err(error) if error.is_disk_full() => {
                     shared.ran_full.store(true, Ordering::Relaxed)
@@ -287,6 +305,7 @@ fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
             }
         }
         shared.has_room.store(false, Ordering::Relaxed);
+        shared.intake.retain(Request::waits_for_room);
         if !std::mem::replace(&mut is_logged, true) {
             tracing::error!("the disk is full: the store is closed until there is room");
         }

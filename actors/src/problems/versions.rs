@@ -119,6 +119,7 @@ impl Versions {
 
     /// An empty directory on the same file system.
     pub(super) fn incoming(&self) -> io::Result<Incoming> {
+        judging::reserve::check(&self.root, 0)?;
         let dir = self.root.join(INCOMING).join(Uuid::now_v7().to_string());
         fs::create_dir_all(&dir)?;
         Ok(Incoming { dir })

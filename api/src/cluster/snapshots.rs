@@ -14,6 +14,7 @@ use cluster::stream_log::StreamLog;
 use cluster::transfer::wire;
 use futures_util::stream::poll_fn;
 use judging::ids::ContentHash;
+use judging::reserve::CheckedFile;
 use store::Store;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
@@ -109,7 +110,7 @@ async fn version_1(store: Store, permit: OwnedSemaphorePermit) -> io::Result<Htt
 /// The file is unlinked, so its space is freed when the transfer or the process ends.
 fn write_file(store: &Store) -> io::Result<(File, ContentHash)> {
     let path = store.directory().join("snapshot.made");
-    let mut out = BufWriter::new(File::create(&path)?);
+    let mut out = BufWriter::new(CheckedFile::new(File::create(&path)?, store.directory()));
     let mut file = File::open(&path)?;
     std::fs::remove_file(&path)?;
     let written = store.write_snapshot_version_1(&mut out);

@@ -7,13 +7,14 @@ use std::sync::{LazyLock, OnceLock};
 use std::task::Poll;
 use std::time::Instant;
 
-use actix_web::Error;
 use actix_web::body::{BoxBody, EitherBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
 use actix_web::http::{StatusCode, header};
 use actix_web::middleware::Next;
+use actix_web::{Error, HttpRequest, web};
 use futures_util::FutureExt;
+use gavel_service::{Refusal, Service};
 
 use super::connections::{InFlight, ResponseBody};
 use crate::error::{ApiError, Code, code_of_status};
@@ -156,6 +157,7 @@ fn normalise_error<B: MessageBody + 'static>(
                 .to_lowercase(),
         ),
     };
+    let error = name_full_disk(error, response.request());
     if status.is_server_error() {
         let (code, path) = (error.code(), response.request().path());
         tracing::warn!(request_id = id.as_str(), code, path, "request failed");
@@ -173,6 +175,21 @@ fn normalise_error<B: MessageBody + 'static>(
         }
     }
     ServiceResponse::new(request, answer).map_into_right_body()
+}
+
+/// A store that waits for disk space makes requests fail in several ways. This names the cause.
+fn name_full_disk(error: ApiError, request: &HttpRequest) -> ApiError {
+    let symptoms = [
+        Code::Internal,
+        Code::StoreFailed,
+        Code::StoreUnavailable,
+        Code::ReplicaBehind,
+    ];
+    let is_symptom = symptoms.into_iter().any(|it| it.name() == error.code());
+    match request.app_data::<web::Data<Service>>() {
+        Some(service) if is_symptom && service.is_out_of_space() => Refusal::DiskFull.into(),
+        _ => error,
+    }
 }
 
 /// Records the request metrics. Handles are cached, because a lookup by name costs more than the

@@ -158,14 +158,15 @@ pub(super) async fn fetch(
 
 /// Copies a directory from the cache. Uses hard links where the file system allows it, to save disk
 /// space.
-fn link(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir(to)?;
+fn link(from: &Path, dir: &Path) -> io::Result<()> {
+    fs::create_dir(dir)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let to = to.join(entry.file_name());
+        let to = dir.join(entry.file_name());
         if entry.file_type()?.is_dir() {
             link(&entry.path(), &to)?;
         } else if fs::hard_link(entry.path(), &to).is_err() {
+            judging::reserve::check(dir, entry.metadata()?.len())?;
             fs::copy(entry.path(), &to)?;
         }
     }

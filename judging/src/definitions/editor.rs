@@ -1,5 +1,6 @@
 //! Applies a definition or an edit to a package directory.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -8,6 +9,7 @@ use serde_json::{Map, Value, json};
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
 use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage};
+use crate::reserve::{self, CheckedFile};
 use crate::{text, yaml};
 
 pub(super) const METADATA: &str = "problem.yaml";
@@ -116,7 +118,10 @@ impl<'a> Editor<'a> {
             match &member.kind {
                 MemberKind::Directory => fs::create_dir(to)?,
                 MemberKind::File { real, .. } if links && fs::hard_link(real, &to).is_ok() => {}
-                MemberKind::File { real, .. } => drop(fs::copy(real, to)?),
+                MemberKind::File { real, bytes, .. } => {
+                    reserve::check(root, *bytes)?;
+                    fs::copy(real, to)?;
+                }
             }
         }
         Ok(())
@@ -168,7 +173,7 @@ impl<'a> Editor<'a> {
         self.remove(name)?;
         let path = self.path(name);
         fs::create_dir_all(path.parent().unwrap_or(self.root))?;
-        fs::write(path, content)
+        CheckedFile::create(&path)?.write_all(content.as_ref())
     }
 
     pub(super) fn write_yaml(&self, name: &str, content: &Map<String, Value>) -> io::Result<()> {

@@ -22,6 +22,7 @@ use zip::read::{ZipArchive, ZipFile};
 use self::foreign::id_from_name;
 pub use self::layout::Layout;
 use self::layout::{Foreign, inside, place};
+use crate::reserve::{self, CheckedFile};
 use crate::zips::{self, OpenError};
 
 /// Size limits for an archive.
@@ -283,7 +284,9 @@ impl Unpacking<'_> {
     }
 
     fn directory(&self, name: &str) -> Result<(), ArchiveError> {
-        fs::create_dir_all(self.into.join(name)).map_err(|source| self.failed(name, source))
+        reserve::check(self.into, 0)
+            .and_then(|()| fs::create_dir_all(self.into.join(name)))
+            .map_err(|source| self.failed(name, source))
     }
 
     fn file<R: Read>(
@@ -301,7 +304,7 @@ impl Unpacking<'_> {
         } else {
             0o644
         };
-        let mut file = OpenOptions::new()
+        let file = OpenOptions::new()
             .write(true)
             .create_new(true)
             .mode(mode)
@@ -310,6 +313,7 @@ impl Unpacking<'_> {
         // Override the umask, because submissions run as other users and may reopen their input.
         file.set_permissions(Permissions::from_mode(mode))
             .map_err(|source| self.failed(name, source))?;
+        let mut file = CheckedFile::new(file, self.into);
         let mut bounded = (&mut entry).take(self.left.saturating_add(1));
         let bytes =
             io::copy(&mut bounded, &mut file).map_err(|source| self.failed(name, source))?;

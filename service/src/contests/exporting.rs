@@ -1,6 +1,6 @@
 //! Exports the results, the sources and the setup of a contest for its staff.
 //!
-//! **Invariants**: an export is written to a temporary file first, so a failure is an error and
+//! **Invariants**: an export is complete before it is sent, so a failure is an error and
 //! never a short download. It has nothing that the caller cannot get from other routes.
 
 mod archive;
@@ -9,8 +9,7 @@ mod setup;
 mod sources;
 mod tables;
 
-use std::fs::File;
-use std::io::{self, Seek, Write};
+use std::io::{self, Cursor, Read, Seek};
 use std::sync::Arc;
 
 use clap::ValueEnum;
@@ -19,6 +18,7 @@ use contests::contest_api::Version;
 use contests::scoreboards::{Row, Supplement};
 use contests::{Contest, contest_api};
 use judging::ids::{ContestId, Timestamp};
+use judging::reserve::CheckedFile;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
@@ -60,10 +60,12 @@ pub struct ExportQuery {
     frozen: bool,
 }
 
+/// Text in memory, which needs no room on the disk, or an archive in a file without a name.
+type Content = Box<dyn Read + Send>;
+
 /// A finished export. It counts against the tenant's limit until it is dropped.
 pub struct Export {
-    /// An open file without a name.
-    pub content: File,
+    pub content: Content,
     pub bytes: u64,
     pub media_type: &'static str,
     _permit: OwnedSemaphorePermit,
@@ -156,12 +158,9 @@ impl Service {
             caller.clone(),
         );
         let written = supervision::blocking(move || {
-            let dir = self.contests.library.incoming()?;
-            let mut content = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
-            self.write_export(&caller, file, (&results, &feed), &content)?;
-            content.rewind().map_err(write_failed)?;
+            let (content, bytes) = self.write_export(&caller, file, (&results, &feed))?;
             Ok(Export {
-                bytes: content.metadata().map_err(write_failed)?.len(),
+                bytes,
                 media_type: file.media_type(),
                 content,
                 _permit: permit,
@@ -185,35 +184,31 @@ impl Service {
         .await
     }
 
-    /// Blocks.
+    /// Returns an export and its size. Blocks.
     fn write_export(
         &self,
         caller: &Caller,
         file: ExportFile,
         (results, feed): (&Results, &str),
-        mut out: &File,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(Content, u64), Refusal> {
         let contest = &results.contest;
-        let written = match file {
-            ExportFile::Tsv => out.write_all(tables::tsv(results).as_bytes()),
-            ExportFile::Csv => out.write_all(&tables::csv(results)?),
-            ExportFile::Html => out.write_all(html::page(results).as_bytes()),
+        let text = match file {
+            ExportFile::Tsv => tables::tsv(results).into_bytes(),
+            ExportFile::Csv => tables::csv(results)?,
+            ExportFile::Html => html::page(results).into_bytes(),
             ExportFile::Feed => {
                 let first =
                     json!({"type": Supplement::EVENT_TYPE, "id": null, "data": results.supplement});
-                let first = format!("{first}\n");
-                [first.as_str(), feed]
-                    .iter()
-                    .try_for_each(|it| out.write_all(it.as_bytes()))
+                format!("{first}\n{feed}").into_bytes()
             }
             ExportFile::Sources => {
-                return Archive::write(out, |zip| self.add_sources(zip, caller, contest));
+                return self.write_archive(|zip| self.add_sources(zip, caller, contest));
             }
             ExportFile::Setup => {
-                return Archive::write(out, |zip| self.add_setup(zip, caller, contest));
+                return self.write_archive(|zip| self.add_setup(zip, caller, contest));
             }
             ExportFile::Package => {
-                return Archive::write(out, |zip| {
+                return self.write_archive(|zip| {
                     self.add_setup(zip, caller, contest)?;
                     zip.add("event-feed.ndjson", feed.as_bytes())?;
                     add_results(zip, results)?;
@@ -221,11 +216,25 @@ impl Service {
                 });
             }
         };
-        written.map_err(write_failed)
+        let bytes = text.len() as u64;
+        Ok((Box::new(Cursor::new(text)), bytes))
+    }
+
+    fn write_archive(
+        &self,
+        fill: impl FnOnce(&mut Archive<CheckedFile>) -> Result<(), Refusal>,
+    ) -> Result<(Content, u64), Refusal> {
+        let dir = self.contests.library.incoming()?;
+        let mut file = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
+        let out = file.try_clone().map_err(write_failed)?;
+        Archive::write(CheckedFile::new(out, dir.path()), fill)?;
+        file.rewind().map_err(write_failed)?;
+        let bytes = file.metadata().map_err(write_failed)?.len();
+        Ok((Box::new(file), bytes))
     }
 }
 
-fn add_results(zip: &mut Archive<&File>, results: &Results) -> Result<(), Refusal> {
+fn add_results(zip: &mut Archive<CheckedFile>, results: &Results) -> Result<(), Refusal> {
     let (contest, rows) = (&results.contest, ranked(&results.rows));
     let scoreboard = json!({
         "time": times::iso(results.at),

@@ -113,7 +113,8 @@ impl Service {
             let dir = library.incoming()?;
             let pack = || {
                 let mut file = File::create_new(dir.path().join("download.zip"))?;
-                packages::pack(&members, &name, BufWriter::new(&file))?;
+                let out = judging::reserve::CheckedFile::new(file.try_clone()?, dir.path());
+                packages::pack(&members, &name, BufWriter::new(out))?;
                 file.rewind().map(|()| file)
             };
             let file = pack().map_err(|error| Refusal::failed("pack a package", &error))?;

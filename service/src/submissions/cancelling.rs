@@ -53,6 +53,9 @@ impl Service {
     }
 
     async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {
+        if self.is_out_of_space() {
+            return Err(Refusal::DiskFull);
+        }
         let judgement = JudgementId {
             submission,
             generation: 1,

@@ -122,6 +122,11 @@ impl Service {
         gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
     }
 
+    /// Whether the store has failed on a full disk, and waits for room.
+    pub fn is_out_of_space(&self) -> bool {
+        self.submissions.store.is_out_of_space()
+    }
+
     /// Whether the disk has room for more submissions.
     pub fn has_room(&self) -> bool {
         self.submissions.store.has_room()

@@ -109,6 +109,7 @@ impl Transaction {
             return Ok(());
         }
         let (commit, kinds) = self.build()?;
+        self.records.check_room(&commit.writes)?;
         if !self.records.log.takes_commits(kinds).await? {
             return legacy::write(&self.records, self.steps).await;
         }

@@ -1,6 +1,7 @@
 //! A small file system that a test can fill.
 
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -25,17 +26,20 @@ impl Disk {
         self.0.path().join("filler")
     }
 
+    pub(crate) fn free_bytes(&self) -> u64 {
+        let disk = rustix::fs::statvfs(self.0.path()).unwrap();
+        disk.f_bavail * disk.f_frsize
+    }
+
     /// Fills the disk until `left` bytes are free.
     pub(crate) fn fill(&self, left: u64) {
-        let disk = rustix::fs::statvfs(self.0.path()).unwrap();
-        let free = disk.f_bavail * disk.f_frsize;
-        let mut bytes = fs::read(self.filler()).unwrap_or_default();
-        bytes.resize(
-            bytes.len() + usize::try_from(free.saturating_sub(left)).unwrap(),
-            0,
-        );
+        let bytes = vec![0; usize::try_from(self.free_bytes().saturating_sub(left)).unwrap()];
+        let file = fs::File::options()
+            .create(true)
+            .append(true)
+            .open(self.filler());
         // Another process may have taken the last page by now.
-        fs::write(self.filler(), bytes).ok();
+        file.unwrap().write_all(&bytes).ok();
     }
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::common::disk::Disk;
-use crate::common::http::{Response, get, post};
-use crate::common::packages;
+use crate::common::http::{Response, ask, get, post, post_bytes};
+use crate::common::packages::{self, Package};
 use crate::common::server::{Options, Server};
 use crate::common::waiting::{until, within};
 
@@ -82,4 +82,62 @@ fn a_disk_that_fills_up_loses_nothing() {
     room.join().unwrap();
     judged(&server, &late);
     judged(&server, &early);
+}
+
+fn problem(id: &str, testcases: usize, bytes: usize) -> Value {
+    let testcase = json!({"input": "1".repeat(bytes), "output": "1"});
+    json!({"id": id, "timeLimitMs": 1000, "testcases": vec![testcase; testcases]})
+}
+
+fn contest(teams: usize) -> Value {
+    let teams = Vec::from_iter((0..teams).map(|it| json!({"id": format!("t{it}")})));
+    json!({"name": "Round", "startTime": "2026-01-01T00:00:00Z", "duration": "5h",
+        "problems": [{"id": "sum"}], "teams": teams})
+}
+
+#[test]
+fn writers_keep_the_reserve_and_deleting_frees_a_full_disk() {
+    let (disk, dir) = (Disk::new(96), tempfile::tempdir().unwrap());
+    let options = Options {
+        data: Some(disk.path().join("data")),
+        ..Options::default()
+    };
+    let server = Server::start(options);
+    let send =
+        |line: &str, body: &Value| ask(server.url(), &line.replace(' ', " /api/v1/"), &[], body);
+    let succeeds = |line: &str, body: &Value| {
+        let response = send(line, body);
+        assert!(response.status < 300, "{line}: {response:?}");
+        response
+    };
+    let is_refused = |line: &str, body: &Value| {
+        send(line, body).refused(503, "store_full");
+    };
+    succeeds("POST problems", &problem("sum", 1, 1));
+    succeeds("POST problems", &problem("many", 5000, 1));
+    let round = succeeds("POST contests", &contest(2)).json();
+    let round = format!("contests/{}", round["id"].as_str().unwrap());
+
+    // Twice the reserve is 9.6 MiB.
+    disk.fill(10 << 20);
+    is_refused("POST problems", &problem("large", 1, 1 << 20));
+    is_refused("POST problems", &problem("large", 1000, 1));
+    is_refused("POST contests", &contest(3000));
+    Package::new(dir.path(), "large", 64).testcase("secret/1", &"1".repeat(1 << 20), "1");
+    let (path, zip) = (
+        "/api/v1/problems?id=large",
+        packages::zipped(&dir.path().join("large"), ""),
+    );
+    post_bytes(server.url(), path, &zip, "application/zip", &[]).refused(503, "store_full");
+    judged(&server, &submit(&server, "print(1)"));
+
+    disk.fill(0);
+    is_refused("PATCH problems/sum", &json!({"name": "Other"}));
+    is_refused("POST contests", &contest(20));
+    is_refused(&format!("GET {round}/exports/package.zip"), &Value::Null);
+    succeeds(&format!("GET {round}/exports/results.csv"), &Value::Null);
+    succeeds(&format!("DELETE {round}"), &Value::Null);
+    succeeds("DELETE problems/many", &Value::Null);
+    until("its files are gone", || disk.free_bytes() > 30 << 20);
+    succeeds("POST problems", &problem("large", 1, 1 << 20));
 }

@@ -1,10 +1,10 @@
 //! Terminal recordings in the asciicast v3 format.
 
-use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use judging::reserve::CheckedFile;
 use serde_json::json;
 
 const MOST_BYTES: usize = 32 << 20;
@@ -13,7 +13,7 @@ const MOST_KEPT: u64 = 2 << 30;
 
 /// A write error, such as a full disk, stops the recording but not the workspace.
 pub(super) struct Recording {
-    file: Option<BufWriter<File>>,
+    file: Option<BufWriter<CheckedFile>>,
     bytes: usize,
     last: Instant,
 }
@@ -21,7 +21,7 @@ pub(super) struct Recording {
 impl Recording {
     pub(super) fn begin(path: Option<&Path>, (cols, rows): (u16, u16)) -> Self {
         let file = path.and_then(|path| {
-            File::create(path)
+            CheckedFile::create(path)
                 .inspect_err(
                     |error| tracing::warn!(%error, "failed to create a terminal recording"),
                 )
@@ -68,7 +68,7 @@ impl Recording {
         self.with_file(|file| file.write_all((line + "\n").as_bytes()));
     }
 
-    fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) {
+    fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<CheckedFile>) -> io::Result<()>) {
         if let Some(Err(error)) = self.file.as_mut().map(work) {
             tracing::warn!(%error, "failed to write a terminal recording; recording stopped");
             self.file = None;

@@ -6,7 +6,6 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
-use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,6 +21,7 @@ use gavel_service::problems::{
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
+use judging::reserve::CheckedFile;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
@@ -278,7 +278,7 @@ pub(crate) async fn save(
     let (sender, mut pieces) = mpsc::channel::<web::Bytes>(PIECES);
     let path: PathBuf = archive.to_owned();
     let writer = supervision::blocking(move || {
-        let mut file = File::create(path)?;
+        let mut file = CheckedFile::create(&path)?;
         while let Some(piece) = pieces.blocking_recv() {
             file.write_all(&piece)?;
         }
@@ -293,15 +293,15 @@ pub(crate) async fn save(
             let sentence = format!("the archive is larger than {cap} bytes; see http.max_package");
             return Err(ApiError::new(Code::PackageTooLarge, sentence));
         }
-        if sender.send(piece).await.is_err() {
-            break;
-        }
+        // The body is also read after a failed write, because a client that is still sending would
+        // miss the response.
+        let _ = sender.send(piece).await;
     }
     drop(sender);
     let written = writer
         .await
         .map_err(|error| ApiError::internal("write an upload", &error))?;
-    written.map_err(|error| ApiError::internal("write an upload", &error))
+    written.map_err(|error| Refusal::failed("write an upload", &error).into())
 }
 
 fn broken_off(error: &MultipartError) -> ApiError {

@@ -4,7 +4,6 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
-use std::fs::File;
 use std::io::{self, Read};
 
 use actix_web::body::SizedStream;
@@ -128,7 +127,7 @@ fn hash(text: &str) -> Result<ContentHash, Refusal> {
     text.parse().map_err(|_| ProblemError::NoVersion.into())
 }
 
-pub(crate) fn next_piece(file: &mut File) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn next_piece(file: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
     let mut piece = Vec::new();
     let length = file.take(PIECE_BYTES).read_to_end(&mut piece)?;
     Ok((length > 0).then_some(piece))

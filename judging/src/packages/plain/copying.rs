@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use crate::packages::error::PackageError;
 use crate::packages::tree::{File, Tree};
+use crate::reserve::CheckedFile;
 use crate::text;
 
 /// The number of bytes that are read at a time. A NUL among the first ones marks a binary file.
@@ -70,13 +71,13 @@ pub fn create_parent(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a file of a package.
-pub fn create(path: &Path, executable: bool) -> io::Result<fs::File> {
+pub fn create(path: &Path, executable: bool) -> io::Result<CheckedFile> {
     create_parent(path)?;
     let file = fs::File::create_new(path)?;
     // Override the umask, because submissions run as other users and may reopen their input.
     let mode = if executable { 0o755 } else { 0o644 };
     file.set_permissions(Permissions::from_mode(mode))?;
-    Ok(file)
+    Ok(CheckedFile::new(file, path))
 }
 
 fn copy(file: &File, target: &Path, is_data: bool) -> io::Result<()> {

@@ -2,10 +2,10 @@
 //! that [`contests::imports`] reads.
 
 use std::collections::{BTreeSet, HashSet};
-use std::fs::File;
 
 use contests::contest_api::identifier;
 use contests::{Contest, Scoring};
+use judging::reserve::CheckedFile;
 use judging::times::format_reltime;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ impl Service {
     /// Blocks.
     pub(super) fn add_setup(
         &self,
-        zip: &mut Archive<&File>,
+        zip: &mut Archive<CheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -45,7 +45,7 @@ impl Service {
 
     fn add_problems(
         &self,
-        zip: &mut Archive<&File>,
+        zip: &mut Archive<CheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -121,7 +121,7 @@ fn settings(contest: &Contest) -> Value {
     })
 }
 
-fn add_teams(zip: &mut Archive<&File>, contest: &Contest) -> Result<(), Refusal> {
+fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Refusal> {
     let teams = contest.teams.in_order();
     let groups = BTreeSet::from_iter(teams.iter().flat_map(|it| &it.groups));
     let organizations = BTreeSet::from_iter(teams.iter().flat_map(|it| &it.organization));

@@ -1,9 +1,9 @@
 //! Adds the submitted files to an archive, one submission at a time. All functions block.
 
-use std::fs::File;
 use std::io::Cursor;
 
 use contests::Contest;
+use judging::reserve::CheckedFile;
 use judging::submissions::Submission;
 use store::{Filter, State};
 
@@ -31,7 +31,7 @@ impl Service {
     /// Adds `TEAM/LABEL/MINUTE-VERDICT-ID/FILE` and an index.
     pub(super) fn add_sources(
         &self,
-        zip: &mut Archive<&File>,
+        zip: &mut Archive<CheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -73,7 +73,7 @@ impl Service {
     /// Adds `submissions/ID/files.zip`, as a contest package has them.
     pub(super) fn add_submission_archives(
         &self,
-        zip: &mut Archive<&File>,
+        zip: &mut Archive<CheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
