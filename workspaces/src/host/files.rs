@@ -52,6 +52,10 @@ impl Files {
         self.template.get_or_init(|| room.command(&["tar"]));
     }
 
+    fn check_room(&self, bytes: u64) -> io::Result<()> {
+        judging::reserve::check(self.kept.parent().unwrap_or(&self.kept), bytes)
+    }
+
     fn begin_transfer(&self) -> io::Result<OwnedSemaphorePermit> {
         Arc::clone(&self.transfers)
             .try_acquire_owned()
@@ -84,6 +88,7 @@ impl Running {
     pub(super) async fn keep_files(&self) -> bool {
         let saved = async {
             let mut archive = timeout(SHORT_TIMEOUT, self.archive()).await??;
+            self.files.check_room(archive.metadata().await?.len())?;
             tokio::io::copy(&mut archive, &mut File::create(&self.files.kept).await?).await
         };
         let saved = saved.await;
@@ -126,6 +131,7 @@ impl Running {
 
     /// Packs the files into an unlinked file, so that a failure is known before a download begins.
     async fn archive(&self) -> io::Result<File> {
+        self.files.check_room(MOST_ARCHIVE_BYTES)?;
         let (tar, output) = self.start_tar(PACK).await?;
         let path = self.files.kept.with_file_name(Uuid::new_v4().to_string());
         let mut file = File::create_new(&path).await?;
