@@ -32,8 +32,6 @@ pub struct Workspaces {
     pub config: gavel_config::workspaces::Workspaces,
     /// The app URL pattern, set once the port is known.
     pub addresses: OnceLock<Addresses>,
-    /// Held from the quota check until the new workspace is counted.
-    pub admitting: parking_lot::Mutex<()>,
 }
 
 /// Returns the default contenders, with the profile `alternative` in place of one whose tool is

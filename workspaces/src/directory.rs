@@ -18,9 +18,10 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::future::{join_all, try_join_all};
-use judging::records::{RecordType, WORKSPACE};
+use judging::ids::{ContentHash, TenantId};
+use judging::records::{Aggregate, RecordType, WORKSPACE};
 use parking_lot::Mutex;
-use store::records::{RecordError, Records};
+use store::records::{RecordError, Records, Transaction};
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
@@ -225,34 +226,51 @@ impl Directory {
         Err(refusal)
     }
 
-    /// Starts workspaces together on one host. They are in the directory as soon as this returns,
-    /// and the start continues if the handle is dropped.
+    /// Begins the transaction for [`Self::start`]. It fails if the tenant gets another workspace
+    /// meanwhile, so checks of limits and idempotency keys hold across gateways.
+    pub async fn begin_start(&self, tenant: &TenantId) -> Result<Transaction, RecordError> {
+        // Aggregates are permanent, and a tenant may be a user. Tenants therefore share 256.
+        let shard = ContentHash::of(tenant.as_str().as_bytes()).0[0];
+        let tx = self
+            .records
+            .begin([Aggregate::new("workspaces", shard)])
+            .await?;
+        self.read_records().map(|()| tx)
+    }
+
+    /// Commits workspaces, and starts them together on one host. This continues if the handle is
+    /// dropped.
     pub fn start(
         self: &Arc<Self>,
+        mut tx: Transaction,
         heads: Vec<Head>,
         wish: StartOptions,
     ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
-        self.entries
-            .lock()
-            .extend(heads.iter().map(|it| (it.id, Entry::new(it.clone()))));
+        for head in heads.iter().cloned() {
+            let (key, status) = (WORKSPACES.key([&head.id]), Status::default());
+            tx.set(&key, &Workspace { head, status });
+        }
         let this = Arc::clone(self);
         tokio::spawn(async move {
+            tx.commit().await?;
             let started = this
                 .order(&heads[0], HostOrder::Start(heads.clone(), wish))
                 .await;
             if started.is_err() {
-                this.entries.lock().retain(|id, entry| {
-                    entry.now.borrow().status.revision > 0 || heads.iter().all(|it| it.id != *id)
-                });
-                join_all(
-                    heads
-                        .iter()
-                        .map(|it| this.order(it, HostOrder::Cancel(it.id))),
-                )
-                .await;
+                join_all(heads.iter().map(|it| this.abandon(it))).await;
             }
             started
         })
+    }
+
+    /// Cancels a workspace after a failed start, and deletes it unless its host has reported it. If
+    /// this fails, the workspace ends as lost.
+    async fn abandon(&self, head: &Head) {
+        if self.get(head.id).is_some_and(|it| it.status.revision == 0) {
+            let key = WORKSPACES.key([&head.id]);
+            drop(self.records.delete(&key).await);
+        }
+        drop(self.order(head, HostOrder::Cancel(head.id)).await);
     }
 
     /// Sends an order to the host of a workspace and stores the result.

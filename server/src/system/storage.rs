@@ -227,7 +227,6 @@ impl SubsystemBuilder<'_> {
             directory: Directory::open(records.clone()).context("failed to read the workspaces")?,
             config: self.config.workspaces.clone(),
             addresses: Default::default(),
-            admitting: Default::default(),
         })
     }
 }

@@ -14,6 +14,7 @@ use workspaces::state::{Head, contender, printable};
 
 use super::MOST_CONTENDERS;
 use super::views::WorkspaceView;
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -51,26 +52,29 @@ impl Service {
             _ => vec!["shell".to_owned()],
         });
         check(&profiles, &asked.wish)?;
-        let heads = self.heads(caller, &profiles, &asked)?;
-        let addresses = self.workspaces.state.addresses.get();
-        asked.wish.app_host = addresses.map(|it| it.host(heads[0].id));
-        let (id, starting) = {
-            let _alone = self.workspaces.state.admitting.lock();
-            match self.earlier(&heads[0])? {
-                Some(id) => (id, None),
-                None => {
-                    self.admit_workspaces(caller, heads.len())?;
-                    (heads[0].id, Some(self.directory().start(heads, asked.wish)))
-                }
-            }
-        };
-        if let Some(starting) = starting {
-            starting
-                .await
-                .map_err(|error| Refusal::failed("start a workspace", &error))??;
-        }
+        let id = retrying(|| self.start_workspaces(caller, &profiles, &asked)).await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))
+    }
+
+    /// Returns the first of the new workspaces, or an earlier one with the same idempotency key.
+    async fn start_workspaces(
+        &self,
+        caller: &Caller,
+        profiles: &[String],
+        asked: &WorkspaceRequest,
+    ) -> Result<Uuid, Refusal> {
+        let tx = self.directory().begin_start(&caller.tenant).await?;
+        let heads = self.heads(caller, profiles, asked)?;
+        if let Some(id) = self.earlier(&heads[0])? {
+            return Ok(id);
+        }
+        self.admit_workspaces(caller, heads.len())?;
+        let (id, mut wish) = (heads[0].id, asked.wish.clone());
+        wish.app_host = self.workspaces.state.addresses.get().map(|it| it.host(id));
+        let started = self.directory().start(tx, heads, wish).await;
+        started.map_err(|error| Refusal::failed("start a workspace", &error))??;
+        Ok(id)
     }
 
     fn has_model(&self) -> bool {

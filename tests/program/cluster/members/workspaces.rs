@@ -63,7 +63,21 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
     let seen = get(apart.url(), &format!("{ALL}/{shell}"));
     assert_eq!(seen.json()["reason"], "cancelled");
 
+    one_key_creates_one_workspace(&gateways);
     a_judgehost_dies(&mut gateways, &mut hosts, &apps);
+}
+
+fn one_key_creates_one_workspace(gateways: &[Member; 2]) {
+    let create = |url| post(url, ALL, &json!({}), &[("idempotency-key", "once")]).json();
+    let [first, second] = std::thread::scope(|scope| {
+        let threads = gateways
+            .each_ref()
+            .map(|it| scope.spawn(move || create(it.url())));
+        threads.map(|it| it.join().unwrap())
+    });
+    assert_eq!(first["id"], second["id"], "{first} {second}");
+    let path = format!("{ALL}/{}", first["id"].as_str().unwrap());
+    assert_eq!(delete(gateways[0].url(), &path).status, 200);
 }
 
 fn gateway_without_listener(fixture: &Fixture) -> Member {
