@@ -4,7 +4,7 @@
 //! Entries form a ring. Each has a head and a body, both in JSON and split into small rows.
 
 use bincode::{Decode, Encode};
-use judging::ids::Timestamp;
+use judging::ids::{ContentHash, Timestamp};
 use judging::records::RecordSet;
 use judging::records::commits::{CommitId, Receipt};
 use serde::de::DeserializeOwned;
@@ -87,6 +87,17 @@ impl Batch<'_> {
         Ok(heads)
     }
 
+    /// Remembers the value of an undone write. It stays outside the ring.
+    pub(crate) fn note_undone(&mut self, write: &RecordSet) -> Result<(), StoreError> {
+        let mut values = self.undone_values(&write.key)?;
+        values.push(write.value.clone());
+        self.put_json(&undone_key(&write.key), &values)
+    }
+
+    pub(crate) fn undone_values(&self, key: &str) -> Result<Vec<String>, StoreError> {
+        Ok(self.read_json(&undone_key(key))?.unwrap_or_default())
+    }
+
     /// A damaged entry is logged, and counts as one that has left the ring.
     fn read_json<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, StoreError> {
         let pieces: Option<Vec<_>> = rows(self, Table::Commits, key)?
@@ -115,6 +126,10 @@ impl Batch<'_> {
 
 fn slot_key(number: u64) -> Vec<u8> {
     [&b"s"[..], &(number % CAPACITY).to_be_bytes()].concat()
+}
+
+fn undone_key(key: &str) -> Vec<u8> {
+    [&b"u"[..], &ContentHash::of(key.as_bytes()).0].concat()
 }
 
 fn head_key(id: CommitId) -> Vec<u8> {

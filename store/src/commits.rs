@@ -13,7 +13,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
 use judging::ids::Timestamp;
 use judging::records::commits::{CommitId, Decision, Ledger, Receipt};
-use judging::records::{AUDIT, Aggregate, Commit, REVISION, RecordSet};
+use judging::records::{AUDIT, Aggregate, Commit, PACKAGE, REVISION, RecordSet};
 
 use crate::commit_log::{Change, Head};
 use crate::event_log::LogError;
@@ -118,6 +118,7 @@ impl Batch<'_> {
             }
             match &*after.kind {
                 REVISION => aggregates.push(after.key),
+                PACKAGE => self.note_undone(&after)?,
                 AUDIT => audit.push(after.value),
                 _ => {}
             }
@@ -171,6 +172,15 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn has_commit(&self, id: CommitId) -> Result<bool, StoreError> {
         self.read_ledger(|ledger| Ok(ledger.receipt(id)?.is_some()))
+    }
+
+    /// Returns the values of a package's record that this replica has undone. Copies of them may
+    /// still be beside the package's files.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn undone_package_values(&self, key: &str) -> Result<Vec<String>, StoreError> {
+        self.read_ledger(|ledger| ledger.undone_values(key))
     }
 
     /// Returns the commits that a repair has not yet found in the log, oldest first.

@@ -76,9 +76,29 @@ impl ProblemLibrary {
     /// `can_fetch` says whether missing files are requested from other machines. Blocks.
     pub fn follow(&self, store: &Store, can_fetch: bool) {
         let records = || Records::new(store, store.clone());
-        self.shared.records.get_or_init(records);
+        let records = self.shared.records.get_or_init(records);
         self.state().can_fetch = can_fetch;
+        for entry in self.unrecorded(usize::MAX) {
+            if let Err(error) = self.drop_if_undone(records, entry) {
+                tracing::error!(%error, "failed to check whether a version was undone");
+            }
+        }
         self.load_awaited();
+    }
+
+    /// Drops a mark that a crash has left on disk after its commit was undone.
+    fn drop_if_undone(&self, records: &Records, entry: Entry) -> Result<(), RecordError> {
+        let key = PACKAGE_VERSIONS.key([&entry.problem, &entry.hash]);
+        let undone = records.store().undone_package_values(&key.text);
+        let is_same =
+            |value: &String| serde_json::from_str::<Entry>(value).is_ok_and(|it| it == entry);
+        if undone.map_err(RecordError::Read)?.iter().any(is_same) {
+            let recorded = records.get(&key)?.map(|it| it.entry.mark);
+            let (mut state, version) = (self.state(), (entry.problem, entry.hash));
+            state.unrecorded.set(&version, None);
+            self.set_marks(&mut state, vec![(version, recorded)]);
+        }
+        Ok(())
     }
 
     /// Reads the marks of all versions. `read` must not use the library.

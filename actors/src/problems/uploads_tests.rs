@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use judging::ids::{ContentHash, Timestamp};
-use judging::records::Write;
+use judging::records::commits::{CommitId, Condition, REVISIONS};
+use judging::records::{Aggregate, Commit, RecordSet, Write};
 use store::records::Records;
-use store::{Store, StoreConfig};
+use store::{Aside, Position, Replicated, Store, StoreConfig};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 
@@ -96,6 +97,48 @@ impl Fixture {
         self.library.settle().unwrap();
     }
 
+    /// Applies the upload of a version as the first commit of a stream.
+    async fn commit_first(&self, hash: ContentHash) {
+        let (id, aggregate) = (CommitId(uuid::Uuid::now_v7()), Aggregate::problem(&self.id));
+        let entry = self
+            .library
+            .next_entry((self.id.clone(), hash), Uploaded, Timestamp(1));
+        let writes = [
+            REVISIONS.key([&aggregate]).write(&id),
+            VersionRecord::from(entry).write(),
+        ];
+        let sets = writes.map(|it| RecordSet {
+            kind: it.kind.to_owned(),
+            key: it.key,
+            value: it.value,
+            revision: 1,
+        });
+        let commit = Commit {
+            id,
+            conditions: vec![Condition {
+                aggregate,
+                revision: None,
+                changes: true,
+            }],
+            writes: sets.map(RecordSet::committed).into(),
+            amendments: Vec::new(),
+            restored: false,
+        };
+        let entry = Replicated {
+            position: Position {
+                offset: 0,
+                anchor: hash.to_string(),
+            },
+            at: Timestamp(1),
+            events: Vec::new(),
+            deferral: None,
+            aside: Some(Aside::Commit(commit)),
+            restored: false,
+            decides: false,
+        };
+        self.records.store().replicate(vec![entry]).await.unwrap();
+    }
+
     fn active(&self) -> ContentHash {
         self.library.get(&self.id).unwrap().hash
     }
@@ -125,6 +168,23 @@ async fn the_latest_record_counts_and_files_stay_while_they_are_used() {
     drop(judged);
     fixture.record(second, Deleted).await;
     assert_eq!((fixture.active(), fixture.on_disk()), (configured, 0));
+}
+
+#[tokio::test]
+async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
+    let mut fixture = Fixture::new();
+    let [undone, winner] = ["3", "4"].map(|it| fixture.hold(it));
+    fixture.commit_first(undone).await;
+    fixture.library.settle().unwrap();
+    assert_eq!(fixture.active(), undone);
+    fixture.records.store().forget_position().await.unwrap();
+    fixture.commit_first(winner).await;
+    fixture.restart();
+    assert_eq!(fixture.library.unrecorded(9), []);
+    assert_eq!(
+        fixture.library.marks(|it| it.versions(&fixture.id)),
+        [winner]
+    );
 }
 
 #[tokio::test]
