@@ -6,6 +6,7 @@
 
 mod index;
 mod registry;
+mod taken_ids;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -23,6 +24,8 @@ pub struct Files {
     pub read_at: Timestamp,
     /// The valid files.
     pub valid: BTreeMap<ContestId, ContestFile>,
+    /// Where each valid file is.
+    pub paths: BTreeMap<ContestId, PathBuf>,
     /// The files that could not be loaded.
     pub broken: Vec<BrokenFile>,
     /// The contests whose files were removed since the previous start.

@@ -10,6 +10,7 @@ mod inventory;
 mod limits;
 mod lookup;
 mod missing;
+mod names;
 mod settling;
 mod shared_files;
 mod state;
@@ -85,6 +86,8 @@ struct Shared {
     /// Locked before `packages`.
     state: Mutex<state::State>,
     records: OnceLock<Records>,
+    /// The last known holders of the ids that were reused.
+    holders: Mutex<HashMap<ProblemId, judging::identities::Holder>>,
     /// The position in the store's journal that `state` has reached.
     followed: AtomicU64,
     changed: watch::Sender<()>,
@@ -130,6 +133,7 @@ impl ProblemLibrary {
         let contents = read_all(&cache, &directories, &leniency);
         Self {
             shared: Arc::new(Shared {
+                holders: Mutex::default(),
                 packages: RwLock::new(contents),
                 cache,
                 limits: RememberedLimits::open(&data_dir.join("time-limits.json")),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
+use judging::identities::{Holder, Incarnations};
 use judging::ids::{ContestId, ProblemId, TenantId, Timestamp, UserId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
@@ -88,6 +89,7 @@ type Sums = BTreeMap<String, (Tally, u64)>;
 /// Reads the progress of users. Its methods block.
 pub struct Reader<'a> {
     store: &'a Store,
+    problems: &'a ProblemLibrary,
     outcomes: Outcomes<'a>,
     contests: Arc<Contests>,
     /// The times within which data without a tenant counts.
@@ -107,6 +109,7 @@ impl<'a> Reader<'a> {
     ) -> Self {
         Self {
             store,
+            problems,
             outcomes: Outcomes::new(problems),
             contests,
             unnamed,
@@ -120,12 +123,12 @@ impl<'a> Reader<'a> {
     /// [`StoreError`] when the store cannot be read.
     pub fn read(
         &mut self,
-        user: &UserId,
+        (user, holder): (&UserId, Holder),
         tenants: &[TenantId],
     ) -> Result<UserProgress, StoreError> {
         let (mut sums, mut incomplete) = (Sums::new(), false);
         for tenant in tenants {
-            incomplete |= self.add_tenant(&mut sums, tenant, user)?;
+            incomplete |= self.add_tenant(&mut sums, tenant, (user, holder))?;
         }
         let problems = sums
             .into_iter()
@@ -148,7 +151,7 @@ impl<'a> Reader<'a> {
         &mut self,
         sums: &mut Sums,
         tenant: &TenantId,
-        user: &UserId,
+        (user, holder): (&UserId, Holder),
     ) -> Result<bool, StoreError> {
         let ids = self.store.newest_of(tenant, user, MAX_READS + 1)?;
         // Each entry is a tally, and whether it is pending.
@@ -159,6 +162,9 @@ impl<'a> Reader<'a> {
                 continue;
             };
             let blank = Tally::of(&head.submission);
+            if !self.counts(&blank, head.submission.extras.incarnations, holder) {
+                continue;
+            }
             all.extend(match head.result.filter(|_| !self.is_frozen(&blank)) {
                 Some(it) => attempt(&head.submission, it, &mut self.outcomes).map(|it| (it, false)),
                 None => Some((blank, true)),
@@ -166,8 +172,10 @@ impl<'a> Reader<'a> {
         }
         // The tallies are read last, so that a submission that is being deleted is not missed.
         let mut kept = HashMap::<String, Vec<Tally>>::new();
-        for tally in self.store.tallies(tenant, user)? {
-            kept.entry(tally.problem.clone()).or_default().push(tally);
+        for (incarnations, tally) in self.store.tallies(tenant, user)? {
+            if self.counts(&tally, incarnations, holder) {
+                kept.entry(tally.problem.clone()).or_default().push(tally);
+            }
         }
         all.retain(|(one, _)| {
             !kept
@@ -196,6 +204,14 @@ impl<'a> Reader<'a> {
             }
         }
         Ok(ids.len() > MAX_READS)
+    }
+
+    /// Whether attempts are by this user, and no new problem has the id of theirs.
+    fn counts(&self, tally: &Tally, of: Incarnations, user: Holder) -> bool {
+        let (id, at) = (ProblemId(tally.problem.clone()), Timestamp(tally.last_at));
+        user.is_meant(of.user, at)
+            && (self.problems.in_use(&id).is_none()
+                || self.problems.holder(&id).is_meant(of.problem, at))
     }
 
     fn is_frozen(&self, tally: &Tally) -> bool {

@@ -13,7 +13,7 @@ use crate::v1::contests::{
     balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
-use crate::v1::operations::{audit, members, retention, system};
+use crate::v1::operations::{audit, identities, members, retention, system};
 use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
 use crate::v1::submissions::{batches, create, languages};
 use crate::v1::webhooks::feeds;
@@ -129,6 +129,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         results::resolver,
         results::export,
         audit::of_tenant,
+        identities::report,
         users::list,
         users::progress,
         users::export,

@@ -1,7 +1,10 @@
 //! A contest and its problems.
 
+use std::collections::BTreeMap;
+
 use judging::codes::Code;
 use judging::drafts;
+use judging::identities::Binding;
 use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +29,9 @@ pub struct Contest {
     pub schedule: Schedule,
     /// The problems, in the order of the scoreboard.
     pub problems: Vec<ContestProblem>,
+    /// What the names of its problems mean. An entry stays when its problem is taken off the list,
+    /// because the submissions stay too. A name without an entry means what it means to the tenant.
+    pub bindings: BTreeMap<ProblemId, Binding>,
     /// The teams.
     pub teams: Teams,
     /// The version of its file that was last applied, if it has a file.

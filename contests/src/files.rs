@@ -122,6 +122,9 @@ impl ContestFile {
             if old.is_none_or(|old| old.tenant != new.tenant) {
                 merged.tenant.clone_from(&new.tenant);
             }
+            if merged.tenant != current.tenant {
+                merged.bindings.clear();
+            }
             merged.settings =
                 merge_fields(&current.settings, old.map(|it| &it.settings), &new.settings);
             merge_schedule(

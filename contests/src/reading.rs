@@ -91,6 +91,7 @@ impl Contest {
             schedule,
             problems,
             teams: teams.into_iter().collect(),
+            bindings: Default::default(),
             file: None,
         })
     }

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use judging::ids::ContestId;
+use judging::identities::Binding;
+use judging::ids::{ContestId, ProblemId};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -20,6 +21,8 @@ const SCHEDULES: RecordType<Schedule, 1> = RecordType::new(CONTEST, "{contest}/s
 /// Each problem with its position.
 const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
     RecordType::new(CONTEST, "{contest}/problem/{name}");
+/// What the name of each problem means.
+pub const BINDINGS: RecordType<Binding, 2> = RecordType::new(CONTEST, "{contest}/binding/{name}");
 /// Each team with its position.
 const TEAMS: RecordType<Placed<Team>, 2> = RecordType::new(CONTEST, "{contest}/team/{id}");
 
@@ -34,7 +37,8 @@ pub const FILE_TEXTS: RecordType<String, 2> = RecordType::new(CONTEST, "{contest
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Head {
-    tenant: String,
+    /// The name of its tenant.
+    pub tenant: String,
     external_id: Option<String>,
 }
 
@@ -54,6 +58,7 @@ pub struct Assembly {
     settings: Option<Settings>,
     schedule: Option<Schedule>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
+    bindings: BTreeMap<ProblemId, Binding>,
     teams: Teams,
     file: Option<FileState>,
 }
@@ -79,6 +84,10 @@ impl Assembly {
             ("problem", name) => match parse(value)? {
                 Some(placed) => drop(self.problems.insert(name.to_owned(), placed)),
                 None => drop(self.problems.remove(name)),
+            },
+            ("binding", name) => match parse(value)? {
+                Some(binding) => drop(self.bindings.insert(name.into(), binding)),
+                None => drop(self.bindings.remove(&ProblemId::from(name))),
             },
             ("team", id) => match parse::<Placed<Team>>(value)? {
                 Some(Placed { position, item, .. }) => self.teams.put(Team { position, ..item }),
@@ -112,6 +121,7 @@ impl Assembly {
             settings: self.settings.clone()?,
             schedule: self.schedule.clone()?,
             problems: problems.collect(),
+            bindings: self.bindings.clone(),
             teams: self.teams.clone(),
             file: self.file.clone(),
         })
@@ -171,6 +181,9 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
             .iter()
             .map(|it| FILE_STATES.key([id]).write(it)),
     );
+    for (name, binding) in &contest.bindings {
+        all.push(BINDINGS.key([id, name]).write(binding));
+    }
     for (position, problem) in (0..).zip(&contest.problems) {
         let placed = Placed {
             position,

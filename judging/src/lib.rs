@@ -21,6 +21,7 @@ pub mod evidence;
 pub mod expectations;
 pub mod functions;
 pub mod grading;
+pub mod identities;
 pub mod ids;
 pub mod invisible;
 pub mod json;

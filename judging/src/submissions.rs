@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::amendments::Original;
+use crate::identities::Incarnations;
 use crate::ids::{
     ContentHash, ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp,
     UserId,
@@ -137,6 +138,9 @@ pub struct Extras {
     /// The version of the problem that was in use when it was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accepted_with: Option<Box<ContentHash>>,
+    /// Tells its problem and its user from others that have had their names.
+    #[serde(default, skip_serializing_if = "Incarnations::are_first")]
+    pub incarnations: Incarnations,
     /// Set for the jury's copy of another submission, which is judged on all testcases with this
     /// version of the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -216,6 +216,7 @@ impl System {
             given_up,
         };
         if launch.in_background {
+            system.migrate().await;
             system.start_workspaces(config).await?;
         }
         system.start_tasks(config, &launch)?;

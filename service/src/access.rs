@@ -14,6 +14,7 @@ pub mod feeds;
 pub mod importing;
 pub mod keys;
 mod logins;
+mod names;
 pub(crate) mod parts;
 mod personal;
 mod records;

@@ -14,6 +14,7 @@ mod balloons;
 mod changes;
 mod checking;
 mod clarifications;
+mod conflicts;
 pub mod contest_api;
 pub mod contest_files;
 mod creating;

@@ -12,6 +12,7 @@
 pub mod access;
 mod commands;
 pub mod contests;
+pub mod identities;
 pub mod jury;
 pub mod operations;
 mod parts;

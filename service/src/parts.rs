@@ -15,6 +15,7 @@ use store::event_log::EventLog;
 use crate::access::Access;
 use crate::access::parts::UserParts;
 use crate::contests::parts::ContestParts;
+use crate::identities::parts::IdentityParts;
 use crate::jury::parts::JuryParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
@@ -62,6 +63,7 @@ pub struct Service {
     is_replica: bool,
     pub(crate) users: UserParts,
     pub(crate) contests: ContestParts,
+    pub(crate) identities: IdentityParts,
     pub(crate) jury: JuryParts,
     pub(crate) operations: OperationsParts,
     pub(crate) problems: ProblemParts,
@@ -78,6 +80,7 @@ impl Service {
             is_replica: parts.availability.members.is_some(),
             users: UserParts::new(&parts),
             contests: ContestParts::new(&parts),
+            identities: IdentityParts::new(&parts),
             jury: JuryParts::new(&parts),
             operations: OperationsParts::new(&parts),
             problems: ProblemParts::new(&parts, service),

@@ -219,7 +219,7 @@ impl Service {
             received_at: times::now(),
             idempotency_key: draft.idempotency_key,
         };
-        self.place(caller, &mut submission);
+        self.place(caller, &mut submission)?;
         Ok(submission)
     }
 }

@@ -55,8 +55,8 @@ pub fn suggested_contenders(profiles: &[Offer], default: &[String]) -> Vec<Strin
 impl Caller {
     fn sees_workspace(&self, head: &Head) -> bool {
         let is_inside = head.tenant.name().is_some_and(|it| self.is_of(it));
-        self.is_operator()
-            || is_inside && (self.rights.role >= Role::Service || self.user == head.user)
+        let is_own = self.user == head.user && head.created_at >= self.holder.since;
+        self.is_operator() || is_inside && (self.rights.role >= Role::Service || is_own)
     }
 }
 

@@ -48,6 +48,7 @@ mod groups;
 mod handle;
 mod heads;
 mod histories;
+mod holders;
 mod index;
 mod inspection;
 mod intake;

@@ -55,6 +55,11 @@ pub trait RecordLog: Send + Sync + 'static {
         ready(Ok(true)).boxed()
     }
 
+    /// Whether other servers read the log too.
+    fn is_shared(&self) -> bool {
+        false
+    }
+
     /// Appends amendments outside a commit.
     fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>>;
 
@@ -131,6 +136,12 @@ impl Records {
             Some(barrier) => barrier.await,
             None => Ok(()),
         }
+    }
+
+    /// Whether these are the records of a cluster.
+    #[must_use]
+    pub fn are_shared(&self) -> bool {
+        self.log.is_shared()
     }
 
     /// Runs a few reads, and repeats them if a commit came between them.

@@ -2,6 +2,7 @@
 //! user's progress. Both are written in the commit that deletes it.
 
 use contests::scoreboards::{Change, Outcome};
+use judging::identities::Incarnations;
 use judging::ids::{ContestId, JudgementId, TenantId, Timestamp, UserId};
 use judging::submissions::Submission;
 
@@ -58,6 +59,11 @@ impl Batch<'_> {
         if attempt.contest.is_some() {
             key.extend(keys::submission(submission.id));
         }
+        let incarnations = submission.extras.incarnations;
+        if !incarnations.are_first() {
+            key.extend(incarnations.problem.to_be_bytes());
+            key.extend(incarnations.user.to_be_bytes());
+        }
         let known = self.value(Table::Tallies, &key)?;
         if let Some(known) = known.and_then(|it| decode_among::<Tally>("tallies", &it)) {
             attempt.attempts = u64::from(!known.includes(&attempt));
@@ -108,15 +114,35 @@ impl Store {
         Ok(changes)
     }
 
-    /// Returns the tallies of a user's deleted attempts.
-    pub fn tallies(&self, tenant: &TenantId, user: &UserId) -> Result<Vec<Tally>, StoreError> {
+    /// Returns the tallies of the deleted attempts of all users with this name.
+    pub fn tallies(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+    ) -> Result<Vec<(Incarnations, Tally)>, StoreError> {
+        let prefix = keys::of_user(tenant.as_str(), user.as_str());
         self.shared.with(|db| {
-            db.prefix(
-                Table::Tallies,
-                &keys::of_user(tenant.as_str(), user.as_str()),
-            )
-            .filter_map(|row| row.map(|it| decode_among("tallies", &it.1)).transpose())
-            .collect()
+            let mut all = Vec::new();
+            for row in db.prefix(Table::Tallies, &prefix) {
+                let (key, value) = row?;
+                if let Some(tally) = decode_among::<Tally>("tallies", &value) {
+                    let incarnations = incarnations_in(&key[prefix.len()..], &tally);
+                    all.push((incarnations.unwrap_or_default(), tally));
+                }
+            }
+            Ok(all)
         })
     }
+}
+
+/// Parses the end of a tally's key. `key` begins with the problem.
+fn incarnations_in(key: &[u8], tally: &Tally) -> Option<Incarnations> {
+    let id_bytes = tally.contest.as_ref().map_or(0, |_| size_of::<u128>());
+    let (problem, user) = key
+        .get(keys::text(&tally.problem).len() + id_bytes..)?
+        .split_first_chunk()?;
+    Some(Incarnations {
+        problem: u32::from_be_bytes(*problem),
+        user: u32::from_be_bytes(user.try_into().ok()?),
+    })
 }

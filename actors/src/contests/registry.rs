@@ -11,6 +11,7 @@ use judging::records::{CONTEST, RecordSet};
 use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
 
+use super::taken_ids::{reject_files, why_taken};
 use super::{Contests, Files};
 
 /// The source of the current contests.
@@ -34,7 +35,8 @@ impl Registry {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn open(store: &Store, files: Files) -> Result<Arc<Self>, StoreError> {
+    pub fn open(store: &Store, mut files: Files) -> Result<Arc<Self>, StoreError> {
+        reject_files(store, &mut files)?;
         let unstored = files.valid.keys().chain(&files.removed).cloned().collect();
         let registry = Self {
             store: store.clone(),
@@ -157,7 +159,8 @@ impl Registry {
                 Some(contest)
             }));
         };
-        if !file.is_due(applied, stored.is_some()) {
+        // A gateway may learn only after its start that the id is taken.
+        if !file.is_due(applied, stored.is_some()) || why_taken(&self.store, file)?.is_some() {
             return Ok(None);
         }
         let previous = applied.map_or(Ok(None), |applied| self.previous_file(id, applied))?;

@@ -80,6 +80,8 @@ impl ProblemLibrary {
         };
         let accepted = extras.accepted_with.as_deref().copied();
         let earlier = accepted.filter(|it| Some(*it) != in_use && is_kept(it) && !was_paused());
+        // A job that waited while its problem was deleted must not get the next one with that id.
+        let in_use = in_use.filter(|_| accepted == in_use || self.is_for_current(submission));
         extras.version().or(earlier).or(in_use)
     }
 

@@ -74,6 +74,10 @@ impl RecordLog for StreamRecords {
         })
     }
 
+    fn is_shared(&self) -> bool {
+        true
+    }
+
     fn takes_commits(&self, kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
         Box::pin(async move {
             self.check_support(&kinds).await?;

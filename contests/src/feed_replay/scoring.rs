@@ -193,6 +193,7 @@ impl Feed {
             },
             problems: problems.collect(),
             teams: teams.collect(),
+            bindings: Default::default(),
             file: None,
         })
     }

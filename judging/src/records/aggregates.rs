@@ -4,6 +4,9 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
+/// Tenants that start to use the same problem conflict only if they share one of these groups.
+const USER_GROUPS: u8 = 16;
+
 /// A group of records with one revision: the id of the last commit that changed it.
 ///
 /// A record must always be written under the same aggregate. Names are stored forever, so they
@@ -34,6 +37,18 @@ impl Aggregate {
     #[must_use]
     pub fn problem(id: impl Display) -> Self {
         Self::new("problem", id)
+    }
+
+    /// Changes when a tenant starts to use a problem.
+    #[must_use]
+    pub fn use_of(problem: impl Display, tenant: &str) -> Self {
+        let group = blake3::hash(tenant.as_bytes()).as_bytes()[0] % USER_GROUPS;
+        Self::new("uses", format_args!("{problem}/{group}"))
+    }
+
+    /// Every value of [`Aggregate::use_of`] for a problem. Its deletion relies on them.
+    pub fn uses_of(problem: impl Display) -> impl Iterator<Item = Self> {
+        (0..USER_GROUPS).map(move |group| Self::new("uses", format_args!("{problem}/{group}")))
     }
 
     /// The list and the total size of an owner's problems.

@@ -30,6 +30,8 @@ kinds! {
     REVISION = "revision" [Quiet];
     /// What the cluster remembers about its members.
     CLUSTER = "cluster" [];
+    /// Who holds a name that was used before; see [`crate::identities`].
+    NAME = "name" [];
     /// The last action on a version of an uploaded package.
     PACKAGE = "package" [Expiring, Journaled];
     /// Says that accounts are enabled, and since when.

@@ -73,6 +73,14 @@ impl System {
         }
     }
 
+    /// Migrates a single server before its first request. A gateway needs its broker for that, and
+    /// leaves it to a task, as does a server whose disk is full.
+    pub(super) async fn migrate(&self) {
+        if self.storage.as_ref().is_some_and(|it| it.store.has_room()) && self.gateway().is_none() {
+            self.service().try_to_bind_identities().await;
+        }
+    }
+
     fn start_service_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
         let (tasks, service) = (&self.tasks.service, || Arc::clone(self.service()));
         let duty = || {
@@ -110,6 +118,9 @@ impl System {
         });
         tasks.actor("contest-files", service(), |service| async move {
             service.store_contest_files().await;
+        });
+        tasks.actor("identities", service(), |service| async move {
+            service.bind_identities().await;
         });
         tasks.actor("problem-versions", service(), |service| async move {
             service.keep_versions().await;

@@ -218,6 +218,7 @@ impl Access {
             let mut tx = self.records.begin(all).await?;
             let mut account = self.after_namesakes(self.check_user(caller, new.clone())?)?;
             account.password.clone_from(&hash);
+            self.claim_user_name(&mut tx, &account)?;
             tx.set(&ACCOUNTS.stored_key(account.key()), &account);
             audit::add(
                 &mut tx,

@@ -284,7 +284,12 @@ impl Access {
         let site = self
             .site()?
             .filter(|site| site.heir.as_deref() == Some(tenant));
+        let holder = self
+            .records
+            .store()
+            .user_holder(&TenantId::named(tenant), &user.into())?;
         Ok(self.has_tenant(tenant)?.then(|| Caller {
+            holder,
             inherits: site.map(|site| site.since),
             ..Caller::new(TenantId::named(tenant), user.into(), rights)
         }))

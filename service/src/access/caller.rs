@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use actors::admission::{Client, Rule};
+use judging::identities::Holder;
 use judging::ids::{TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -14,6 +15,8 @@ pub struct Caller {
     pub tenant: TenantId,
     /// The user within the tenant.
     pub user: UserId,
+    /// Tells the user from removed accounts with the same name.
+    pub(crate) holder: Holder,
     pub rights: Rights,
     /// The subset of its rights that the caller may use.
     pub scopes: Vec<Scope>,
@@ -142,6 +145,7 @@ impl Caller {
     /// Whether both are the same user with the same permissions.
     pub fn is_same_as(&self, other: &Self) -> bool {
         (&self.tenant, &self.user, self.inherits) == (&other.tenant, &other.user, other.inherits)
+            && self.holder == other.holder
             && (&self.rights, &self.scopes) == (&other.rights, &other.scopes)
     }
 
@@ -151,6 +155,7 @@ impl Caller {
         Self {
             tenant,
             user,
+            holder: Holder::default(),
             scopes: rights.role.scopes().to_vec(),
             rights,
             address: None,

@@ -237,6 +237,7 @@ impl Access {
             match one.state {
                 AccountState::Created => {
                     account = self.after_namesakes(account)?;
+                    self.claim_user_name(tx, &account)?;
                     accounts.push(ACCOUNTS.stored_key(account.key()).write(&account));
                 }
                 AccountState::Reset => {

@@ -173,11 +173,17 @@ impl Caller {
                 .is_some_and(|until| submission.received_at < until),
         };
         let contest = contest.filter(|contest| self.watches(contest));
-        let is_own = self.user == submission.user
-            || submission
-                .team
-                .as_ref()
-                .is_some_and(|team| self.is_team(team));
+        let is_author = self.user == submission.user
+            && self
+                .holder
+                .is_meant(submission.extras.incarnations.user, submission.received_at);
+        // The teams of a deleted contest are gone, and others may have their ids.
+        let is_own = is_author
+            || contest.is_some()
+                && submission
+                    .team
+                    .as_ref()
+                    .is_some_and(|team| self.is_team(team));
         match self.rights.role {
             Role::Operator => Some(Audience::Jury),
             Role::Public => submission

@@ -7,6 +7,7 @@ mod progress;
 
 use std::ops::Range;
 
+use judging::identities::Holder;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::tenants::OPERATOR;
 use serde::Deserialize;
@@ -37,6 +38,11 @@ struct Owner {
 }
 
 impl Owner {
+    /// Returns who has a name now. An erasure also covers those who had it before.
+    fn holder(&self, store: &Store, user: &UserId) -> Result<Holder, StoreError> {
+        store.user_holder(&TenantId::named(&self.name), user)
+    }
+
     /// Returns the values that its submissions have in their tenant field. Blocks.
     fn tenants(&self, store: &Store) -> Result<Vec<TenantId>, StoreError> {
         let mut all = if self.unnamed.is_empty() {

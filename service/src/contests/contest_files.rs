@@ -59,6 +59,7 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
                         Some(last) if last.hash == file.hash() => Sighting::Unchanged,
                         Some(_) => Sighting::Changed,
                     };
+                    found.paths.insert(id.clone(), path.clone());
                     summaries.insert(id.clone(), Summary::of(&file, path, directory));
                     found.remarks.extend(remark.map(|it| (id.clone(), it)));
                     found.valid.insert(id, file);

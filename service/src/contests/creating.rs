@@ -19,6 +19,7 @@ use super::views::ContestView;
 use super::{Precondition, changes};
 use crate::access::random;
 use crate::commands::retrying;
+use crate::identities::Requested;
 use crate::operations::audit::{self, Subject};
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Service};
@@ -44,10 +45,7 @@ impl Service {
                 .await?;
             let contest = self.write_new(&mut tx, caller, blank(&tenant), body.clone())?;
             tx.commit().await?;
-            Ok(ContestView {
-                warnings: body.warnings(None, &contest),
-                ..self.contest_view(caller, &contest)
-            })
+            Ok(self.created_view(caller, &contest, &body))
         })
         .await
     }
@@ -69,13 +67,13 @@ impl Service {
             if !with_teams {
                 copy.teams = Teams::default();
             }
+            let keeps_problems = copy.tenant == tenant && body.problems.is_none();
+            copy.bindings
+                .retain(|name, _| keeps_problems && copy.problems.iter().any(|it| it.id == *name));
             (copy.tenant, copy.file) = (tenant, None);
             let contest = self.write_new(&mut tx, caller, copy, whole)?;
             tx.commit().await?;
-            Ok(ContestView {
-                warnings: body.warnings(None, &contest),
-                ..self.contest_view(caller, &contest)
-            })
+            Ok(self.created_view(caller, &contest, &body))
         })
         .await
     }
@@ -96,6 +94,8 @@ impl Service {
             let name = &edit.old.settings.name;
             audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
             edit.tx.delete(&OWNERS.key([id]));
+            audit::close(&mut edit.tx, id);
+            self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
             let (records, id) = (self.contests.records.clone(), id.clone());
             let deletions = self
                 .blocking(move |_| Ok(deletions(&records, &id)))
@@ -131,12 +131,21 @@ impl Service {
         if tenant != usual && !(caller.is_of(tenant) && self.is_tenant(tenant)?) {
             return Err(Refusal::NoSuch("tenant"));
         }
+        self.prepare_identities().await?;
         let tx = self
             .contests
             .records
             .begin([Aggregate::contests_of(tenant)])
             .await?;
         Ok((tx, tenant.to_owned()))
+    }
+
+    fn created_view(&self, caller: &Caller, contest: &Contest, body: &ContestBody) -> ContestView {
+        let mut view = self.contest_view(caller, contest);
+        view.warnings = body.warnings(None, contest);
+        view.warnings
+            .extend(self.conflict_warnings(caller, contest));
+        view
     }
 
     pub(super) fn is_tenant(&self, name: &str) -> Result<bool, Refusal> {
@@ -154,9 +163,10 @@ impl Service {
     ) -> Result<Contest, Refusal> {
         let requested = body.id.clone();
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
+        let problems = Requested::by(&body, &contest.tenant);
         body.apply(&mut contest, times::now())?;
-        self.claim_problems(tx, caller, None, &contest)?;
         self.check_references(caller, None, &mut contest)?;
+        self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
         tx.claim(Aggregate::contest(&contest.id))?;
         tx.claim(Part::Teams.of(&contest.id))?;
@@ -218,8 +228,7 @@ impl Service {
         let id = ContestId::from(requested);
         if contests.get(&id).is_some()
             || contests.withheld.contains_key(&id)
-            || !self.contests.store.contest_entries(&id)?.is_empty()
-            || !self.contests.store.kept_results(&id)?.is_empty()
+            || self.contests.store.has_history(&id)?
         {
             let sentence = format!("the id {id} is or was in use; choose another one");
             return Err(Refusal::Conflict(sentence));
@@ -260,6 +269,7 @@ pub(super) fn blank(tenant: &str) -> Contest {
         schedule: Schedule::default(),
         problems: Vec::new(),
         teams: Teams::default(),
+        bindings: Default::default(),
         file: None,
     }
 }

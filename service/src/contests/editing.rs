@@ -18,6 +18,7 @@ use super::aggregates::Part;
 use super::views::ContestView;
 use super::{changes, logos, version};
 use crate::commands::retrying;
+use crate::identities::{Requested, are_bound};
 use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -90,9 +91,19 @@ impl Service {
                 let sentence = "the start cannot be moved, because teams have submitted";
                 return Err(Refusal::Conflict(sentence.to_owned()));
             }
-            self.claim_problems(&mut edit.tx, caller, Some(&old), &edit.new)?;
+
             self.check_references(caller, Some(&old), &mut edit.new)?;
-            let warnings = body.warnings(Some(&old), &edit.new);
+            let requested = Requested::by(&body, &old.tenant);
+            self.bind_problems(
+                &mut edit.tx,
+                caller,
+                (Some(&old), &mut edit.new),
+                &requested,
+            )?;
+            let mut warnings = body.warnings(Some(&old), &edit.new);
+            if requested.has_list || edit.new.schedule != old.schedule {
+                warnings.extend(self.conflict_warnings(caller, &edit.new));
+            }
             let view = self.finish_edit(caller, edit, "edit").await?;
             Ok(ContestView { warnings, ..view })
         })
@@ -227,30 +238,10 @@ impl Service {
         mut edit: Editing,
         action: &str,
     ) -> Result<ContestView, Refusal> {
+        self.renew_loans(&edit.old, &mut edit.new);
         edit.write(caller, action);
         edit.tx.commit().await?;
         Ok(self.contest_view(caller, &edit.new))
-    }
-
-    /// Makes a transaction conflict with the deletion of each problem that is new in a contest.
-    pub(super) fn claim_problems(
-        &self,
-        tx: &mut Transaction,
-        caller: &Caller,
-        old: Option<&Contest>,
-        new: &Contest,
-    ) -> Result<(), Refusal> {
-        let listed = new.problems.iter().map(|it| &it.id);
-        for name in listed.filter(|name| !old.is_some_and(|it| it.lists(name))) {
-            let id = self.resolve_for(&new.tenant, name);
-            // Only a contest that restricts a problem prevents its deletion. Tenants that merely
-            // list the same problem must not contend for it.
-            match caller.is_operator() || self.owner_of(&id) == new.tenant {
-                true => tx.claim(Aggregate::problem(&id))?,
-                false => tx.rely_on(Aggregate::problem(&id))?,
-            }
-        }
-        Ok(())
     }
 
     /// Checks the problems and languages that are new in a contest, and gives them their usual ids.
@@ -260,12 +251,22 @@ impl Service {
         old: Option<&Contest>,
         new: &mut Contest,
     ) -> Result<(), Refusal> {
-        for (index, listed) in new.problems.iter_mut().enumerate() {
+        let ids = Vec::from_iter(new.problems.iter().map(|it| match old {
+            Some(_) => self.resolve_for(&new.tenant, &it.id),
+            None => self.listed_problem(new, &it.id),
+        }));
+        for (index, (listed, id)) in new.problems.iter_mut().zip(ids).enumerate() {
             if old.is_some_and(|old| old.lists(&listed.id)) {
                 continue;
             }
-            let id = self.resolve_for(&new.tenant, &listed.id);
-            if self.version_in_use(caller, &id).is_none() {
+
+            let is_kept = old.is_some_and(|it| {
+                it.listing(&id)
+                    .is_some_and(|own| self.listed_problem(it, &own.id) == id)
+            });
+            if self.version_in_use(caller, &id).is_none()
+                || !(is_kept || self.is_released(caller, &id))
+            {
                 let sentence = format!("problems[{index}].id: there is no problem {}", listed.id);
                 return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
             }
@@ -274,7 +275,7 @@ impl Service {
                 .split()
                 .is_some_and(|(owner, _)| owner == OPERATOR)
             {
-                if self.resolve_for(&new.tenant, &id) != id {
+                if self.resolve_for(&new.tenant, &id) != id && !are_bound(&self.contests.records)? {
                     let sentence = format!("problems[{index}].id: your own problem {id} hides it");
                     return Err(Refusal::invalid(sentence));
                 }

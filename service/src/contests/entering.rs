@@ -42,20 +42,22 @@ impl Service {
         }
         // The operator may have another problem with the same name.
         let listed = contest.listing(problem);
-        match listed.is_some_and(|it| self.resolve_for(&contest.tenant, &it.id) == *problem) {
+        match listed.is_some_and(|it| self.listed_problem(&contest, &it.id) == *problem) {
             true => Ok(()),
             false => Err(drafts::DraftError::from(contests::EntryError::UnknownProblem).into()),
         }
     }
 
     /// Fails if a tenant's new problem would take the place of one of the operator's in a contest
-    /// that has submissions. They would share a column, and could not be rejudged together.
+    /// that has submissions. They would share a column, and could not be rejudged together. Bound
+    /// contests keep their problem, so this matters only beside an older gateway.
     pub(crate) fn check_replaces_nothing(&self, id: &ProblemId) -> Result<(), Refusal> {
         let Some((owner, name)) = id.split() else {
             return Ok(());
         };
         let shared = ProblemId::from(name);
-        if self.resolve_for(owner, &shared) == *id
+        if crate::identities::are_bound(&self.contests.records)?
+            || self.resolve_for(owner, &shared) == *id
             || self.contests.library.in_use(&shared).is_none()
         {
             return Ok(());
@@ -171,7 +173,11 @@ impl Service {
             .iter()
             .find(|it| it.is_open(submission.received_at))
         else {
-            return Ok(());
+            // A problem that is only lent to a contest can be tried only there.
+            return match self.is_released(caller, problem) {
+                true => Ok(()),
+                false => Err(caller.may_not("submit to this problem outside of its contest")),
+            };
         };
         let is_shared = caller.rights.role >= Role::Judge && self.owner_of(problem) == OPERATOR;
         if is_shared || self.is_problem_staff(caller, problem) {

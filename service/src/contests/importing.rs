@@ -25,6 +25,7 @@ use super::editing::{Editing, check_provisional};
 use super::{Precondition, logos};
 use crate::access::importing::{Passwords, PlannedAccount};
 use crate::commands::retrying;
+use crate::identities::Requested;
 use crate::problems::{
     Bundle, ConvertedProblem, Expected, HeldVersion, PendingVersion, ReceivedArchive,
     StartedImport, Turn, UploadedView, blocking,
@@ -69,6 +70,8 @@ pub struct PreparedImport {
     versions: Vec<PendingVersion>,
     /// The problems whose tests must be built, each with its name in messages.
     unbuilt: Vec<(String, ConvertedProblem)>,
+    /// The problems that it creates or updates.
+    brought: Vec<judging::ids::ProblemId>,
     problem_states: BTreeMap<String, State>,
     accounts: Vec<PlannedAccount>,
     turn: Turn,
@@ -140,6 +143,7 @@ impl Service {
             old,
             versions: Vec::new(),
             unbuilt: Vec::new(),
+            brought: Vec::new(),
             problem_states: BTreeMap::new(),
             accounts: Vec::new(),
             turn,
@@ -241,7 +245,20 @@ impl Service {
         self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);
         notes.check().map_err(Refusal::invalid)?;
         let versions = self.add_versions(&mut edit.tx, caller, held).await?;
-        self.claim_problems(&mut edit.tx, caller, Some(&edit.old), &edit.new)?;
+        let requested = Requested {
+            has_list: !import.problems.is_empty(),
+            exact: prepared.brought.clone(),
+            may_await: true,
+        };
+        self.bind_problems(
+            &mut edit.tx,
+            caller,
+            (Some(&edit.old), &mut edit.new),
+            &requested,
+        )?;
+        notes
+            .warnings
+            .extend(self.conflict_warnings(caller, &edit.new));
         logos::write_used(&mut edit, &import.logos)?;
         edit.write(caller, "import");
         let Editing { old, new, mut tx } = edit;

@@ -65,8 +65,8 @@ impl Service {
         let is_shown = table.phase != Phase::Before || caller.is_staff_of(contest);
         self.check_arrived(contest)?;
         let summary = |(index, listed): (usize, &ContestProblem)| {
-            let id = self.resolve_for(&contest.tenant, &listed.id);
-            let package = self.package(caller, &id);
+            let id = self.listed_problem(contest, &listed.id);
+            let package = self.listed_package(caller, contest, &listed.id);
             let package = package.as_deref();
             let ranked = table.lines.iter().filter(|it| it.row.status.is_ranked());
             let cells: Vec<&Cell> = ranked.map(|it| &it.row.problems[index]).collect();

@@ -75,7 +75,7 @@ impl Service {
     ) -> impl Iterator<Item = &'a str> {
         let ids = contest.problems.iter().map(|it| &it.id);
         let exists = |id| {
-            let id = self.resolve_for(&contest.tenant, id);
+            let id = self.listed_problem(contest, id);
             self.contests.library.in_use(&id).is_some()
         };
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
@@ -89,7 +89,7 @@ impl Service {
             false => Vec::new(),
         };
         let problem_ids = problems.iter().map(|listed| {
-            let id = self.resolve_for(&contest.tenant, &listed.id);
+            let id = self.listed_problem(contest, &listed.id);
             (listed.id.0.clone(), self.absolute_id(&id))
         });
         let teams = contest.teams.in_order().into_iter();

@@ -49,9 +49,6 @@ pub struct ContestView {
     /// Whether an unknown team is added by its first submission.
     pub open_registration: bool,
     pub medals: Medals,
-    /// In the response to a change: its fields that have no effect, or that changed another.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<String>,
     /// A plain text for contestants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rules: Option<String>,
@@ -66,10 +63,14 @@ pub struct ContestView {
     pub problem_count: usize,
     /// Empty before the start, except for staff.
     pub problems: Vec<ContestProblem>,
-    /// For the id of each problem, the id that means the same problem to every tenant.
+    /// For the id of each problem, the id that means the same problem to every tenant. It ends
+    /// with `@deleted` if the problem was deleted.
     pub problem_ids: BTreeMap<String, String>,
     /// Hidden and disqualified teams are listed only for staff and for themselves.
     pub teams: Vec<Team>,
+    /// What the author of a change should know. Only the response to that change has it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The caller's part in a contest.

@@ -57,7 +57,7 @@ impl Service {
         // Every tenant is the jury of its submissions to a shared problem, but does not own its
         // data.
         if visibility.audience != Audience::Jury
-            || !self.is_problem_staff(caller, &submission.problem)
+            || !self.is_staff_of_problem_in(caller, &submission)
         {
             return Err(caller.may_not("see the test data of this problem"));
         }
@@ -85,6 +85,9 @@ impl Service {
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
         let (library, problem) = (self.jury.library.clone(), of.submission.problem.clone());
         let hash = of.version()?;
+        if !library.is_for_current(&of.submission) {
+            return Ok(None);
+        }
         match self.await_version(&problem, hash).await {
             Err(Refusal::Problem(crate::problems::ProblemError::Lost)) => return Ok(None),
             arrived => arrived?,

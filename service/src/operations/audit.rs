@@ -2,6 +2,7 @@
 //!
 //! **Invariant**: an entry is written once and never changed. It contains no secret.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use judging::ids::{ContestId, Timestamp};
@@ -16,6 +17,9 @@ use crate::{Caller, Refusal, Scope, Service};
 
 /// The entries of each subject, in the order of time.
 const AUDIT_ENTRIES: RecordType<Entry, 2> = RecordType::new(AUDIT, "{subject}/{id}");
+
+/// The id up to which the entries of a subject belong to a deleted contest.
+const LOG_STARTS: RecordType<String, 1> = RecordType::new(AUDIT, "!{subject}");
 
 const USUAL_PAGE: usize = 100;
 const MAX_PAGE: usize = 1000;
@@ -98,6 +102,11 @@ pub(crate) fn add(
     transaction.set(&AUDIT_ENTRIES.key([&subject.name(), &ordered_id()]), &entry);
 }
 
+/// Ends the log of a deleted contest, so that the next contest with its id does not show it.
+pub(crate) fn close(transaction: &mut Transaction, id: &ContestId) {
+    transaction.set(&LOG_STARTS.key([id]), &ordered_id());
+}
+
 /// Writes the entry of an action that changes no record. Call it after the checks and before the
 /// action, so that no action is missing from the log.
 async fn write(
@@ -177,6 +186,22 @@ impl Service {
         .await
     }
 
+    /// Returns when an action last appeared in a tenant's log, for each of its details.
+    pub(crate) async fn last_actions(
+        &self,
+        tenant: &str,
+        action: &str,
+    ) -> Result<BTreeMap<String, Timestamp>, Refusal> {
+        let prefix = AUDIT_ENTRIES.below([&Subject::Tenant(tenant).name()]);
+        let mut last = BTreeMap::new();
+        for (_, entry) in self.records_below(prefix).await? {
+            if entry.action == action {
+                last.insert(entry.detail, entry.at);
+            }
+        }
+        Ok(last)
+    }
+
     async fn audit_page(
         &self,
         subject: Subject<'_>,
@@ -190,9 +215,14 @@ impl Service {
         let prefix = AUDIT_ENTRIES.below([&subject.name()]).text;
         // Ids start with a hexadecimal digit.
         let end = [&prefix, query.before.as_deref().unwrap_or("~")].concat();
+        let start = self
+            .operations
+            .records
+            .get(&LOG_STARTS.key([&subject.name()]))?;
+        let start = format!("{prefix}{}", start.unwrap_or_default()).min(end.clone());
         let (length, mut older) = (prefix.len(), Vec::new());
         let sets =
-            self.blocking(move |store| store.last_records(AUDIT, &prefix[..]..&end[..], limit + 1));
+            self.blocking(move |store| store.last_records(AUDIT, &start[..]..&end[..], limit + 1));
         for mut set in sets.await? {
             let entry: Entry = serde_json::from_str(&set.value).map_err(RecordError::Value)?;
             older.push((set.key.split_off(length), entry));

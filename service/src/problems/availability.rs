@@ -74,7 +74,7 @@ impl Service {
     /// Fails while a problem of a contest is on its way. A lost one does not block the others.
     pub(crate) fn check_arrived(&self, contest: &Contest) -> Result<(), Refusal> {
         for listed in &contest.problems {
-            let id = self.resolve_for(&contest.tenant, &listed.id);
+            let id = self.listed_problem(contest, &listed.id);
             if let Err(why @ Unavailable::Arriving) = self.problems.library.current(&id) {
                 return Err(why.into());
             }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use actors::problems::{Entry, Mark, Summary, VersionRecord, VersionState};
-use cluster::gateway::roster::{commits_started, known_gateways, start_commits};
+use cluster::gateway::roster::{commits_started, known_gateways};
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -15,7 +15,7 @@ use judging::tenants::OPERATOR;
 use store::records::Transaction;
 
 use super::quota::disk_bytes;
-use super::visibility::write_visibility;
+
 use super::{PendingVersion, ProblemError, UploadedView, blocking};
 use crate::commands::retrying;
 use crate::views::times;
@@ -84,7 +84,7 @@ impl Service {
         &self,
         mut pending: PendingVersion,
     ) -> Result<HeldVersion, Refusal> {
-        self.prepare_marks().await?;
+        self.prepare_identities().await?;
         self.check_unchanged(&pending)?;
         let Some((incoming, staged)) = pending.files.take() else {
             let (package, bytes) = (pending.base.clone().ok_or(Refusal::NoProblem)?, None);
@@ -156,10 +156,17 @@ impl Service {
         self.check_unchanged(&held.pending)?;
         self.check_replaces_nothing(id)?;
         let change = self.visibility_change(id, visibility);
+        let warnings = match self.problems.library.in_use(id) {
+            None => self.begin_identity(tx, id)?,
+            Some(_) if change.is_some_and(|it| it != Visibility::Public) => {
+                self.end_loans(tx, id)?
+            }
+            Some(_) => Vec::new(),
+        };
         // Beside an older gateway, these are separate steps. One that would ignore the visibility
         // makes the first fail, and no secret is visible in between.
         let is_last = change == Some(Visibility::Public) && !self.is_first_of_tenant(id);
-        write_visibility(tx, id, change.filter(|_| !is_last));
+        self.write_visibility(tx, id, change.filter(|_| !is_last));
         let entry = self.next_entry(id, package.hash, VersionState::Uploaded)?;
         let record = held.bytes.map(|bytes| VersionRecord {
             entry,
@@ -170,19 +177,13 @@ impl Service {
             }),
         });
         tx.write_all(record.map(|it| it.write()));
-        write_visibility(tx, id, change.filter(|_| is_last));
+        self.write_visibility(tx, id, change.filter(|_| is_last));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));
         let detail = format!("{:.12}, {shown:?}", package.hash.to_string());
         self.audit_problem(tx, caller, id, "problem.change", &detail);
-        Ok(self.uploaded_view(caller, held, shown, self.is_new_version(held)))
-    }
-
-    /// Starts the commits of a cluster if it can, because [`Service::next_entry`] depends on that.
-    pub(super) async fn prepare_marks(&self) -> Result<(), Refusal> {
-        if let Some(members) = &self.problems.availability.members {
-            start_commits(&self.problems.records, members).await?;
-        }
-        Ok(())
+        let mut view = self.uploaded_view(caller, held, shown, self.is_new_version(held));
+        view.warnings.extend(warnings);
+        Ok(view)
     }
 
     /// Returns the entry for an operation on a version, which is later than all known ones.

@@ -256,7 +256,7 @@ impl Service {
     }
 
     /// Returns the visibility as clients see it.
-    pub(super) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
+    pub(crate) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
         self.decided_visibility(id)
             .unwrap_or(match self.owner_of(id) {
                 OPERATOR => Visibility::Public,

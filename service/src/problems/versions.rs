@@ -133,7 +133,7 @@ impl Service {
         expected: Expected,
     ) -> Result<(), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
-        self.prepare_marks().await?;
+        self.prepare_identities().await?;
         retrying(|| async {
             let mut tx = self
                 .problems
@@ -177,6 +177,10 @@ impl Service {
         id: &ProblemId,
         newest_first: &[ContentHash],
     ) -> Result<(), Refusal> {
+        let library = &self.problems.library;
+        if library.marks(|it| it.versions(id)) == newest_first && !library.has_directory(id) {
+            self.end_identity(tx, id)?;
+        }
         // Beside an older gateway, the writes are not atomic, and no old version may come into use.
         for hash in newest_first.iter().rev() {
             let entry = self.next_entry(id, *hash, VersionState::Deleted)?;

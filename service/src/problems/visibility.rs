@@ -1,7 +1,4 @@
 //! Resolves the names of problems, and decides who sees and manages them.
-//!
-//! A name means the tenant's own problem if it has one with that name, and otherwise the
-//! operator's. `TENANT~NAME` means the same problem to everyone, and so does `operator~NAME`.
 
 use std::sync::Arc;
 
@@ -25,8 +22,12 @@ const VISIBILITIES: RecordType<ProblemRecord, 1> = RecordType::new(PROBLEM, "{id
 /// The record of a problem. A tenant's problem gets one with its first version, and keeps it
 /// after its deletion.
 #[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct ProblemRecord {
     visibility: Visibility,
+    /// The incarnation of the problem that had another visibility before, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    changed_for: Option<u32>,
 }
 
 impl Service {
@@ -90,23 +91,16 @@ impl Service {
 
     /// Returns the id of the problem that a tenant means by a name.
     pub(crate) fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
-        let problems = &self.problems.library;
-        match name.split() {
-            Some((OPERATOR, name)) => name.into(),
-            None if tenant != OPERATOR => {
-                let own = ProblemId::of_tenant(tenant, name.as_str());
-                let exists = problems.is_uploaded(&own);
-                if exists { own } else { name.clone() }
-            }
-            _ => name.clone(),
-        }
+        self.problems.library.resolve_for(tenant, name)
     }
 
-    /// Returns the tenant whose names apply to a request that may name a contest.
-    pub(crate) fn namespace(&self, caller: &Caller, contest: Option<&ContestId>) -> String {
-        let contest = contest.and_then(|id| self.find_contest(id));
-        let contest = contest.filter(|contest| caller.watches(contest));
-        contest.map_or_else(|| caller.tenant.owner().to_owned(), |it| it.tenant.clone())
+    /// Returns the contest that a request names, if the caller may see it.
+    pub(crate) fn named_contest(
+        &self,
+        caller: &Caller,
+        id: Option<&ContestId>,
+    ) -> Option<Arc<Contest>> {
+        self.visible_contest(caller, id?).ok()
     }
 
     /// Resolves the problem of a list filter, which may have been deleted since.
@@ -116,7 +110,13 @@ impl Service {
         contest: Option<&ContestId>,
         name: &ProblemId,
     ) -> ProblemId {
-        let tenant = &self.namespace(caller, contest);
+        let contest = self.named_contest(caller, contest);
+        if let Some(binding) = contest.as_ref().and_then(|it| it.bindings.get(name)) {
+            return binding.problem.clone();
+        }
+        let tenant = contest
+            .as_ref()
+            .map_or(caller.tenant.owner(), |it| it.tenant.as_str());
         let (id, own) = (
             self.resolve_for(tenant, name),
             ProblemId::of_tenant(tenant, name.as_str()),
@@ -160,14 +160,30 @@ impl Service {
     /// Returns the contests that restrict a problem: those that list it, if they belong to its
     /// owner or the operator allowed it. Other contests have no effect on who sees it.
     pub(crate) fn contests_with(&self, problem: &ProblemId) -> Vec<Arc<Contest>> {
-        let restricts = |contest: &&Arc<Contest>| {
-            contest.listing(problem).is_some_and(|listed| {
-                (listed.is_granted || contest.tenant == self.owner_of(problem))
-                    && self.resolve_for(&contest.tenant, &listed.id) == *problem
-            })
-        };
-        let all = self.problems.registry.current();
-        all.naming(problem).filter(restricts).cloned().collect()
+        let mut all = self.contests_listing(problem);
+        all.retain(|it| self.restricts(it, problem));
+        all
+    }
+
+    /// Returns the contests of all tenants that list a problem.
+    pub(crate) fn contests_listing(&self, problem: &ProblemId) -> Vec<Arc<Contest>> {
+        self.problems
+            .library
+            .contests_listing(&self.problems.registry.current(), problem)
+    }
+
+    fn restricts(&self, contest: &Contest, problem: &ProblemId) -> bool {
+        contest.tenant == self.owner_of(problem)
+            || contest.listing(problem).is_some_and(|it| it.is_granted)
+    }
+
+    /// Whether nothing can hide a listed problem from a contest while it runs.
+    pub(crate) fn is_guaranteed(&self, contest: &Contest, problem: &ProblemId) -> bool {
+        self.restricts(contest, problem)
+            || contest
+                .bindings
+                .values()
+                .any(|it| it.lent && it.problem == *problem)
     }
 
     /// Whether the caller may change the problems of an owner, given the scope `upload`.
@@ -184,8 +200,48 @@ impl Service {
         }
     }
 
+    /// Whether a private problem has had another visibility.
+    pub(crate) fn was_published(&self, id: &ProblemId) -> bool {
+        let record = self
+            .problems
+            .records
+            .get(&VISIBILITIES.key([id]))
+            .ok()
+            .flatten();
+        record.and_then(|it| it.changed_for) == Some(self.problems.library.holder(id).incarnation)
+    }
+
+    pub(super) fn write_visibility(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+        change: Option<Visibility>,
+    ) {
+        if let Some(visibility) = change {
+            let library = &self.problems.library;
+            let changed_for = library.in_use(id).map(|_| library.holder(id).incarnation);
+            tx.set(
+                &VISIBILITIES.key([id]),
+                &ProblemRecord {
+                    visibility,
+                    changed_for,
+                },
+            );
+        }
+    }
+
     /// Whether the caller may read a problem and submit to it.
     pub(crate) fn shows(&self, caller: &Caller, id: &ProblemId) -> bool {
+        let needs_it = |it: &Arc<Contest>| {
+            it.is_open(times::now())
+                && (caller.team_in(it).is_some() || caller.is_staff_of(it))
+                && self.is_guaranteed(it, id)
+        };
+        self.is_released(caller, id) || self.contests_listing(id).iter().any(needs_it)
+    }
+
+    /// Whether the caller sees a problem even without being in a running contest that lists it.
+    pub(crate) fn is_released(&self, caller: &Caller, id: &ProblemId) -> bool {
         if caller.is_operator() || self.is_problem_staff(caller, id) {
             return true;
         }
@@ -199,13 +255,10 @@ impl Service {
             return false;
         }
         let contests = self.contests_with(id);
-        let upcoming = || contests.iter().filter(|it| it.phase(now) == Phase::Before);
-        let running = || contests.iter().filter(|it| it.is_open(now));
-        if upcoming().next().is_some() {
-            // Another division may be solving the same problem already.
-            let plays = |it: &Arc<Contest>| caller.team_in(it).is_some();
-            return running().any(plays) && !upcoming().any(plays);
+        if contests.iter().any(|it| it.phase(now) == Phase::Before) {
+            return false;
         }
+        let running = || contests.iter().filter(|it| it.is_open(now));
         let visibility = decided.unwrap_or(Visibility::Private);
         // A rehearsal shows a private problem to its testers, not to the whole tenant.
         let is_for_teams = !is_undecided && visibility == Visibility::Private;
@@ -252,6 +305,17 @@ impl Service {
         contests.iter().any(|it| caller.is_staff_of(it))
     }
 
+    /// Like [`Service::is_problem_staff`] for a submission's problem, which may have been deleted.
+    pub(crate) fn is_staff_of_problem_in(&self, caller: &Caller, submission: &Submission) -> bool {
+        let id = &submission.problem;
+        if self.problems.library.is_for_current(submission) {
+            return self.is_problem_staff(caller, id);
+        }
+        let contest = self.named_contest(caller, submission.contest.as_ref());
+        is_staff_of_owner(caller, self.owner_of(id))
+            || contest.is_some_and(|it| caller.is_staff_of(&it) && self.restricts(&it, id))
+    }
+
     /// Returns the audience of a caller who is staff of a submission.
     pub(crate) fn staff_audience(&self, caller: &Caller, submission: &Submission) -> Audience {
         let (id, now) = (&submission.problem, times::now());
@@ -262,19 +326,13 @@ impl Service {
         };
         let is_shared =
             || self.owner_of(id) == OPERATOR && (caller.is_stray() || is_in_no_contest());
-        match submission.is_snippet() || is_shared() || self.is_problem_staff(caller, id) {
+        match submission.is_snippet()
+            || is_shared()
+            || self.is_staff_of_problem_in(caller, submission)
+        {
             true => Audience::Jury,
             false => Audience::Staff,
         }
-    }
-}
-
-pub(super) fn write_visibility(tx: &mut Transaction, id: &ProblemId, change: Option<Visibility>) {
-    if let Some(visibility) = change {
-        tx.set(
-            &VISIBILITIES.key([&id.as_str()]),
-            &ProblemRecord { visibility },
-        );
     }
 }
 

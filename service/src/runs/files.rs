@@ -138,7 +138,10 @@ fn key_of(caller: &Caller, id: &str) -> TypedKey<RunFile> {
 
 /// Hashes `bytes` together with their owner.
 fn hash_for(caller: &Caller, bytes: &[u8]) -> String {
-    let user = is_user(caller).then_some(caller.user.as_str());
+    let user = is_user(caller).then(|| match caller.holder.incarnation {
+        0 => caller.user.to_string(),
+        later => format!("{}/{later}", caller.user),
+    });
     let owner = format!("{}\0{}\0", caller.tenant.as_str(), user.unwrap_or_default());
     let mut hasher = blake3::Hasher::new();
     hasher.update(owner.as_bytes()).update(bytes);

@@ -49,7 +49,12 @@ impl Service {
         let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language);
         submission.extras.webhook = webhook;
-        self.place(caller, &mut submission);
+        self.place(caller, &mut submission)?;
+        submission.extras.incarnations.problem = self
+            .submissions
+            .library
+            .holder(&submission.problem)
+            .incarnation;
         // One that waits for a paused problem takes its version when the pause ends.
         if !self.submissions.store.must_wait(&submission) {
             submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
@@ -77,8 +82,10 @@ impl Service {
     /// contest's tenant uses.
     pub(crate) fn resolve_draft(&self, caller: &Caller, draft: &mut Draft) {
         let contest = draft.body.entry.as_ref().map(|(contest, _)| contest);
-        let tenant = self.namespace(caller, contest);
-        draft.body.problem = self.resolve_for(&tenant, &draft.body.problem);
+        draft.body.problem = match self.named_contest(caller, contest) {
+            Some(contest) => self.listed_problem(&contest, &draft.body.problem),
+            None => self.resolve(caller, &draft.body.problem),
+        };
     }
 
     /// Returns a problem's package if it is visible to the caller and its files are here. Use
@@ -93,7 +100,11 @@ impl Service {
     }
 
     /// Assigns a submission to its tenant, if it has one.
-    pub(crate) fn place(&self, caller: &Caller, submission: &mut Submission) {
+    pub(crate) fn place(
+        &self,
+        caller: &Caller,
+        submission: &mut Submission,
+    ) -> Result<(), Refusal> {
         self.assign_turn(caller, submission);
         let contest = submission
             .contest
@@ -101,7 +112,7 @@ impl Service {
             .and_then(|id| self.find_contest(id));
         submission.extras.fork_server = contest.as_ref().is_some_and(|it| it.settings.fork_server);
         let Some(tenant) = caller.tenant.name() else {
-            return;
+            return Ok(());
         };
         let contest = contest.filter(|_| caller.is_operator());
         if let Some(contest) = contest.filter(|contest| contest.tenant != tenant) {
@@ -109,10 +120,20 @@ impl Service {
             submission.user = submission.full_user();
             submission.tenant = TenantId::named(&contest.tenant);
         }
+        // A service names its user in each request, so the caller may not know the holder.
+        let holder = self
+            .submissions
+            .store
+            .user_holder(&submission.tenant, &submission.user)?;
+        submission.extras.incarnations.user = holder.incarnation;
         // The store scopes idempotency keys by tenant. The prefix also scopes them by user.
         if let Some(key) = &mut submission.idempotency_key {
-            *key = format!("{} {key}", submission.user);
+            *key = match holder.incarnation {
+                0 => format!("{} {key}", submission.user),
+                later => format!("{}/{later} {key}", submission.user),
+            };
         }
+        Ok(())
     }
 }
 

@@ -86,11 +86,13 @@ impl Service {
             || match &head.contest {
                 Some(_) => contest.is_some_and(|it| it.settings.sample_outputs),
                 // A program could print the code that the package includes with it.
-                None => self
-                    .submissions
-                    .library
-                    .get(&head.problem)
-                    .is_some_and(|it| it.includes.is_empty()),
+                None => {
+                    self.submissions
+                        .library
+                        .get(&head.problem)
+                        .is_some_and(|it| it.includes.is_empty())
+                        && self.submissions.library.is_for_current(head)
+                }
             };
         let problems = self.submissions.library.clone();
         let fetch = match has_outputs {
@@ -176,6 +178,7 @@ impl Service {
             let seen = page
                 .items
                 .into_iter()
+                .filter(|one| !self.is_of_namesake(&filter, &one.submission))
                 .filter_map(|one| self.seen(caller, one));
             for (found, visibility) in seen.filter(|(_, visibility)| visibility.may_filter(&filter))
             {
@@ -206,6 +209,19 @@ impl Service {
                 return Ok(SubmissionPage { submissions, next });
             }
         }
+    }
+
+    /// Whether a filter means a newer problem or user than the one with its name in a submission.
+    fn is_of_namesake(&self, filter: &Filter, one: &Submission) -> bool {
+        let (store, library) = (&self.submissions.store, &self.submissions.library);
+        let has_other_problem =
+            || library.in_use(&one.problem).is_some() && !library.is_for_current(one);
+        let has_other_user = || {
+            let holder = store.user_holder(&one.tenant, &one.user);
+            !holder.is_ok_and(|it| it.is_meant(one.extras.incarnations.user, one.received_at))
+        };
+        filter.problem.is_some() && filter.contest.is_none() && has_other_problem()
+            || filter.user.is_some() && has_other_user()
     }
 
     /// Waits briefly until this replica has reached `offset`, which another gateway reported.

@@ -96,6 +96,11 @@ impl Service {
             language.id = ANSWERS.into();
         }
         let mut submission = draft.into_submission(caller, language);
+        submission.extras.incarnations.problem = self
+            .submissions
+            .library
+            .holder(&submission.problem)
+            .incarnation;
         submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
         self.take(caller, Box::new(submission)).await
     }

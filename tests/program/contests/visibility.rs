@@ -95,18 +95,42 @@ fn a_problem_with_the_same_name_cannot_take_the_place_of_the_listed_one() {
     let easier = arena.otters.offer(arena.url(), &easier);
     easier.refused(422, "problem_not_in_contest");
     arena.judged(&arena.otters, "otters", RIGHT);
-    upload("sum").refused(409, "conflict");
+    assert!(
+        upload("sum").json()["warnings"]
+            .to_string()
+            .contains("does not get this one")
+    );
+    arena.judged(&arena.newts, "newts", RIGHT);
+    assert_eq!(
+        arena
+            .standings(&arena.judge, "")
+            .iter()
+            .filter(|it| it.ends_with(" 1"))
+            .count(),
+        2
+    );
+    let swap = json!({"problems": [{"id": "a~sum"}]});
+    arena
+        .send(&arena.organiser, "PATCH contests/final", &swap)
+        .refused(409, "conflict");
 }
 
 #[test]
-fn an_upcoming_contest_also_hides_its_problem_from_other_contests() {
+fn an_upcoming_contest_hides_its_problem_from_all_but_running_contests() {
     let arena = Arena::open();
     arena.create(&json!({}));
-    arena.create(&json!({"id": "next", "startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
+    let next = arena
+        .create(&json!({"id": "next", "startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
+    assert!(
+        next["warnings"]
+            .to_string()
+            .contains("earlier contest final")
+    );
+    assert!(!arena.reads(&arena.guest, "sum"));
     let offer = |who, team| arena.offer(who, team, RIGHT).status;
     assert_eq!(
         [offer(&arena.otters, "otters"), offer(&arena.newts, "newts")],
-        [422, 202]
+        [202, 202]
     );
     assert!(arena.reads(&arena.judge, "sum"));
     arena.act("end");

@@ -25,7 +25,10 @@
 {#if original.value}
   <form class="card stack" onsubmit={(event) => cloning.run(clone, event)}>
     <h2>Clone <bdi>{original.value.name}</bdi></h2>
-    <p>The new contest has the same settings, length and problems. Until it starts, those problems are hidden.</p>
+    <p>
+      The new contest has the same settings, length and problems. Until it starts, only staff and the teams of running
+      contests see those problems.
+    </p>
     <div class="columns">
       <Input label="Name" required maxlength={200} bind:value={values.name} />
       <Input label="Start" hint={timeZone} type="datetime-local" required bind:value={values.startTime} />

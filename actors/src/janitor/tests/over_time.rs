@@ -68,7 +68,9 @@ impl Cleaner {
             Arc::default(),
             Timestamp(0)..Timestamp(0),
         );
-        let progress = reader.read(&"ada".into(), &[TenantId::named("a")]).unwrap();
+        let progress = reader
+            .read((&"ada".into(), Default::default()), &[TenantId::named("a")])
+            .unwrap();
         progress.problems.iter().map(|it| it.attempts).sum()
     }
 }

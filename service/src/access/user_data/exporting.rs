@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt, stream};
 use judging::audiences::Audience;
+use judging::identities::Holder;
 use judging::ids::SubmissionId;
 use judging::snippets::Snippet;
 use judging::submissions::Submission;
@@ -88,14 +89,19 @@ impl Service {
             "exportedAt": times::iso(times::now()),
             "account": self.access().account_view(&tenant, user)?,
         });
+        let holder = person
+            .owner
+            .holder(self.users.records.store(), &person.user)?;
         let mut first = line("user", about);
         first += &line("progress", self.progress_of_person(person.clone()).await?);
-        for question in self.questions_of(&tenant, user).await? {
+        for question in self.questions_of(&tenant, user, holder.since).await? {
             first += &line("question", question);
         }
         let workspaces = self.workspaces_of(&person).into_iter();
         for workspace in workspaces.filter_map(|id| self.directory().get(id)) {
-            first += &line("workspace", self.workspace_view(workspace));
+            if workspace.head.created_at >= holder.since {
+                first += &line("workspace", self.workspace_view(workspace));
+            }
         }
         let ids = self
             .blocking(move |store| {
@@ -105,7 +111,7 @@ impl Service {
             .await?;
         let submissions = stream::iter(ids).filter_map(move |id| {
             let service = Arc::clone(&self);
-            async move { service.exported_submission(id).await.transpose() }
+            async move { service.exported_submission(id, holder).await.transpose() }
         });
         let last = line("end", json!({}));
         Ok(stream::iter([Ok(first)])
@@ -113,12 +119,19 @@ impl Service {
             .chain(stream::iter([Ok(last)])))
     }
 
-    /// Returns `None` if the submission was deleted meanwhile.
-    async fn exported_submission(&self, id: SubmissionId) -> Result<Option<String>, Refusal> {
+    /// Returns `None` if the submission was deleted meanwhile, or is an earlier namesake's.
+    async fn exported_submission(
+        &self,
+        id: SubmissionId,
+        user: Holder,
+    ) -> Result<Option<String>, Refusal> {
         let found = self.blocking(move |store| Ok(store.view(id)?.zip(store.submission(id)?)));
         let Some((found, submission)) = found.await? else {
             return Ok(None);
         };
+        if !user.is_meant(submission.extras.incarnations.user, submission.received_at) {
+            return Ok(None);
+        }
         let kind = if submission.is_snippet() {
             "run"
         } else {

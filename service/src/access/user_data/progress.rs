@@ -130,9 +130,10 @@ impl Service {
     ) -> Result<UserProgressView, Refusal> {
         let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
         let read = move |store: &Store| {
+            let holder = person.owner.holder(store, &person.user)?;
             let (tenants, tenant) = (person.tenants(store)?, person.owner.name);
             let mut reader = Reader::new(store, &problems, contests, person.owner.unnamed);
-            let progress = reader.read(&person.user, &tenants)?;
+            let progress = reader.read((&person.user, holder), &tenants)?;
             Ok(UserProgressView {
                 totals: totals(&person.user, &progress),
                 problems: progress
@@ -166,7 +167,7 @@ impl Service {
         let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
         let read = move |store: &Store| {
             let (tenants, mut after) = (owner.tenants(store)?, query.after.unwrap_or_default());
-            let mut reader = Reader::new(store, &problems, contests, owner.unnamed);
+            let mut reader = Reader::new(store, &problems, contests, owner.unnamed.clone());
             let (mut users, mut is_visible) = (Vec::new(), false);
             loop {
                 let found = store.users(&tenants, &after, limit + 1)?;
@@ -180,7 +181,7 @@ impl Service {
                             next: Some(after),
                         });
                     }
-                    let progress = reader.read(&user, &tenants)?;
+                    let progress = reader.read((&user, owner.holder(store, &user)?), &tenants)?;
                     let has_tried = !progress.problems.is_empty();
                     users.extend(has_tried.then(|| totals(&user, &progress)));
                     // `next` must not name a user whose data belongs to somebody else.

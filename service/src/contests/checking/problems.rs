@@ -1,6 +1,7 @@
 //! Checks the problems of a contest: their packages, who sees them, and how they are scored.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use contests::{Contest, ContestProblem, Phase, Scoring};
 use judging::definitions::Visibility;
@@ -22,7 +23,7 @@ impl Check<'_> {
             self.add(Error, "no_problems", "the contest has no problems");
         }
         for listed in &contest.problems {
-            let id = service.resolve_for(&contest.tenant, &listed.id);
+            let id = service.listed_problem(contest, &listed.id);
             let faults = match service.package(self.caller, &id) {
                 Some(package) => [self.package(&package), self.secrecy(&id)].concat(),
                 None => vec![(Error, "problem_missing", self.why_missing(&id))],
@@ -159,44 +160,58 @@ impl Check<'_> {
                 .teams
                 .iter()
                 .any(|it| later.teams.get(&it.id).is_some());
-            let (severity, effect) =
-                match !is_restricted || is_shared && later.tenant == contest.tenant {
-                    true => (Error, "which hides it from teams of this one"),
-                    false => (
-                        Warning,
-                        "whose teams may hear of it; spectators cannot see it",
-                    ),
-                };
+            let (severity, effect) = match is_shared && later.tenant == contest.tenant {
+                _ if !service.is_guaranteed(contest, id) => {
+                    (Error, "which hides it from teams of this one")
+                }
+                true => (Error, "some of whose teams see it in this one"),
+                false => (
+                    Warning,
+                    "whose teams may hear of it; spectators cannot see it",
+                ),
+            };
             let what = format!("is also in the later contest {name}, {effect}");
             faults.push((severity, "problem_in_later_contest", what));
         } else if service.is_hidden_by_mistake(id, now) {
             let what = "is hidden by a contest file that is broken, mistyped or removed";
             faults.push((Error, "problem_hidden", what.to_owned()));
-        } else if (!is_restricted || self.phase != Phase::Before) && !self.teams_see(id) {
+        } else if !service.is_guaranteed(contest, id) && !self.teams_see(id) {
             faults.push((
                 Error,
                 "problem_hidden",
                 "is not visible to the teams".to_owned(),
             ));
         }
-        let decided = service.decided_visibility(id);
-        let is_published = decided.is_some_and(|it| it != Visibility::Private);
-        let was_used = others
-            .iter()
-            .any(|it| it.phase(now) != Phase::Before && self.caller.watches(it));
-        if self.phase == Phase::Before && (is_published || was_used) {
-            let how = if is_published {
-                "was published"
-            } else {
-                "was in an earlier contest"
-            };
-            faults.push((
-                Warning,
-                "problem_known",
-                format!("{how}, so teams may know it"),
-            ));
-        }
+        let known = self
+            .how_known(id, &others)
+            .filter(|_| self.phase == Phase::Before);
+        faults.extend(known.map(|what| (Warning, "problem_known", what)));
         faults
+    }
+
+    /// Says why teams could have seen a problem before the start.
+    fn how_known(&self, id: &ProblemId, others: &[Arc<Contest>]) -> Option<String> {
+        let (service, now) = (self.service, times::now());
+        let was_used = || {
+            others
+                .iter()
+                .any(|it| it.phase(now) != Phase::Before && self.caller.watches(it))
+        };
+        // A directory and the contest file that hides it are usually installed together.
+        let is_installed =
+            self.contest.file.is_some() && service.contests.library.is_configured(id);
+        let is_open = service.shown_visibility(id) != Visibility::Private;
+        let how = match service.decided_visibility(id) {
+            Some(_) if is_open => Some("was published"),
+            None if is_open && !is_installed => Some("is not private"),
+            _ if was_used() => Some("was in an earlier contest"),
+            _ => service
+                .was_published(id)
+                .then_some("was not always private"),
+        };
+        service
+            .shown_earlier(self.caller, self.contest, id)
+            .or(how.map(|how| format!("{how}, so teams may know it")))
     }
 
     /// Asks as an account of one of the teams would.

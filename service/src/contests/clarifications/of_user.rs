@@ -19,6 +19,7 @@ impl Service {
         &self,
         tenant: &str,
         user: &str,
+        since: judging::ids::Timestamp,
     ) -> Result<Vec<Value>, Refusal> {
         let view = |(contest, it): (ContestId, Clarification)| {
             let Message { at, team, text, .. } = it.first;
@@ -28,6 +29,7 @@ impl Service {
             .asked_by(tenant, user)
             .await?
             .into_iter()
+            .filter(|(_, it)| it.first.at >= since)
             .map(view)
             .collect())
     }

@@ -60,7 +60,7 @@ struct Judgement<'a> {
 impl Rules {
     pub(super) fn of(service: &Service, contest: &Contest) -> Self {
         let points = |listed: &ContestProblem| {
-            let id = service.resolve_for(&contest.tenant, &listed.id);
+            let id = service.listed_problem(contest, &listed.id);
             let package = service.contests.library.get(&id);
             let points = Points {
                 full: listed.full_points(),

@@ -63,7 +63,7 @@ pub(super) fn problems(
     {
         let reader = representative(contest, audience);
         for (ordinal, listed) in contest.problems.iter().enumerate() {
-            let id = service.resolve_for(&contest.tenant, &listed.id);
+            let id = service.listed_problem(contest, &listed.id);
             let is_shown = audience == Staff && listed.is_granted || service.shows(&reader, &id);
             let package = service.contests.library.get(&id).filter(|_| is_shown);
             let forms = problem(service, contest, ordinal, package.as_deref());

@@ -67,8 +67,7 @@ impl Service {
         let team = body.team_id.or_else(|| caller.team_in(&contest));
         let team = team.ok_or_else(|| Refusal::invalid("team_id is missing"))?;
         let problem = ProblemId(problem_named(&contest, body.problem_id));
-        let package =
-            self.required_package(caller, &self.resolve_for(&contest.tenant, &problem))?;
+        let package = self.required_package(caller, &self.listed_problem(&contest, &problem))?;
         let language = body.language_id.map(|given| {
             let known = self
                 .contests

@@ -61,7 +61,7 @@ impl Service {
             while !used.insert(id.clone()) {
                 id += "-2";
             }
-            let resolved = self.resolve_for(&contest.tenant, &listed.id);
+            let resolved = self.listed_problem(contest, &listed.id);
             let absolute = self.absolute_id(&resolved);
             let managed = self.managed_id(caller, &absolute.as_str().into(), Scope::Upload);
             match managed.and_then(|id| {

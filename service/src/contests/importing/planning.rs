@@ -144,6 +144,9 @@ impl Service {
                     State::Missing
                 }
                 Ok(Some(version)) => {
+                    prepared
+                        .brought
+                        .push(ProblemId::of_tenant(tenant, name.as_str()));
                     match version {
                         BundledProblem::Ready(it) => prepared.versions.push(it),
                         BundledProblem::Unbuilt(it) => prepared.unbuilt.push((place.clone(), it)),

@@ -119,7 +119,7 @@ impl Service {
 
     fn effect_of(&self, contest: &Contest, body: &DecisionBody) -> Result<Effect, Refusal> {
         if let Some(name) = body.problem.as_deref() {
-            let problem = self.resolve_for(&contest.tenant, &name.into());
+            let problem = self.jury.library.listed_id(contest, &name.into());
             let is_listed = contest.lists(&problem);
             return is_listed
                 .then_some(Effect::Pause { problem })

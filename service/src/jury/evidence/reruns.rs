@@ -103,6 +103,7 @@ impl Service {
             extras: Extras {
                 dialect: original.extras.dialect.clone(),
                 fork_server: original.extras.fork_server,
+                incarnations: original.extras.incarnations,
                 rerun_with: Some(Box::new(version)),
                 ..Extras::default()
             },

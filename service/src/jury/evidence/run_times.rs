@@ -21,12 +21,14 @@ impl Service {
         name: &ProblemId,
     ) -> Result<RunTimes, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
-        let problem = self.resolve_for(&contest.tenant, name);
+        let problem = self.jury.library.listed_id(&contest, name);
         if !contest.lists(&problem) {
             return Err(Refusal::NoProblem);
         }
         let library = &self.jury.library;
-        let limit = library.get(&problem).and_then(|it| library.time_limit(&it));
+        let limit = library
+            .get(&self.listed_problem(&contest, &problem.name_for(&contest.tenant).into()))
+            .and_then(|it| library.time_limit(&it));
         let filter = Filter {
             contest: Some(id.clone()),
             problem: Some(problem),

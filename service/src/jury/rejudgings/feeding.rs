@@ -263,6 +263,7 @@ impl Service {
             extras: Extras {
                 dialect: found.extras.dialect.clone(),
                 fork_server: found.extras.fork_server,
+                incarnations: found.extras.incarnations,
                 original: Some(Box::new(original)),
                 ..Extras::default()
             },

@@ -311,6 +311,7 @@ impl Service {
         };
         if version.is_none()
             || !is_due
+            || !self.jury.library.is_for_current(head)
             || contest
                 .as_ref()
                 .is_some_and(|it| check_provisional(it).is_err())

@@ -1,0 +1,50 @@
+//! Keeps a contest file from taking the id, and thereby the submissions, of another contest.
+
+use contests::records::{FILE_STATES, Head, OWNERS};
+use contests::{ContestFile, FileState};
+use judging::records::CONTEST;
+use store::{Store, StoreError};
+
+use super::{BrokenFile, Files};
+
+/// Counts the files whose ids are taken as broken, which reports them and hides their problems.
+pub(super) fn reject_files(store: &Store, files: &mut Files) -> Result<(), StoreError> {
+    for (id, file) in std::mem::take(&mut files.valid) {
+        let Some(whose) = why_taken(store, &file)? else {
+            files.valid.insert(id, file);
+            continue;
+        };
+        let path = files.paths.remove(&id).unwrap_or_default();
+        let reason = format!("the id {id} belongs to {whose}; choose another one");
+        tracing::warn!(file = %path.display(), reason, "not a contest");
+        let problems = file.contest.problems.into_iter().map(|it| it.id.0);
+        files.broken.push(BrokenFile {
+            path,
+            reason,
+            since: files.read_at,
+            contest: None,
+            words: problems.chain([file.contest.tenant]).collect(),
+        });
+    }
+    Ok(())
+}
+
+/// Describes the other contest that has the id of a file, if there is one.
+pub(super) fn why_taken(
+    store: &Store,
+    file: &ContestFile,
+) -> Result<Option<&'static str>, StoreError> {
+    let id = &file.contest.id;
+    // Before version 0.2.0, a contest had submissions but no records.
+    let Some(head) = store.record(CONTEST, &OWNERS.key([id]).text)? else {
+        return Ok(None);
+    };
+    let applied = store.record(CONTEST, &FILE_STATES.key([id]).text)?;
+    let applied = applied.and_then(|it| serde_json::from_str::<FileState>(&it.value).ok());
+    if let Ok(head) = serde_json::from_str::<Head>(&head.value) {
+        let is_foreign = applied.is_none() && head.tenant != file.contest.tenant;
+        return Ok(is_foreign.then_some("a contest of another tenant"));
+    }
+    let has_history = file.is_due(applied.as_ref(), false) && store.has_history(id)?;
+    Ok(has_history.then_some("a deleted contest that has submissions"))
+}

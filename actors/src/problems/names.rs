@@ -1,0 +1,104 @@
+//! Says which problem a name means: to a tenant, in a contest and in a submission.
+//!
+//! To a tenant, a name means its own problem if it has one, and otherwise the operator's.
+//! `TENANT~NAME` means the same problem to everyone, and so does `operator~NAME`. Contests and
+//! submissions keep the meaning that the name had when they first used it.
+
+use std::cell::LazyCell;
+use std::sync::Arc;
+
+use contests::Contest;
+use judging::identities::Holder;
+use judging::ids::ProblemId;
+use judging::submissions::Submission;
+use judging::tenants::OPERATOR;
+
+use super::ProblemLibrary;
+use crate::contests::Contests;
+
+impl ProblemLibrary {
+    /// Returns the id of the problem that a tenant means by a name now.
+    #[must_use]
+    pub fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
+        match name.split() {
+            Some((OPERATOR, name)) => name.into(),
+            None if tenant != OPERATOR => {
+                let own = ProblemId::of_tenant(tenant, name.as_str());
+                let exists = self.is_uploaded(&own);
+                if exists { own } else { name.clone() }
+            }
+            _ => name.clone(),
+        }
+    }
+
+    /// Returns the id that the submissions to a contest's problem have. A different problem may
+    /// have that id now, so use [`ProblemLibrary::listed`] to find a package.
+    #[must_use]
+    pub fn listed_id(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
+        match contest.bindings.get(name) {
+            Some(binding) => binding.problem.clone(),
+            None => self.resolve_for(&contest.tenant, name),
+        }
+    }
+
+    /// Returns the id of a contest's problem, unless that problem was deleted.
+    #[must_use]
+    pub fn listed(&self, contest: &Contest, name: &ProblemId) -> Option<ProblemId> {
+        let id = self.listed_id(contest, name);
+        let bound = contest.bindings.get(name).and_then(|it| it.incarnation);
+        bound
+            .is_none_or(|it| it == self.holder(&id).incarnation)
+            .then_some(id)
+    }
+
+    /// Returns the contests of all tenants that list the problem that has this id now.
+    #[must_use]
+    pub fn contests_listing(&self, all: &Contests, id: &ProblemId) -> Vec<Arc<Contest>> {
+        let holder = LazyCell::new(|| self.holder(id));
+        let lists = |contest: &&Arc<Contest>| {
+            contest.listing(id).is_some_and(|listed| {
+                let bound = contest
+                    .bindings
+                    .get(&listed.id)
+                    .and_then(|it| it.incarnation);
+                self.listed_id(contest, &listed.id) == *id
+                    && bound.is_none_or(|it| it == holder.incarnation)
+            })
+        };
+        all.naming(id).filter(lists).cloned().collect()
+    }
+
+    /// Whether a submission is for the problem that has its id now, and not for a deleted one.
+    #[must_use]
+    pub fn is_for_current(&self, submission: &Submission) -> bool {
+        let incarnation = submission.extras.incarnations.problem;
+        // A judgehost has no records. Its gateway has checked the submission.
+        self.shared.records.get().is_none()
+            || self
+                .holder(&submission.problem)
+                .is_meant(incarnation, submission.received_at)
+    }
+
+    /// Whether a configured directory has this problem, which then outlives its uploaded versions.
+    #[must_use]
+    pub fn has_directory(&self, id: &ProblemId) -> bool {
+        self.is_configured(id) || self.contents().covered.contains_key(id)
+    }
+
+    /// Returns the holder of an id. While the store is restarting, it is the last known one.
+    #[must_use]
+    pub fn holder(&self, id: &ProblemId) -> Holder {
+        let stored = self
+            .shared
+            .records
+            .get()
+            .and_then(|it| it.store().problem_holder(id).ok());
+        let mut known = self.shared.holders.lock();
+        match stored {
+            Some(holder) if holder == Holder::default() => known.remove(id),
+            Some(holder) => known.insert(id.clone(), holder),
+            None => return known.get(id).copied().unwrap_or_default(),
+        };
+        stored.unwrap_or_default()
+    }
+}

@@ -1,0 +1,64 @@
+//! Warns the author of a contest whose problems other contests show earlier.
+
+use contests::{Contest, Phase};
+use judging::ids::ProblemId;
+
+use crate::views::times;
+use crate::{Caller, Service};
+
+impl Service {
+    /// Returns a warning for each problem that this contest cannot hide, or that it reveals before
+    /// the start of another contest.
+    pub(super) fn conflict_warnings(&self, caller: &Caller, contest: &Contest) -> Vec<String> {
+        let (now, mut all) = (times::now(), Vec::new());
+        for listed in &contest.problems {
+            let id = self.listed_problem(contest, &listed.id);
+            let mut later = self.contests_with(&id);
+            later.retain(|it| {
+                caller.is_staff_of(it) && it.phase(now) == Phase::Before && is_earlier(contest, it)
+            });
+            let reveals = later.first().map(|it| {
+                format!(
+                    "is also in the later contest {}, whose teams may hear of it",
+                    it.id
+                )
+            });
+            let what = self.shown_earlier(caller, contest, &id).or(reveals);
+            all.extend(what.map(|it| format!("problem {} ({}) {it}", listed.label, listed.id)));
+        }
+        all
+    }
+
+    /// Says which unfinished contest shows a problem of an upcoming one to its teams, if any does.
+    pub(super) fn shown_earlier(
+        &self,
+        caller: &Caller,
+        contest: &Contest,
+        id: &ProblemId,
+    ) -> Option<String> {
+        if contest.phase(times::now()) != Phase::Before {
+            return None;
+        }
+        // Only the owner learns that other tenants use a problem.
+        let earlier = self.contests_listing(id).into_iter().find(|it| {
+            is_earlier(it, contest)
+                && self.is_guaranteed(it, id)
+                && (caller.is_staff_of(it) || caller.is_of(self.owner_of(id)))
+        })?;
+        let name = if caller.is_staff_of(&earlier) {
+            earlier.id.as_str()
+        } else {
+            "of somebody else"
+        };
+        Some(format!(
+            "is also in the earlier contest {name}, whose teams see it while that runs"
+        ))
+    }
+}
+
+/// Whether a contest is not over, and starts before another one.
+fn is_earlier(one: &Contest, other: &Contest) -> bool {
+    one.id != other.id
+        && one.phase(times::now()) != Phase::Over
+        && one.schedule.start < other.schedule.start
+}

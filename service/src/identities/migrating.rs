@@ -1,0 +1,292 @@
+//! Binds the references that have only a name: those that older versions stored, and those of
+//! contest files.
+//!
+//! Each problem and each contest takes one commit, so an interrupted migration simply continues.
+//! No name changes its meaning before it has finished. Gateways that migrate at the same time
+//! therefore read the same state, and the second one finds nothing to do.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use actors::problems::VersionState;
+use cluster::gateway::roster::{commits_started, start_commits};
+use contests::records::BINDINGS;
+use contests::{Contest, Phase};
+use judging::definitions::Visibility;
+use judging::identities::{Binding, Holder, PROBLEM_HOLDERS};
+use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
+use judging::records::Aggregate;
+use store::Filter;
+use store::records::{RecordError, Records};
+
+use super::listing::{Attempt, last_attempts};
+use super::report::{DIFFERENCES, IdentityDifference};
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
+use crate::views::times;
+use crate::{Caller, Refusal, Service};
+
+/// The interval of checks whether a cluster is ready, and the delay after a failure.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Submissions per read of the store.
+const PAGE: usize = 200;
+
+/// Whether every reader of the records knows identities.
+pub(crate) fn are_bound(records: &Records) -> Result<bool, RecordError> {
+    Ok(!records.are_shared() || commits_started(records)?)
+}
+
+impl Service {
+    /// Migrates as soon as that is possible, and returns when it is done.
+    pub async fn bind_identities(&self) {
+        while !self.try_to_bind_identities().await {
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// Migrates if that is possible now. Returns whether it is done.
+    pub async fn try_to_bind_identities(&self) -> bool {
+        if let Err(error) = self.migrate_once().await {
+            tracing::debug!(%error, "the identities are not bound yet");
+        }
+        self.identities.migrated.initialized()
+    }
+
+    /// Starts the commits of a cluster if it can, and waits for the migration. Call it before a
+    /// transaction that creates or deletes a problem, or creates a contest.
+    pub(crate) async fn prepare_identities(&self) -> Result<(), Refusal> {
+        if let Some(members) = &self.identities.availability.members {
+            start_commits(&self.identities.records, members).await?;
+        }
+        self.migrate_once().await
+    }
+
+    async fn migrate_once(&self) -> Result<(), Refusal> {
+        if are_bound(&self.identities.records)? {
+            self.identities
+                .migrated
+                .get_or_try_init(|| Box::pin(self.migrate()))
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn migrate(&self) -> Result<(), Refusal> {
+        let parts = &self.identities;
+        self.access().catch_up().await?;
+        let mut ids = parts.library.marks(|all| {
+            let deleted = all
+                .entries()
+                .filter(|it| it.mark.fate == VersionState::Deleted);
+            Vec::from_iter(deleted.map(|it| it.problem))
+        });
+        ids.dedup();
+        let mut deletions = BTreeMap::new();
+        for id in &ids {
+            if parts.records.get(&PROBLEM_HOLDERS.key([id]))?.is_some() {
+                continue;
+            }
+            let owner = self.owner_of(id);
+            if !deletions.contains_key(owner) {
+                deletions.insert(owner, self.last_actions(owner, "problem.delete").await?);
+            }
+            let deleted_at = deletions[owner]
+                .get(&format!("{} all versions", id.name_for(owner)))
+                .copied();
+            retrying(|| self.migrate_problem(id, deleted_at)).await?;
+        }
+        let all = parts.registry.current();
+        let ids = Vec::from_iter(all.by_id.keys().chain(all.withheld.keys()).cloned());
+        for id in &ids {
+            retrying(|| self.migrate_contest(id)).await?;
+        }
+        Ok(())
+    }
+
+    /// Records whether an id has passed on. `deleted_at` is when all its versions were deleted.
+    async fn migrate_problem(
+        &self,
+        id: &ProblemId,
+        deleted_at: Option<Timestamp>,
+    ) -> Result<(), Refusal> {
+        let (parts, key) = (&self.identities, PROBLEM_HOLDERS.key([id]));
+        let mut tx = parts.records.begin([Aggregate::problem(id)]).await?;
+        if parts.records.get(&key)?.is_some() {
+            return Ok(());
+        }
+        let mut holder = Holder::default();
+        if parts.library.in_use(id).is_none() {
+            holder = holder.successor(times::now());
+        } else if let Some(at) = deleted_at.filter(|_| !parts.library.has_directory(id))
+            && !self.was_uploaded_again(id, at).await?
+        {
+            holder = Holder {
+                migrated: true,
+                ..holder.successor(at)
+            };
+        }
+        tx.set(&key, &holder);
+        Ok(tx.commit().await?)
+    }
+
+    /// Whether the last submission before a problem's deletion was judged with a version that it
+    /// has today.
+    async fn was_uploaded_again(
+        &self,
+        id: &ProblemId,
+        deleted_at: Timestamp,
+    ) -> Result<bool, Refusal> {
+        let filter = Filter {
+            problem: Some(id.clone()),
+            ..Filter::default()
+        };
+        let last = self.blocking(move |store| {
+            let mut before = None;
+            loop {
+                let page = store.list(&filter, before, PAGE)?;
+                let found = page
+                    .items
+                    .iter()
+                    .find(|it| it.submission.received_at < deleted_at);
+                before = page.next;
+                if found.is_some() || before.is_none() {
+                    return Ok(found.map(|it| it.submission.id));
+                }
+            }
+        });
+        last.await?
+            .map_or(Ok(false), |it| self.has_version_of(id, it))
+    }
+
+    fn has_version_of(&self, id: &ProblemId, submission: SubmissionId) -> Result<bool, Refusal> {
+        let used = self
+            .identities
+            .store
+            .head(submission)?
+            .and_then(|it| it.result?.package);
+        Ok(used.is_some_and(|hash| self.identities.library.marks(|it| it.has(id, hash))))
+    }
+
+    async fn migrate_contest(&self, id: &ContestId) -> Result<(), Refusal> {
+        let parts = &self.identities;
+        let mut tx = parts.records.begin([Aggregate::contest(id)]).await?;
+        let all = parts.registry.current();
+        let Some(contest) = all.get(id).or(all.withheld.get(id)) else {
+            return Ok(());
+        };
+        let mut names = Vec::from_iter(contest.problems.iter().map(|it| it.id.clone()));
+        if names.iter().all(|it| contest.bindings.contains_key(it)) {
+            return Ok(());
+        }
+        let (key, tenant) = (id.clone(), contest.tenant.clone());
+        let attempts = self
+            .blocking(move |store| last_attempts(store, &key, &tenant))
+            .await?;
+        names.extend(attempts.keys().filter(|it| !contest.lists(it)).cloned());
+        for name in names
+            .iter()
+            .filter(|it| !contest.bindings.contains_key(*it))
+        {
+            let today =
+                self.binding_of(contest, &parts.library.resolve_for(&contest.tenant, name))?;
+            let judged = attempts
+                .get(name)
+                .map(|it| self.judged_against(contest, it))
+                .transpose()?;
+            let differs = |it: &&Binding| {
+                today.incarnation.is_some()
+                    && (&it.problem, it.incarnation) != (&today.problem, today.incarnation)
+            };
+            let binding = self.choose(contest, &today, judged.as_ref());
+            if let Some(judged) = judged.as_ref().filter(differs) {
+                let [judged_against, meant_today, bound_to] =
+                    [judged, &today, &binding].map(|it| self.describe(it));
+                let detail = format!(
+                    "{name} was judged against {judged_against}, means {meant_today} today, and is bound to {bound_to}"
+                );
+                tracing::warn!(contest = %id, detail, "the name of a problem has changed its meaning");
+                audit::add(
+                    &mut tx,
+                    &Caller::command("server"),
+                    Subject::Contest(id),
+                    "problem.bind",
+                    &detail,
+                );
+                let (contest, problem) = (id.to_string(), name.to_string());
+                tx.set(
+                    &DIFFERENCES.key([id, name]),
+                    &IdentityDifference {
+                        contest,
+                        problem,
+                        judged_against,
+                        meant_today,
+                        bound_to,
+                    },
+                );
+            }
+            if binding.incarnation.is_some() {
+                tx.set(&BINDINGS.key([id, name]), &binding);
+            }
+        }
+        Ok(tx.commit().await?)
+    }
+
+    /// Returns the problem against which a submission was judged.
+    fn judged_against(
+        &self,
+        contest: &Contest,
+        (at, submission, id): &Attempt,
+    ) -> Result<Binding, Refusal> {
+        let store = &self.identities.store;
+        let (holder, today) = (store.problem_holder(id)?, self.binding_of(contest, id)?);
+        let own = store
+            .head(*submission)?
+            .map_or(0, |it| it.submission.extras.incarnations.problem);
+        Ok(Binding {
+            incarnation: Some(if holder.is_meant(own, *at) {
+                holder.incarnation
+            } else {
+                own
+            }),
+            // A later contest may be hiding the problem from this one.
+            lent: today.lent
+                || self.owner_of(id) != contest.tenant
+                    && self.shown_visibility(id) == Visibility::Public,
+            ..today
+        })
+    }
+
+    /// Prefers what the submissions were judged against, unless that would stop a contest.
+    fn choose(&self, contest: &Contest, today: &Binding, judged: Option<&Binding>) -> Binding {
+        let is_over = contest.phase(times::now()) == Phase::Over;
+        match judged {
+            Some(judged) if is_over || !self.is_deleted(judged) => judged.clone(),
+            None if is_over && today.incarnation.is_none() => {
+                // The problem was deleted, unless it has yet to be uploaded.
+                let own = ProblemId::of_tenant(&contest.tenant, today.problem.as_str());
+                let first = |problem| Binding {
+                    problem,
+                    incarnation: Some(0),
+                    lent: false,
+                };
+                let mut both = [own, today.problem.clone()].into_iter().map(first);
+                both.find(|it| self.is_deleted(it))
+                    .unwrap_or_else(|| today.clone())
+            }
+            _ => today.clone(),
+        }
+    }
+
+    fn is_deleted(&self, binding: &Binding) -> bool {
+        binding.incarnation != Some(self.identities.library.holder(&binding.problem).incarnation)
+    }
+
+    fn describe(&self, binding: &Binding) -> String {
+        let suffix = if self.is_deleted(binding) {
+            "@deleted"
+        } else {
+            ""
+        };
+        self.absolute_id(&binding.problem) + suffix
+    }
+}

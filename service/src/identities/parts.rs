@@ -1,0 +1,34 @@
+//! The components and the state for identities. Other features cannot reach them.
+
+use std::sync::Arc;
+
+use actors::contests::Registry;
+use actors::problems::ProblemLibrary;
+use store::Store;
+use store::records::Records;
+use tokio::sync::OnceCell;
+
+use crate::{LanguageAvailability, Parts};
+
+pub(crate) struct IdentityParts {
+    pub(super) store: Store,
+    pub(super) records: Records,
+    pub(super) library: ProblemLibrary,
+    pub(super) registry: Arc<Registry>,
+    pub(super) availability: Arc<LanguageAvailability>,
+    /// Set once this process has bound the references that it found at its start.
+    pub(super) migrated: OnceCell<()>,
+}
+
+impl IdentityParts {
+    pub(crate) fn new(parts: &Parts) -> Self {
+        Self {
+            store: parts.store.clone(),
+            records: parts.records.clone(),
+            library: parts.problems.clone(),
+            registry: Arc::clone(&parts.contests),
+            availability: Arc::clone(&parts.availability),
+            migrated: OnceCell::new(),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Updates the references to a problem when it is created, deleted or withdrawn. Each function adds
+//! to a transaction that has named the problem.
+
+use std::sync::Arc;
+
+use contests::records::BINDINGS;
+use contests::{Contest, Phase};
+use judging::identities::{Binding, PROBLEM_HOLDERS};
+use judging::ids::ProblemId;
+use judging::records::Aggregate;
+use store::Filter;
+use store::records::Transaction;
+
+use super::are_bound;
+use crate::views::times;
+use crate::{Refusal, Service};
+
+impl Service {
+    /// Gives a new problem an identity that nothing refers to yet. Returns warnings for its author.
+    pub(crate) fn begin_identity(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+    ) -> Result<Vec<String>, Refusal> {
+        let (parts, now) = (&self.identities, times::now());
+        if !are_bound(&parts.records)? {
+            return Ok(Vec::new());
+        }
+        let holder = parts.store.problem_holder(id)?;
+        let filter = Filter {
+            problem: Some(id.clone()),
+            ..Filter::default()
+        };
+        let mut was_used = !parts.store.list(&filter, None, 1)?.items.is_empty();
+        // An upload can stand in for a configured directory that is broken, or that is gone while
+        // a contest needs it.
+        let mut is_repair = parts
+            .library
+            .report()
+            .broken
+            .iter()
+            .any(|it| it.root.ends_with(id.as_str()));
+        let mut warnings = Vec::new();
+        for (contest, binding) in self.bind_references(tx, id)? {
+            let is_meant =
+                binding.problem == *id && binding.incarnation == Some(holder.incarnation);
+            let is_unfinished = contest.phase(now) != Phase::Over && contest.lists(id);
+            was_used |= is_meant;
+            is_repair |= is_meant && is_unfinished;
+            if !is_meant && is_unfinished && contest.tenant == self.owner_of(id) {
+                warnings.push(format!(
+                    "the contest {} lists a different problem with this id, and does not get this one",
+                    contest.id
+                ));
+            }
+        }
+        if was_used && !is_repair {
+            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(now));
+        }
+        Ok(warnings)
+    }
+
+    /// Ends the identity of a problem whose last version is being deleted.
+    pub(crate) fn end_identity(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
+        if are_bound(&self.identities.records)? {
+            self.bind_references(tx, id)?;
+            let holder = self.identities.store.problem_holder(id)?;
+            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(times::now()));
+        }
+        Ok(())
+    }
+
+    /// Takes a problem that stops being public from the contests of other tenants, except those
+    /// that are running. Returns warnings for its owner.
+    pub(crate) fn end_loans(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+    ) -> Result<Vec<String>, Refusal> {
+        if !are_bound(&self.identities.records)? {
+            return Ok(Vec::new());
+        }
+        let (mut running, mut upcoming, now) = (0, 0, times::now());
+        for (contest, binding) in self.bind_references(tx, id)? {
+            let name = ProblemId::from(id.name_for(&contest.tenant));
+            let is_borrowed = contest.listing(id).is_some_and(|it| !it.is_granted)
+                && self.listed_problem(&contest, &name) == *id
+                && (binding.lent || self.is_offered_to(&contest.tenant, id));
+            if !is_borrowed || contest.phase(now) == Phase::Over {
+                continue;
+            }
+            let lent = contest.is_open(now);
+            *(if lent { &mut running } else { &mut upcoming }) += 1;
+            self.write_binding(tx, &contest, &name, &Binding { lent, ..binding })?;
+        }
+        let all = [
+            (running, "running", "keep this problem until they end"),
+            (upcoming, "upcoming", "lose this problem"),
+        ];
+        let warning =
+            |(count, phase, effect)| format!("{phase} contests of other tenants {effect}: {count}");
+        Ok(all.into_iter().filter(|it| it.0 > 0).map(warning).collect())
+    }
+
+    /// Binds each name in a contest that could mean this id, and returns the bindings. A name that
+    /// means nothing waits for its problem, unless the contest is final.
+    fn bind_references(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+    ) -> Result<Vec<(Arc<Contest>, Binding)>, Refusal> {
+        let parts = &self.identities;
+        for aggregate in Aggregate::uses_of(id) {
+            tx.rely_on(aggregate)?;
+        }
+        let (all, mut found) = (parts.registry.current(), Vec::new());
+        for contest in all.by_id.values().chain(all.withheld.values()) {
+            let name = ProblemId::from(id.name_for(&contest.tenant));
+            match contest.bindings.get(&name) {
+                None if !contest.lists(id) => {}
+                Some(known) if known.incarnation.is_some() => {
+                    found.push((Arc::clone(contest), known.clone()))
+                }
+                _ => {
+                    let meant = parts.library.listed_id(contest, &name);
+                    let mut binding = self.binding_of(contest, &meant)?;
+                    if binding.incarnation.is_some() || contest.schedule.finalised.is_some() {
+                        binding.incarnation = Some(parts.store.problem_holder(&meant)?.incarnation);
+                        self.write_binding(tx, contest, &name, &binding)?;
+                        found.push((Arc::clone(contest), binding));
+                    }
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Changes a contest that was read before the transaction named it.
+    fn write_binding(
+        &self,
+        tx: &mut Transaction,
+        contest: &Arc<Contest>,
+        name: &ProblemId,
+        binding: &Binding,
+    ) -> Result<(), Refusal> {
+        let id = &contest.id;
+        tx.claim(Aggregate::contest(id))?;
+        let all = self.identities.registry.current();
+        let is_same = |it: &Arc<Contest>| {
+            (&it.bindings, &it.schedule) == (&contest.bindings, &contest.schedule)
+        };
+        if !all.get(id).or(all.withheld.get(id)).is_some_and(is_same) {
+            return Err(Refusal::Contended);
+        }
+        tx.set(&BINDINGS.key([id, name]), binding);
+        Ok(())
+    }
+}
