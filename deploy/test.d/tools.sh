@@ -68,12 +68,12 @@ install_system_packages() {
   ! needs scripts "$@" || wanted+=(shellcheck=shellcheck systemd-analyze=systemd)
   ! needs root "$@" || wanted+=(newuidmap=uidmap setpriv=util-linux strip=binutils openssl=openssl
     mkfs.ext4=e2fsprogs pandoc=pandoc pdftocairo=poppler-utils tmux=tmux jq=jq zstd=zstd xz=xz-utils)
-  ! needs root "$@" || wanted+=(ps=procps package:lua-unit=lua-unit package:netbase=netbase
+  ! needs root "$@" || wanted+=(ps=procps busybox=busybox-static package:lua-unit=lua-unit package:netbase=netbase
     package:python3-psutil=python3-psutil package:media-types=media-types
     package:libcommons-lang3-java=libcommons-lang3-java package:libssl-dev=libssl-dev)
   ! needs browser "$@" || wanted+=("${CHROMIUM:-/usr/bin/chromium}=chromium")
   ! needs images "$@" || wanted+=(mksquashfs=squashfs-tools debootstrap=debootstrap)
-  ! needs qemu "$@" || wanted+=(qemu-system-x86_64=qemu-system-x86 busybox=busybox-static cpio=cpio)
+  ! needs qemu "$@" || wanted+=(qemu-system-x86_64=qemu-system-x86 cpio=cpio)
   ! needs docker "$@" || wanted+=(dockerd=docker.io docker=docker.io runsc=runsc)
   ! needs broker "$@" || wanted+=(amqp-publish=amqp-tools)
   ! needs builders "$@" || wanted+=(mvn=maven gradle=gradle cmake=cmake ninja=ninja-build
