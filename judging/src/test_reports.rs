@@ -74,31 +74,37 @@ pub struct TestReport {
     pub counts: TestCounts,
     /// The first tests, in the framework's order.
     pub tests: Vec<TestResult>,
-}
-
-impl TestCounts {
-    /// Returns the verdict and message that replace those of the framework's process, if any.
-    #[must_use]
-    pub fn decide(self, verdict: Verdict, exit: Exit) -> Option<(Verdict, String)> {
-        let ran = self.passed + self.failed;
-        let tests = if ran == 1 { "test" } else { "tests" };
-        Some(match (verdict, exit) {
-            (Verdict::Ac | Verdict::Rte, Exit::Code(_)) if self.failed > 0 => (
-                Verdict::Wa,
-                format!("{} of {ran} {tests} failed", self.failed),
-            ),
-            // Otherwise a solution could pass by exiting before its tests.
-            (Verdict::Ac | Verdict::Rte, Exit::Code(code)) if self == Self::default() => (
-                Verdict::Rte,
-                format!("no test results were reported (exit code {code})"),
-            ),
-            (Verdict::Ac, _) => (Verdict::Ac, format!("{ran} {tests} passed")),
-            _ => return None,
-        })
-    }
+    /// Whether a part of the suite did not report its end.
+    #[serde(skip)]
+    pub ended_early: bool,
 }
 
 impl TestReport {
+    /// Returns the verdict and message that replace those of the framework's process, if any. A
+    /// run succeeds only if a test has passed and the whole suite has ended.
+    #[must_use]
+    pub fn decide(&self, verdict: Verdict, exit: Exit) -> Option<(Verdict, String)> {
+        let (Verdict::Ac | Verdict::Rte, Exit::Code(code)) = (verdict, exit) else {
+            return None;
+        };
+        let (counts, summary) = (self.counts, self.counts.summary());
+        let failure = if counts.failed > 0 {
+            Verdict::Wa
+        } else {
+            Verdict::Rte
+        };
+        let message = if counts == TestCounts::default() {
+            format!("no test results were reported (exit code {code})")
+        } else if self.ended_early {
+            format!("{summary}; the suite ended early (exit code {code})")
+        } else if counts.failed > 0 || counts.passed == 0 {
+            summary
+        } else {
+            return (verdict == Verdict::Ac).then_some((verdict, summary));
+        };
+        Some((failure, message))
+    }
+
     /// Encodes the report in at most `room` bytes, by listing fewer tests if necessary.
     #[must_use]
     pub fn into_json(mut self, room: usize) -> Option<Vec<u8>> {
@@ -126,6 +132,22 @@ impl TestReport {
                 time_ms: time_ms.map(f64::round),
                 message: start(test.message.trim(), MAX_MESSAGE_BYTES),
             });
+        }
+    }
+}
+
+impl TestCounts {
+    fn summary(self) -> String {
+        let ran = self.passed + self.failed;
+        let tests = if ran == 1 { "test" } else { "tests" };
+        let results = match (ran, self.failed) {
+            (0, _) => "no test ran".to_owned(),
+            (_, 0) => format!("{ran} {tests} passed"),
+            (_, failed) => format!("{failed} of {ran} {tests} failed"),
+        };
+        match self.skipped {
+            0 => results,
+            skipped => format!("{results}, {skipped} skipped"),
         }
     }
 }

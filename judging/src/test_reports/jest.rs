@@ -8,6 +8,8 @@ use super::{TestReport, TestResult, TestStatus};
 #[serde(rename_all = "camelCase")]
 struct Report {
     test_results: Vec<File>,
+    #[serde(default)]
+    was_interrupted: bool,
 }
 
 #[derive(Deserialize)]
@@ -39,6 +41,7 @@ impl TestReport {
             .map(|it| it.replace(r"\ud", r"\\ud") + r"\\");
         let json = String::from_iter(parts);
         let report: Report = serde_json::from_str(json.strip_suffix(r"\\")?).ok()?;
+        self.ended_early |= report.was_interrupted;
         for file in report.test_results {
             let failed_before = self.counts.failed;
             for test in file.assertion_results {
@@ -47,8 +50,8 @@ impl TestReport {
                     suite: test.ancestor_titles.join(" > "),
                     status: match test.status.as_str() {
                         "passed" => TestStatus::Passed,
-                        "failed" => TestStatus::Failed,
-                        _ => TestStatus::Skipped,
+                        "pending" | "skipped" | "todo" | "disabled" => TestStatus::Skipped,
+                        _ => TestStatus::Failed,
                     },
                     time_ms: test.duration,
                     message: test.failure_messages.unwrap_or_default().join("\n"),

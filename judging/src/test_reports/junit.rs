@@ -1,5 +1,7 @@
 //! Reads JUnit's XML format.
 
+use std::collections::HashSet;
+
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
@@ -17,6 +19,7 @@ impl TestReport {
         let (mut test, mut depth) = (TestResult::default(), 0_usize);
         // The `message` attribute and the text of the current element.
         let (mut summary, mut text) = (String::new(), String::new());
+        let mut failed = HashSet::new();
         loop {
             match reader.read_event().ok()? {
                 Event::Start(element) => {
@@ -38,7 +41,7 @@ impl TestReport {
                 Event::End(element) => {
                     depth = depth.checked_sub(1)?;
                     match element.name().0 {
-                        "testcase" => self.add(&std::mem::take(&mut test)),
+                        "testcase" => self.add_testcase(&std::mem::take(&mut test), &mut failed),
                         "failure" | "error" => {
                             explain(&mut test, TestStatus::Failed, &summary, &text)
                         }
@@ -51,13 +54,31 @@ impl TestReport {
             }
         }
     }
+
+    /// `failed` has the suite and name of each test that has failed so far.
+    fn add_testcase(&mut self, test: &TestResult, failed: &mut HashSet<(String, String)>) {
+        // pytest repeats a failed test if its teardown fails too.
+        let is_repeated = test.status == TestStatus::Failed
+            && !failed.insert((test.suite.clone(), test.name.clone()))
+            && test.message.starts_with("failed on teardown");
+        // It leaves an element without a name for a test that was interrupted.
+        if test.name.is_empty() && test.status == TestStatus::Passed {
+            self.ended_early = true;
+        } else if !is_repeated {
+            self.add(test);
+        }
+    }
 }
 
 fn testcase(element: &BytesStart<'_>) -> TestResult {
     TestResult {
         name: attribute(element, "name"),
         suite: attribute(element, "classname"),
-        status: TestStatus::Passed,
+        // GoogleTest and CTest mark a disabled test only with this attribute.
+        status: match attribute(element, "status").as_str() {
+            "notrun" | "disabled" | "skipped" => TestStatus::Skipped,
+            _ => TestStatus::Passed,
+        },
         time_ms: millis(&attribute(element, "time")),
         message: String::new(),
     }

@@ -55,13 +55,67 @@ fn a_jest_file_that_cannot_be_loaded_is_a_failed_test() {
 fn tests_that_are_not_listed_are_still_counted() {
     let mut report = TestReport::default();
     report
-        .read_junit(&"<testcase/>".repeat(MAX_TESTS + 1))
+        .read_junit(&"<testcase name='a'/>".repeat(MAX_TESTS + 1))
         .unwrap();
     assert_eq!(report.tests.len(), MAX_TESTS);
     assert_eq!(report.clone().into_json(10), None);
     let short: TestReport = serde_json::from_slice(&report.into_json(1000).unwrap()).unwrap();
     assert_eq!(short.counts.passed as usize, MAX_TESTS + 1);
     assert!((1..30).contains(&short.tests.len()));
+}
+
+#[track_caller]
+fn check_decision(report: &TestReport, expected: &str) {
+    let (verdict, message) = report.decide(Verdict::Ac, Exit::Code(0)).unwrap();
+    assert_eq!(format!("{}: {message}", verdict.code()), expected);
+    assert_eq!(report.decide(Verdict::Tle, Exit::Code(0)), None);
+}
+
+const ENDED_EARLY: &str = "RTE: 1 test passed; the suite ended early (exit code 0)";
+
+#[test]
+fn success_needs_a_passed_test_and_counts_are_exact() {
+    let passed = "<testcase name='a'/>";
+    let skipped = "<testcase name='a'><skipped/></testcase>";
+    let failed = "<testcase name='a'><failure/></testcase>";
+    let teardown = "<testcase name='a'><error message='failed on teardown'/></testcase>";
+    for (parts, expected) in [
+        (
+            ["", "<other/>"],
+            "RTE: no test results were reported (exit code 0)",
+        ),
+        (
+            [skipped, "<testcase name='b' status='notrun'/>"],
+            "RTE: no test ran, 2 skipped",
+        ),
+        ([passed, skipped], "AC: 1 test passed, 1 skipped"),
+        ([passed, "<testcase/>"], ENDED_EARLY),
+        ([failed, teardown], "WA: 1 of 1 test failed"),
+        ([passed, teardown], "WA: 1 of 2 tests failed"),
+        ([failed, failed], "WA: 2 of 2 tests failed"),
+    ] {
+        let mut report = TestReport::default();
+        report.read_junit(&parts.concat()).unwrap();
+        check_decision(&report, expected);
+    }
+}
+
+#[test]
+fn each_go_package_must_end_and_skipped_subtests_are_no_success() {
+    for (rest, expected) in [
+        ("PASS\nok  \ta\nPASS\nok  \tb\n", "AC: 1 test passed"),
+        ("", ENDED_EARLY),
+        ("ok  \ta\n", ENDED_EARLY),
+        ("PASS\nbyeok  \ta\nbyeok  \tb\n", ENDED_EARLY),
+        (
+            "=== RUN   A/b/c\n--- SKIP: A/b/c (0s)\nPASS\n",
+            "RTE: no test ran, 2 skipped",
+        ),
+    ] {
+        let mut report = TestReport::default();
+        report.read_go(&format!("=== RUN   A\n--- PASS: A (0s)\n{rest}"));
+        check_decision(&report, expected);
+    }
 }
 
 proptest! {

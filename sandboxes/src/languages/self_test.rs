@@ -56,6 +56,12 @@ pub async fn self_test(
         },
         Err(failed) => return off(&failed),
     };
+    if language.self_test.output.trim().is_empty() {
+        tracing::warn!(
+            language = language.id,
+            "self_test.output is empty, so the self-test passes even if no program runs"
+        );
+    }
     let mut reasons = Vec::new();
     for variant in 0.. {
         let Some(toolchain) = located.with_variant(variant) else {

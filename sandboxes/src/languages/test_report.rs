@@ -13,6 +13,9 @@ pub struct ReportRule {
     /// The report's path below `{work}`, whose last component may contain `*`. Without it, the
     /// report is the standard output.
     pub file: Option<String>,
+    /// A file below `{work}` that the framework creates before its first test and removes after
+    /// its last. A report alone does not show that the suite has ended.
+    pub unfinished_file: Option<String>,
 }
 
 /// The format of a test report.

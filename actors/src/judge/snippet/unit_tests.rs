@@ -34,14 +34,18 @@ pub(super) async fn apply(
     let format = rule.format;
     let report = supervision::blocking(move || parse(format, &texts?)).await;
     let report = report.map_err(|error| AttemptError::Output(error.into()))?;
-    let Some(report) = report else {
+    let Some(mut report) = report else {
         if run.verdict == Verdict::Ac {
             run.verdict = Verdict::Rte;
             run.message = format!("the test report is damaged or exceeds {MAX_REPORT_BYTES} bytes");
         }
         return Ok(());
     };
-    if let Some(decided) = report.counts.decide(run.verdict, run.evidence.exit) {
+    if let Some(file) = &rule.unfinished_file {
+        let left = returned::read(sandbox, &format!("{WORK_DIR}/{file}"), 1).await?;
+        report.ended_early |= !left.is_empty();
+    }
+    if let Some(decided) = report.decide(run.verdict, run.evidence.exit) {
         (run.verdict, run.message) = decided;
     }
     let json = report.into_json(room as usize);
