@@ -173,20 +173,23 @@ impl Service {
             source,
             entry_point,
             priority,
+            unbuffered,
             mut snippet,
         } = draft.body;
         let language = self.named(&language, true)?;
         self.check_available(&language.id)?;
-        let takes_options = self
-            .runs
-            .catalogue
-            .get(language.id.as_str())
-            .is_some_and(|it| it.takes_options());
+        let definition = self.runs.catalogue.get(language.id.as_str());
+        let takes_options = definition.is_some_and(|it| it.takes_options());
         if !snippet.compiler_options.is_empty() && !takes_options {
             return Err(Refusal::invalid(format!(
                 "{} takes no compiler options",
                 language.id
             )));
+        }
+        if unbuffered {
+            let option = definition.and_then(|it| it.run.unbuffered.clone());
+            let refusal = || Refusal::invalid(format!("{} has no unbuffered mode", language.id));
+            snippet.runtime_options.push(option.ok_or_else(refusal)?);
         }
         if entry_point.as_ref().is_some_and(|it| it.len() > 255) {
             return Err(Refusal::invalid(

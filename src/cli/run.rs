@@ -36,6 +36,9 @@ pub(crate) struct Args {
     /// Memory limit: 256MiB [default: set by the pool]
     #[arg(long, value_parser = parse_size)]
     memory_limit: Option<Size>,
+    /// Turn off Python's buffering, so that a program that times out shows what it printed
+    #[arg(long)]
+    unbuffered: bool,
     /// Run on this file instead of standard input; repeat it for several inputs
     #[arg(long = "input", short, value_name = "FILE")]
     inputs: Vec<PathBuf>,
@@ -77,7 +80,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let body = json!({
         "language": language, "files": files, "entryPoint": args.entry_point, "args": args.arguments,
         "stdinBase64": stdin, "inputs": (!inputs.is_empty()).then_some(inputs),
-        "returnFiles": args.return_files,
+        "returnFiles": args.return_files, "unbuffered": args.unbuffered.then_some(true),
         "timeLimitMs": args.time_limit.map(|it| it.0.as_millis()), "memoryLimitBytes": args.memory_limit.map(|it| it.0),
     });
     let mut view: SnippetView = api

@@ -17,6 +17,9 @@ test("a snippet runs, and its address brings it to somebody else", async ({ page
   await other.goto(shared.slice(0, -9));
   await expect(other.getByRole("alert")).toContainText("damaged");
   await other.close();
+  await write(page, "import os\nprint('before the end')\nos.abort()");
+  await button(page, "Run").click();
+  await expect(named(page, "Output")).toContainText("before the end");
 });
 
 const UNIT_TESTS = `def test_draws():

@@ -2,6 +2,7 @@
 
 use judging::rules::RunLimits;
 use sandboxes::outcome::Outcome;
+use sandboxes::sandbox::Run;
 use serde::{Deserialize, Serialize};
 
 /// The number of runs from which starting a parent at once is cheaper than plain starts.
@@ -31,4 +32,12 @@ impl ForkPolicy {
 /// a forked program can exceed a memory limit that it would otherwise just meet.
 pub(super) fn needs_plain_start(outcome: &Outcome, limits: &RunLimits) -> bool {
     outcome.forked && (outcome.memory_bytes >= limits.memory_bytes || outcome.oom_kills > 0)
+}
+
+/// Counts a run that was forked, or that was expected to be.
+pub(super) fn count_start(run: &Run, outcome: &Outcome) {
+    if outcome.forked || (run.manner.fork_server.is_some() && run.manner.is_one_of_many) {
+        let result = if outcome.forked { "forked" } else { "plain" };
+        metrics::counter!("gavel_fork_server_starts_total", "result" => result).increment(1);
+    }
 }

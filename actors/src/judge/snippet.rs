@@ -60,7 +60,7 @@ pub(super) async fn judge(
     reporter.fallback(placed.fallback);
     reporter.pool(lease.pool());
     let toolchain = lease.toolchain(job.submission.language.as_str()).await?;
-    let toolchain = launch::toolchain(toolchain, &snippet.launch);
+    let toolchain = launch::toolchain(toolchain, &snippet);
     reporter.language(toolchain.version());
     let limits = limits(&snippet, lease);
     reporter.limits(&limits);

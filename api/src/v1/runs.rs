@@ -50,6 +50,9 @@ pub(crate) struct RunBody {
     stdin_base64: Option<String>,
     args: Option<Vec<String>>,
     compiler_options: Option<Vec<String>>,
+    /// Turns off the buffering of output, so that a program that is stopped loses none. Only for
+    /// languages with `supportsUnbuffered`.
+    unbuffered: Option<bool>,
     /// The expected output. White space at the ends of lines and at the end of the output is
     /// ignored.
     expected_output: Option<String>,

@@ -292,6 +292,8 @@ pub struct RunRule {
     /// code file, in MiB. The program's output has a separate limit.
     #[serde(default)]
     pub file_floor_mib: u64,
+    /// The interpreter's option that turns off the buffering of output.
+    pub unbuffered: Option<String>,
     /// Set for a test framework.
     pub test_report: Option<ReportRule>,
     /// How the interpreter is started once for several runs.

@@ -107,6 +107,7 @@ fn program(language: &Language) -> SnippetBody {
         source: Some(format!("{}{blank}", test.source).into_bytes()),
         entry_point: None,
         priority: Some(Priority::High),
+        unbuffered: false,
         snippet: Snippet {
             inputs: vec![input(&test.output), input("a wrong answer")],
             ..Snippet::default()

@@ -39,6 +39,7 @@ const PYTHON: &str = r#"
 const COMPILED: &str = r##"
 "c" "#include <stdio.h>\n#if !__OPTIMIZE__ && !ONLINE_JUDGE\nint main() { printf(\"%ld \" __FILE__, __STDC_VERSION__); }\n#endif" {}
     {"outcome": 15, "stdout": "199901 __tester__.c"}
+"c" "#include <stdio.h>\nint main() { putchar(getc(fopen(__FILE__, \"r\"))); }" {"compileargs": ["-fsanitize=address"]} {"outcome": 15, "stdout": "\u0023"}
 "c" "int main() { int unused; }" {} {"outcome": 11, "cmpinfo": "~__tester__.c:1:18: error"}
 "c" "int main() { int unused; }" {"compileargs": ["-Wall"]} {"outcome": 11, "cmpinfo": "~warning"}
 "c" "int main() { int unused; }" {"compileargs": []} {"outcome": 15}
@@ -50,7 +51,7 @@ const COMPILED: &str = r##"
 "cpp" "int main() { int unused; }" {} {"outcome": 11, "cmpinfo": "~-Werror"}
 "pascal" "begin writeln(1) end." {} {"outcome": 15, "stdout": "1\n"}
 "pascal" "begin" {} {"outcome": 11, "cmpinfo": "~Fatal"}
-"nodejs" "console.log(__filename)" {} {"outcome": 15, "stdout": "~/__tester__.nodejs\n"}
+"nodejs" "console.log(__filename)" {} {"outcome": 15, "stdout": "__tester__.nodejs\n"}
 "nodejs" "console.log(process.execArgv[0])" {} {"stdout": "--use_strict\n"}
 "nodejs" "(" {} {"outcome": 12, "stderr": "~SyntaxError"}
 "nodejs" "Buffer.alloc(3e8, 1)" {"memorylimit": 64} {"outcome": 17, "stderr": ""}

@@ -32,6 +32,12 @@ const OUTCOMES: &str = r##"
 {"language": "c", "source": "#include \"b.c\"", "files": [{"name": "b.c", "content": "int main() { return 7; }"}]}  {"exitCode": 7}
 {"language": "py", "entryPoint": "z.py", "files": [{"name": "lib/a.py", "content": "print(open('d/x y', 'rb').read())"},
     {"name": "z.py", "content": "import lib.a"}, {"name": "d/x y", "contentBase64": "AA=="}]}  {"stdout": "b'\\x00'\n"}
+{"language": "c", "source": "int main() {}", "compilerOptions": ["-fsanitize=undefined,address"]}  {"outcome": "OK", "stderr": ""}
+{"language": "cpp", "source": "int main(int n, char **) { return (new int[1])[n]; }", "compilerOptions": ["-O0", "-fsanitize=address"]}
+    {"outcome": "RTE", "stderr": "~heap-buffer-overflow"}
+{"language": "py", "source": "print(1)\nwhile 1: pass", "unbuffered": true, "timeLimitMs": 500, "wallTimeLimitMs": 20000}
+    {"outcome": "TLE", "stdout": "1\n"}
+{"source": "", "unbuffered": true}                                    {"message": "bash has no unbuffered mode"}
 {"source": "echo a >/dev/stderr"}                                     {"outcome": "OK", "stderr": "a\n"}
 {"language": "py", "source": "open('m.py', 'w').write('print(1)'); import m"}  {"stdout": "1\n"}
 {"files": [{"name": "y.sh", "content": "exit 8"}, {"name": "a.sh", "content": ""}]}  {"exitCode": 8}

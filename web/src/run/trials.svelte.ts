@@ -24,6 +24,7 @@ async function run(body: Schemas["RunBody"]) {
 }
 
 export class Trials {
+  #languages?: Schemas["LanguageView"][];
   all = $state<Trial[]>([]);
   /** Compiler or error output that may refer to source lines. */
   diagnostics = $derived(
@@ -36,8 +37,11 @@ export class Trials {
     const program = draft.program();
     this.all = trials.map((trial) => ({ ...trial }));
     try {
+      // A program that times out then shows what it printed.
+      this.#languages ??= (await unwrap(api.GET("/api/v1/languages"))).languages;
+      const unbuffered = this.#languages.find((one) => one.id === program.language)?.supportsUnbuffered;
       for (const trial of this.all) {
-        trial.result = await run({ ...program, stdin: trial.input, returnFiles: trial.returnFiles });
+        trial.result = await run({ ...program, unbuffered, stdin: trial.input, returnFiles: trial.returnFiles });
         if (trial.result.outcome === "CE") break;
       }
     } finally {

@@ -1,4 +1,4 @@
-//! Applies a snippet's [`Launch`] to its toolchain, its run plan and its output.
+//! Applies a snippet's `launch` and sanitizers to its toolchain, its run plan and its output.
 //!
 //! **Invariant**: a changed definition has its own digest, so its programs are cached separately.
 
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use judging::evidence::Exit;
 use judging::judgements::RunReport;
 use judging::outputs::{Kept, STDERR, STDOUT};
-use judging::snippets::{DefinitionChanges, Launch, Snippet, signal_description};
+use judging::snippets::{DefinitionChanges, Snippet, signal_description};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{CompileStep, Language, RunPlan, Toolchain};
 use sandboxes::sandbox::{BOX_DIR, Content, Executable, PlacedFile};
@@ -17,14 +17,40 @@ const SHELL: &str = "/bin/sh";
 /// finite stack limit, which would otherwise be all of the memory.
 const LIMITING: &str =
     r#"ulimit -Ss unlimited 2>/dev/null || ulimit -Ss 8192; ulimit -v "$0" && exec "$@""#;
+/// The leak check of `AddressSanitizer` needs `ptrace`, and would fail every program. All runs get
+/// this variable, because a script may compile and start a program itself.
+const NO_LEAK_CHECK: &str = "LSAN_OPTIONS=detect_leaks=0";
 
-/// Returns the toolchain with its definition changed as `launch` says.
-pub(super) fn toolchain(usual: Arc<Toolchain>, launch: &Launch) -> Arc<Toolchain> {
-    let Some(changes) = &launch.changes else {
+/// Returns the sanitizers that the snippet's compiler options name.
+fn sanitizers(snippet: &Snippet) -> impl Iterator<Item = &str> {
+    let options = snippet.compiler_options.iter();
+    options
+        .filter_map(|it| it.strip_prefix("-fsanitize="))
+        .flat_map(|it| it.split(','))
+}
+
+/// Returns the toolchain with its definition changed as the snippet needs.
+pub(super) fn toolchain(usual: Arc<Toolchain>, snippet: &Snippet) -> Arc<Toolchain> {
+    let (is_sanitized, unchanged) = (
+        sanitizers(snippet).next().is_some(),
+        DefinitionChanges::default(),
+    );
+    let changes = snippet.launch.changes.as_deref();
+    let Some(changes) = changes.or(is_sanitized.then_some(&unchanged)) else {
         return usual;
     };
     let mut language = Language::clone(usual.language());
     change_compiling(&mut language, changes);
+    if is_sanitized {
+        // A sanitizer replaces functions of the shared C library.
+        for list in language
+            .variants
+            .iter_mut()
+            .flat_map(|it| it.lists.values_mut())
+        {
+            list.retain(|arg| arg != "-static");
+        }
+    }
     let run = &mut language.run.args;
     if !changes.run.is_empty() {
         run.clone_from(&changes.run);
@@ -32,7 +58,7 @@ pub(super) fn toolchain(usual: Arc<Toolchain>, launch: &Launch) -> Arc<Toolchain
     remove(run, &changes.without);
     extend_class_path(run, &changes.class_path);
     language.extensions.extend(changes.extension.clone());
-    let described = format!("{}{changes:?}", language.digest);
+    let described = format!("{}{changes:?}{is_sanitized}", language.digest);
     language.digest = blake3::hash(described.as_bytes()).to_hex().to_string();
     Arc::new(usual.with_language(&Arc::new(language)))
 }
@@ -103,7 +129,13 @@ pub(super) fn plan(mut plan: RunPlan, snippet: &Snippet) -> RunPlan {
         );
     }
     plan.args.splice(1..1, snippet.runtime_options.clone());
-    let Some(bytes) = snippet.launch.address_space_bytes else {
+    if !plan.env.iter().any(|it| it.starts_with("LSAN_OPTIONS=")) {
+        plan.env.push(NO_LEAK_CHECK.to_owned());
+    }
+    // These reserve terabytes of address space. The limit on resident memory still applies.
+    let reserves =
+        sanitizers(snippet).any(|it| matches!(it, "address" | "leak" | "memory" | "thread"));
+    let Some(bytes) = snippet.launch.address_space_bytes.filter(|_| !reserves) else {
         return plan;
     };
     let shell = Executable::Path(SHELL.into());

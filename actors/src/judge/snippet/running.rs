@@ -18,7 +18,7 @@ use sandboxes::sandbox::{
 use super::{returned, unit_tests};
 use crate::judge::errors::AttemptError;
 use crate::judge::evidence::{enforced_limits, evidence};
-use crate::judge::forking::needs_plain_start;
+use crate::judge::forking::{count_start, needs_plain_start};
 use crate::judge::output::kept;
 use crate::judge::program::Program;
 use crate::judge::slot_runs::never_executed;
@@ -143,7 +143,11 @@ impl Running<'_> {
         let mut run = self.run(input).map_err(AttemptError::Output)?;
         loop {
             self.furnish(sandbox).await.map_err(AttemptError::Backend)?;
-            match sandbox.run(run.clone()).await {
+            let ended = sandbox.run(run.clone()).await;
+            if let Ok(outcome) = &ended {
+                count_start(&run, outcome);
+            }
+            match ended {
                 Ok(outcome)
                     if needs_plain_start(&outcome, &self.limits)
                         && run.manner.fork_server.take().is_some() => {}
@@ -184,13 +188,10 @@ impl Running<'_> {
         Ok(run)
     }
 
-    /// Places the program's files in its working directory, unless it is a single compiled source
-    /// file.
+    /// Places the program's files in its working directory.
     async fn furnish(&self, sandbox: &mut SandboxHandle) -> Result<(), BackendError> {
         if self.keeps_work() {
             sandbox.reset_work(&[]).await?;
-        } else if self.snippet.files.len() == 1 && !self.is_script {
-            return Ok(());
         }
         let mut files = self.supplied();
         files.iter_mut().for_each(|it| it.executable = true);

@@ -34,7 +34,7 @@ const fn language(id: &'static str, extension: &'static str) -> Language {
     }
 }
 
-pub(super) static LANGUAGES: [Language; 8] = [
+pub(super) static LANGUAGES: [Language; 9] = [
     Language {
         rejects_warnings: true,
         compiler_args: "-Wall -Werror -std=c99 -x c",
@@ -68,6 +68,10 @@ pub(super) static LANGUAGES: [Language; 8] = [
         ..language("pascal", "pas")
     },
     language("php", "php"),
+    Language {
+        interpreter_args: "-BESs",
+        ..language("python2", "py2")
+    },
     Language {
         memory_megabytes: Some(1000.0),
         interpreter_args: "-BE",
@@ -110,7 +114,7 @@ impl Language {
                 snippet.compiler_options = options;
             }
             "octave" => changes.run = words("{octave} {entry}"),
-            "python3" => changes.run = words("{python} {entry}"),
+            "python2" | "python3" => changes.run = words("{python} {entry}"),
             _ => {}
         }
         Ok(())

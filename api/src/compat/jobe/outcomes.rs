@@ -49,7 +49,7 @@ impl Outcome {
         if let Some(message) = compile_error(ran, language) {
             (outcome.code, outcome.cmpinfo) = (COMPILE_ERROR, message.to_owned());
         } else if let Some(run) = ran.deciding() {
-            outcome.stdout = text(run, STDOUT, stream_bytes);
+            outcome.stdout = without_directory(&text(run, STDOUT, stream_bytes));
             (outcome.code, outcome.stderr) = ending(run, language, stream_bytes);
         }
         outcome
@@ -80,8 +80,7 @@ fn ending(run: &RunReport, language: &Language, stream_bytes: usize) -> (u8, Str
     if run.output(STDOUT).is_none() {
         return (RUNTIME_ERROR, run.message.clone());
     }
-    // CodeRunner removes Jobe's working directory from tracebacks, but does not know this one.
-    let mut stderr = text(run, STDERR, stream_bytes).replace(&format!("{FURNISHED_DIR}/"), "");
+    let mut stderr = without_directory(&text(run, STDERR, stream_bytes));
     if language.id == "java" {
         stderr = stderr.replace("\n\t", "\n        ");
     }
@@ -93,6 +92,11 @@ fn ending(run: &RunReport, language: &Language, stream_bytes: usize) -> (u8, Str
         true => (SUCCESS, stderr),
         false => (RUNTIME_ERROR, stderr),
     }
+}
+
+/// CodeRunner removes Jobe's working directory from both outputs, but does not know this one.
+fn without_directory(output: &str) -> String {
+    output.replace(&format!("{FURNISHED_DIR}/"), "")
 }
 
 /// Returns the start of an output. If it is not UTF-8, unprintable bytes become `\xNN`.

@@ -46,6 +46,8 @@ pub(crate) struct LanguageView {
     reason: Option<String>,
     /// The multiplier for a problem's time limit.
     time_factor: f64,
+    /// Whether a run can set `unbuffered`.
+    supports_unbuffered: bool,
     /// The compiler and its flags. Words in braces depend on the submission.
     #[serde(skip_serializing_if = "Option::is_none")]
     compile_command: Option<String>,
@@ -162,6 +164,7 @@ fn elsewhere(announced: Option<&AnnouncedToolchain>, language: &Language) -> Lan
         version: toolchain.version,
         reason: (!on).then(|| reason.to_owned()),
         time_factor: language.time_factor,
+        supports_unbuffered: language.run.unbuffered.is_some(),
         compile_command: compile_command(language, variant),
         run_command: command(language, variant, &language.run.args),
         pools: Vec::new(),
@@ -203,6 +206,7 @@ fn view(pools: &Pools, language: &Language) -> LanguageView {
         version,
         reason,
         time_factor: language.time_factor,
+        supports_unbuffered: language.run.unbuffered.is_some(),
         compile_command,
         run_command,
         pools: pools.collect(),

@@ -21,6 +21,8 @@ pub struct SnippetBody {
     pub entry_point: Option<String>,
     /// The requested priority.
     pub priority: Option<Priority>,
+    /// Whether the interpreter should write its output at once.
+    pub unbuffered: bool,
     /// The files, inputs, arguments and limits.
     pub snippet: Snippet,
 }
@@ -43,6 +45,9 @@ impl Fields {
             language: self.needed(&["language", "languageId", "language_id"])?,
             entry_point: self.name(&["entryPoint", "entry_point"])?,
             priority: self.priority()?,
+            unbuffered: self
+                .value(&["unbuffered"], "true or false")?
+                .unwrap_or_default(),
             snippet: Snippet {
                 files: self.any_files(source.is_none())?,
                 archive: self.base64("zipBase64")?.unwrap_or_default(),
