@@ -40,7 +40,7 @@ test("a prompt becomes an app with a WebSocket, counts down, and is gone", async
 });
 
 test("the bar shows what a generator reports, and the countdown ends the app", async ({ page, server }) => {
-  const slow = `command = ["sh", "-c", '''curl -d '{"progress": 73, "logs": "Thinking"}' $GAVEL_PROGRESS_URL; sleep 2''']\nttl = "9s"`;
+  const slow = `command = ["sh", "-c", '''curl -d '{"progress": 73, "logs": "Thinking"}' $GAVEL_PROGRESS_URL; sleep 2; echo a >index.html''']\nttl = "9s"`;
   server.write(
     "profiles/static-site.toml",
     readFileSync("../workspaces/profiles/static-site.toml", "utf8").replace(/^command.*/m, () => slow),

@@ -107,6 +107,32 @@ for (const [name, sources] of Object.entries(PROJECTS)) {
   });
 }
 
+test("a Django project is migrated and started, and keeps its settings private", async ({ page, server }) => {
+  const { url } = await ready(server, {
+    "club/requirements.txt": "Django",
+    "club/manage.py": `import os, sys
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "settings")
+from django.core.management import execute_from_command_line
+execute_from_command_line(sys.argv)`,
+    "club/settings.py": `SECRET_KEY, DEBUG, ROOT_URLCONF = "made-up", True, "urls"
+INSTALLED_APPS = ["django.contrib.contenttypes", "django.contrib.staticfiles"]
+DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}}
+STATIC_URL, STATICFILES_DIRS = "static/", ["assets"]`,
+    "club/urls.py": `from django import http, urls
+from django.contrib.contenttypes.models import ContentType
+urlpatterns = [
+    urls.path("", lambda _: http.HttpResponse(f"{ContentType.objects.count()} row")),
+    urls.path("crash", lambda _: 1 / 0),
+]`,
+    "club/assets/a.txt": "An asset",
+  });
+  const pages = { "": "1 row", "static/a.txt": "An asset", "club/settings.py": "Not Found", crash: "Server Error" };
+  for (const [path, text] of Object.entries(pages)) {
+    await page.goto(url + path);
+    await expect(page.locator("body")).toContainText(text);
+  }
+});
+
 test("a failed installation is named as the cause", async ({ server }) => {
   const { message } = await create(server, { "package.json": '{"dependencies": {"vite": "0.0.0"}}' });
   expect(message).toMatch(/could not be installed with npm.*workspaces\.registries/);

@@ -13,7 +13,8 @@ import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from app_status import fail, report
+from app_site import EXAMPLES, project_files, read, refuse_servers
+from app_status import announce, fail, report
 
 OWN = Path(__file__).parent
 # These are outside /work, so that they are neither served nor downloaded.
@@ -44,11 +45,6 @@ class Plan:
     kind: str
     command: list[str]
     steps: list[Step] = field(default_factory=list)
-
-
-def read(path: Path) -> str:
-    with path.open(encoding="utf-8-sig", errors="replace") as file:
-        return file.read(1 << 20)
 
 
 def read_package() -> dict[str, object]:
@@ -89,6 +85,8 @@ def node_plan() -> Plan | None:
     elif "vite" in dependencies and re.search(
         r"\b(vite|run dev)( |$)", scripts.get("start", "vite")
     ):
+        if not PREPARED.exists():
+            refuse_servers(project_files())  # Vite serves every file of the project.
         plan = Plan("Vite", vite_command(scripts))
     elif "start" in scripts:
         plan = Plan(kind, ["npm", "start"])
@@ -107,24 +105,24 @@ def node_plan() -> Plan | None:
     return plan
 
 
-def declared_requirements() -> list[str]:
+def declared_requirements(folder: Path = Path()) -> list[str]:
     """Returns the project's dependencies as arguments for pip."""
-    if Path("requirements.txt").is_file():
-        return ["-r", "requirements.txt"]
-    if not Path("pyproject.toml").is_file():
+    if (folder / "requirements.txt").is_file():
+        return ["-r", str(folder / "requirements.txt")]
+    if not (folder / "pyproject.toml").is_file():
         return []
     if sys.version_info < (3, 11):
-        return ["."]
+        return [str(folder.resolve())]
     import tomllib
 
     try:
-        settings = tomllib.loads(read(Path("pyproject.toml")))
+        settings = tomllib.loads(read(folder / "pyproject.toml"))
     except ValueError as error:
         fail(f"pyproject.toml is not valid TOML in UTF-8: {error}")
     project = settings.get("project", {})
     if "dependencies" in project:
         return [str(it) for it in project["dependencies"]]
-    return ["."] if "build-system" in settings else []
+    return [str(folder.resolve())] if "build-system" in settings else []
 
 
 def python_sources() -> dict[Path, str]:
@@ -148,12 +146,27 @@ def python_plan() -> Plan | None:
         return None
     requirements = declared_requirements()
     if entries[0].parent.name and Path("index.html").exists() and not requirements:
-        return None  # A static site with example code.
+        return None  # This may be a static site with example code.
     plan = Plan("Python", ["python3", "app.py"])
     if framework:
         plan = Plan(framework[1], ["python3", str(OWN / "app_python.py"), str(entries[0])])
         packages = FRAMEWORK_PACKAGES[plan.kind]
         requirements += [it for it in packages if not importlib.util.find_spec(it)]
+    return with_requirements(plan, requirements)
+
+
+def django_plan(pattern: str) -> Plan | None:
+    for script in sorted(Path().glob(pattern)):
+        is_example = EXAMPLES.search(str(script)) and Path("index.html").exists()
+        if script.is_file() and "django" in read(script) and not is_example:
+            requirements = declared_requirements(script.parent) or declared_requirements()
+            requirements += [] if importlib.util.find_spec("django") else ["django"]
+            plan = Plan("Django", ["python3", str(OWN / "app_django.py"), str(script)])
+            return with_requirements(plan, requirements)
+    return None
+
+
+def with_requirements(plan: Plan, requirements: list[str]) -> Plan:
     if requirements:
         plan.steps = pip_steps(requirements)
         os.environ["PATH"] = f"{VIRTUAL_ENVIRONMENT}/bin:{os.environ['PATH']}"
@@ -173,8 +186,9 @@ def pip_steps(requirements: list[str]) -> list[Step]:
 
 
 def detect() -> Plan:
-    plan = python_plan() if Path("app.py").is_file() else node_plan() or python_plan()
-    return plan or Plan("static", ["python3", str(OWN / "serve.py")])
+    plan = python_plan() if Path("app.py").is_file() else django_plan("manage.py")
+    plan = plan or node_plan() or python_plan() or django_plan("[!.]*/manage.py")
+    return plan or Plan("static", ["python3", str(OWN / "app_static.py")])
 
 
 def begin(title: str, command: list[str]) -> None:
@@ -199,6 +213,8 @@ def main() -> None:
     os.environ.setdefault("npm_config_update_notifier", "false")
     plan = detect()
     failure = prepare(plan)
+    if failure:
+        announce(f"Warning: {failure}")
     begin(f"Starting the {plan.kind} app", plan.command)
     if failure is None:
         os.execvp(plan.command[0], plan.command)

@@ -11,6 +11,12 @@ fail() {
   exit "${code:-1}"
 }
 
+# A project without tests succeeds, but its result says so.
+no_tests() { printf 'no tests were found' >"$GAVEL_NOTE_FILE"; echo "No tests found."; }
+
+# Notes that there are no tests, unless a file matches these arguments of find.
+expect_tests() { [ -n "$(find . -type f "$@" -print -quit)" ] || no_tests; }
+
 has() { command -v "$1" >/dev/null; }
 
 need() { has "$1" || fail "$1 is not installed; add its directory to workspaces.tools"; }
@@ -46,6 +52,7 @@ node_script() {
   elif [ "$tool" = pnpm ] && grep -qs ^packages: pnpm-workspace.yaml; then
     run pnpm --recursive --if-present run "$1"
   elif node_workspaces >/dev/null; then run npm run "$1" --workspaces --if-present
+  elif [ "$1" = test ]; then no_tests
   else echo "There is no $1 script."
   fi
 }
@@ -142,7 +149,7 @@ build_python() {
 test_python() {
   if [ -z "$(python_tests -print)" ]; then
     run python -m compileall -q .
-    echo "No tests found."
+    no_tests
   elif exists /tmp/venv/bin/pytest; then
     run python -m pytest
   elif exists manage.py; then
@@ -172,7 +179,7 @@ build_make() {
       return
     fi
   done
-  echo "No tests found."
+  no_tests
 }
 
 build_cmake() {
@@ -180,6 +187,7 @@ build_cmake() {
   run cmake --build /tmp/build --parallel "$(nproc)"
   cd /tmp/build
   run ctest --output-on-failure
+  ctest -N | grep -q '^Total Tests: [1-9]' || no_tests
 }
 
 build_with_compilers() {
@@ -242,7 +250,7 @@ if [ "$tool" = alternative ]; then
   tool=$(rival_of "$tool")
 fi
 case $tool in
-  build.sh) run bash build.sh ;;
+  build.sh) grep -q '^[[:space:]]*[^#[:space:]]' build.sh || fail "build.sh has no commands"; run bash build.sh ;;
   npm | pnpm | yarn) build_node "$tool" ;;
   pip | uv) build_python ;;
   maven) build_jvm mvnw mvn --batch-mode verify ;;
@@ -266,5 +274,10 @@ case $tool in
   clang) build_with_compilers clang clang++ ;;
   elide) run elide install; run elide build; run elide test ;;
   *) run "$tool" build ;;
+esac
+case $tool in
+  maven | mvnd | gradle) expect_tests -ipath '*test*' -regex '.*\.\(java\|kt\|groovy\|scala\)' ;;
+  go) expect_tests -name '*_test.go' ;;
+  cargo | nextest) grep -rqE --include='*.rs' --exclude-dir=target '#\[.*test|`{3}' . || no_tests ;;
 esac
 printf '\033[32mBuilt.\033[0m\a\n'

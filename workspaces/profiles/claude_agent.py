@@ -23,8 +23,8 @@ BUILT = Path("/tmp/built")
 BUILD_TASK = f"Build this repository and run its tests. If they pass, create the file {BUILT}."
 APP_TASK = (
     "Write a web app into this directory: index.html, or app.py or server.js listening on "
-    "127.0.0.1:$PORT. Vite, Express, Flask and FastAPI work too if you can install packages. "
-    "Do not leave a server running; it is started for you. The app: "
+    "127.0.0.1:$PORT. Vite, Express, Flask, FastAPI and Django work too if you can install "
+    "packages. Do not leave a server running; it is started for you. The app: "
 )
 ANSWER_SECONDS = float(os.environ.get("GAVEL_AGENT_WAIT", "60"))
 RESULT_LINES = 8
@@ -83,6 +83,7 @@ class Session:
         assert self.agent.stdin and self.agent.stdout
         self.input = self.agent.stdin
         self.error = ""
+        self.has_result = False
         self.lines: queue.Queue[tuple[str, bytes]] = queue.Queue(100)
         # A buffered standard input would be locked by its thread when Python exits.
         keyboard = os.fdopen(0, "rb", buffering=0, closefd=False)
@@ -108,6 +109,7 @@ class Session:
 
     def end_turn(self, result: Event) -> float | None:
         """Returns how long to wait for a user's answer, if the task is not done."""
+        self.has_result = True
         failure = result.get("result") or result.get("subtype")
         self.error = str(failure) if result.get("is_error") else ""
         if self.error or is_done() or self.input.closed:
@@ -138,7 +140,8 @@ class Session:
             elif event.get("type") == "result":
                 wait = self.end_turn(event)
             else:
-                wait = None if event.get("type") == "assistant" else wait
+                if event.get("type") == "assistant":
+                    wait, self.has_result = None, False
                 display.event(event)
 
 
@@ -167,6 +170,8 @@ def main() -> None:
     code = session.follow()
     if session.error or code != 0:
         fail(f"the agent failed: {session.error or f'exit code {code}'}")
+    if not session.has_result:
+        fail("the agent exited in the middle of its work")
     if not is_done():
         fail("the agent wrote no files" if is_app() else "the agent did not finish the build")
 

@@ -23,14 +23,16 @@ MOST_CHARACTERS = 1 << 20
 MOST_EVENT_BYTES = 8 << 20
 CONNECTION_ERRORS = (OSError, http.client.HTTPException)
 FORMAT_ERRORS = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
+# The finish reasons with which providers say that the model ended its reply by itself.
+NORMAL_ENDS = {"stop", "stop_sequence", "eos", "eos_token", "end_turn", "complete", "normal"}
 HINTS = {401: "; check apps.model_key_file", 404: "; check apps.model_url and apps.model"}
 
 
 @dataclass
 class Reply:
     text: str = ""
-    # False if the token limit was reached or the connection was lost.
-    is_complete: bool = False
+    # The finish reason. It is empty if the provider gave none, and None after a lost connection.
+    finish: str | None = None
 
 
 def retry_delay(header: str, attempt: int) -> float:
@@ -44,7 +46,9 @@ def retry_delay(header: str, attempt: int) -> float:
 
 def error_text(body: str) -> str:
     with contextlib.suppress(*FORMAT_ERRORS):
-        error = json.loads(body)["error"]
+        found = json.loads(body)
+        found = found[0] if isinstance(found, list) else found
+        error = found.get("error") or found.get("detail") or found
         body = str(error["message"] if isinstance(error, dict) else error)
     return body.strip()[:250]
 
@@ -83,7 +87,9 @@ def choose_model() -> str:
         return model
     with send("/models") as response:
         try:
-            names = [str(it["id"]) for it in json.loads(response.read(MOST_EVENT_BYTES))["data"]]
+            listed = json.loads(response.read(MOST_EVENT_BYTES))
+            models = listed if isinstance(listed, list) else listed["data"]
+            names = [str(it["id"]) for it in models]
         except FORMAT_ERRORS:
             fail("the model's API does not list its models; check apps.model_url and apps.model")
     if len(names) != 1:
@@ -102,17 +108,38 @@ def events(response: http.client.HTTPResponse) -> Iterator[str]:
             yield data.decode(errors="replace")
 
 
+def split_content(content: Any) -> tuple[str, str]:
+    """Returns the reasoning and the text of content, which is a string or a list of parts."""
+    match content:
+        case None | str():
+            return "", content or ""
+        case list():
+            parts = [split_content(it) for it in content]
+            return "".join(it[0] for it in parts), "".join(it[1] for it in parts)
+        case {"type": "thinking" | "reasoning"}:
+            inner = content.get("thinking") or content.get("summary") or content.get("text")
+            return "".join(split_content(inner)), ""
+        case {"text": str(text)} | {"refusal": str(text)}:
+            return "", text
+        case {"type": "reference" | "image_url" | "redacted_thinking"}:
+            return "", ""
+    raise TypeError
+
+
 def parse(event: str) -> tuple[str, str, str]:
     """Returns the reasoning, the text and the finish reason of an event."""
     try:
         chunk = json.loads(event)
-        if chunk.get("error"):
+        if chunk.get("error") or chunk.get("object") == "error":
             fail(f"the model's API reported: {error_text(event)}")
         choice: dict[str, Any] = (chunk.get("choices") or [{}])[0]
         part = choice.get("delta") or choice.get("message") or {}
-        reasoning = part.get("reasoning_content") or part.get("reasoning") or ""
-        text = part.get("content") or part.get("refusal") or ""
-        return str(reasoning), str(text), str(choice.get("finish_reason") or "")
+        reasoning, text = split_content(part.get("content") or part.get("refusal"))
+        with contextlib.suppress(TypeError):  # Reasoning is only shown.
+            given = part.get("reasoning_content") or part.get("reasoning")
+            reasoning += "".join(split_content(given))
+        finish = "error" if choice.get("error") else choice.get("finish_reason") or ""
+        return reasoning, text, "" if finish == "null" else finish.lower()
     except FORMAT_ERRORS:
         fail(f"the reply is not a chat completion; check apps.model_url: {event[:100]}")
 
@@ -123,7 +150,10 @@ def complete(request: dict[str, object], grown: Callable[[int], None]) -> Reply:
     response = send("/chat/completions", {"stream": True} | request)
     with response, contextlib.suppress(*CONNECTION_ERRORS):
         for event in events(response):
-            reasoning, text, finish = ("", "", "stop") if event == "[DONE]" else parse(event)
+            if event == "[DONE]":
+                reply.finish = ""
+                break
+            reasoning, text, finish = parse(event)
             show(reasoning + text)
             reply.text += text
             length += len(reasoning + text)
@@ -133,7 +163,7 @@ def complete(request: dict[str, object], grown: Callable[[int], None]) -> Reply:
             if finish == "content_filter":
                 fail("the provider's content filter stopped the reply")
             if finish:
-                reply.is_complete = finish != "length"
+                reply.finish = finish
                 break
     show("\n")
     return reply

@@ -29,6 +29,7 @@ class Block:
     name: str
     language: str
     text: str
+    is_whole: bool
 
 
 def block_name(title: str, info: str, first_line: str) -> str:
@@ -41,7 +42,7 @@ def block_name(title: str, info: str, first_line: str) -> str:
 
 
 def blocks(reply: str, is_complete: bool) -> Iterator[Block]:
-    """Yields the code blocks, without one that was cut off."""
+    """Yields the code blocks. A model that has completed its reply may omit the last fence."""
     lines, title = iter(re.split(r"\r?\n", reply)), ""
     for line in lines:
         if not (opening := FENCE.fullmatch(line)):
@@ -56,19 +57,27 @@ def blocks(reply: str, is_complete: bool) -> Iterator[Block]:
             if depth == 0:
                 break
             body.append(inner.removeprefix(indent) + "\n")
-        if depth == 0 or is_complete:
-            name = block_name(title, info, "".join(body[:1]))
-            if name.endswith(".json") and body and COMMENT.match(body[0]):
-                del body[0]
-            yield Block(name, info.strip().lower(), "".join(body))
+        name = block_name(title, info, "".join(body[:1]))
+        if name.endswith(".json") and body and COMMENT.match(body[0]):
+            del body[0]
+        text = "".join(body)
+        is_whole = depth == 0 or (is_complete and not is_half_page(text.lower()))
+        yield Block(name, info.strip().lower(), text, is_whole)
         title = ""
 
 
-def extract(reply: str, is_complete: bool) -> dict[str, str]:
-    """Returns the complete files of a reply by their names, which are not checked yet."""
-    if reply.lstrip().startswith("<think>"):
+def is_half_page(text: str) -> bool:
+    """Some providers report a normal end at their token limit."""
+    return any(text.rfind(f"<{it}") > text.rfind(f"</{it}") for it in ("html", "script", "style"))
+
+
+def extract(reply: str, is_complete: bool) -> tuple[dict[str, str], Block | None]:
+    """Returns the complete files by their unchecked names, and the block that was cut off."""
+    # Some models get the opening tag as a part of their prompt.
+    if reply.lstrip().startswith("<think>") or ("\n</think>" in reply and "<think>" not in reply):
         reply = reply.partition("</think>")[2]
     found = list(blocks(reply, is_complete))
+    cut = found.pop() if found and not found[-1].is_whole else None
     # A shell block after "Run `app.py`:" is not that file.
     found = [it for it in found if it.language not in SHELLS or not it.name.endswith(SOURCES)]
     files = {it.name: it.text for it in found if it.name}
@@ -81,11 +90,11 @@ def extract(reply: str, is_complete: bool) -> dict[str, str]:
             link = rf"""(?:href|src)=["']/?([\w./-]+\.{extension})["']"""
             if linked := re.search(link, files.get("index.html", "")):
                 files.setdefault(linked[1], block.text)
-    if not found and (start := re.search(r"(?i)<!doctype html|<html", reply)):
+    if not found and not cut and (start := re.search(r"(?i)<!doctype html|<html", reply)):
         page, end, _ = reply[start.start() :].rpartition("</html>")
         if end:
             files["index.html"] = page + end + "\n"
-    return files
+    return files, cut
 
 
 def write(name: str, text: str) -> str | None:

@@ -8,12 +8,13 @@ from pathlib import Path
 
 import model_client
 import model_files
+from app_site import missing_parts
 from app_status import announce, fail, report
 
 REPLIES = 3
 MOST_FILES = 200
 MOST_CONTEXT_BYTES = 48 << 10
-ENTRIES = ["index.html", "app.py", "main.py", "server.js", "package.json", "start.sh"]
+ENTRIES = ["index.html", "app.py", "main.py", "manage.py", "server.js", "package.json", "start.sh"]
 UNSENT = {"node_modules", "package-lock.json"}
 
 INSTRUCTIONS = """\
@@ -26,6 +27,7 @@ CUT_OFF = (
     "Your reply was cut off. Saved files: {}. "
     "Send only the remaining files, each from its beginning, and keep them shorter."
 )
+MISSING = "These files are missing: {}. Send each of them from its beginning."
 NO_ENTRY = (
     'Files are missing. Send each as a line such as "FILE: index.html" and a fenced code block. '
     "A new app needs index.html or app.py."
@@ -66,8 +68,8 @@ def options() -> dict[str, object]:
     fail("GAVEL_MODEL_OPTIONS must be a JSON object")
 
 
-def save(reply: model_client.Reply) -> list[str]:
-    files, saved = model_files.extract(reply.text, reply.is_complete), []
+def save(files: dict[str, str]) -> list[str]:
+    saved = []
     if len(files) > MOST_FILES:
         fail(f"the model's reply has more than {MOST_FILES} files")
     for name, text in files.items():
@@ -79,22 +81,38 @@ def save(reply: model_client.Reply) -> list[str]:
     return saved
 
 
+def absent_files() -> set[str]:
+    """Returns what a static page lacks. A server can provide such paths in other ways."""
+    is_static = list(filter(os.path.isfile, ENTRIES)) == ["index.html"]
+    return set(missing_parts() if is_static else [])
+
+
 def main() -> None:
     prompt = Path(os.environ["GAVEL_PROMPT_FILE"]).read_text(encoding="utf-8")
     model, existing = model_client.choose_model(), existing_files()
     task = existing + prompt if existing else f"Write the HTML code of this web app: {prompt}"
     messages = [{"role": "system", "content": INSTRUCTIONS}, {"role": "user", "content": task}]
     saved: list[str] = []
+    unfinished: set[str] = set()
+    absent_before = absent_files()
     announce(f"Asking {Path(model).name}", 62)
     for _ in range(REPLIES):
         request = options() | {"model": model, "messages": messages}
         reply = model_client.complete(request, Progress())
-        new = save(reply)
+        is_complete = reply.finish in model_client.NORMAL_ENDS
+        files, cut = model_files.extract(reply.text, is_complete)
+        new = save(files)
+        # A model that rewrites its files may have merged the unfinished one into them.
+        unfinished = set() if set(new) & set(saved) else unfinished - set(files)
+        unfinished |= {cut.name} if cut and cut.name else set()
         saved += new
-        if not reply.is_complete:
+        if cut or not (is_complete or reply.finish == ""):
             problem, correction = "was cut off", CUT_OFF.format(", ".join(saved) or "none")
+            problem += f" ({reply.finish[:40]})" if reply.finish else ""
         elif not new or not (existing or any(map(os.path.isfile, ENTRIES))):
             problem, correction = "had no usable app", NO_ENTRY
+        elif missing := ", ".join(sorted(unfinished | (absent_files() - absent_before))):
+            problem, correction = f"lacked {missing}", MISSING.format(missing)
         else:
             return
         announce(f"The reply {problem}")

@@ -56,15 +56,18 @@ class Handler(SimpleHTTPRequestHandler):
     def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
         """Disables the request log, so that the terminal shows only errors."""
 
+    def may_serve(self, path: str) -> bool:
+        return is_public(path)
+
     def send_head(self) -> io.BytesIO | BinaryIO | None:
         path = self.translate_path(self.path)
-        is_allowed = len(path) <= 1024 and is_public(path)
+        is_allowed = len(path) <= 1024 and self.may_serve(path)
         if is_allowed and not os.path.isfile(path):
             indexes = [os.path.join(path, name) for name in ("index.html", "index.htm")]
             if any(map(os.path.isfile, indexes)):
-                is_allowed = all(map(is_public, indexes))
+                is_allowed = all(map(self.may_serve, indexes))
             elif self.wants_page(path) and (page := page_for(path)):
-                is_allowed, self.path = is_public(page), "/" + quote(page)
+                is_allowed, self.path = self.may_serve(page), "/" + quote(page)
         if not is_allowed:
             self.send_error(404)
             return None
@@ -75,7 +78,7 @@ class Handler(SimpleHTTPRequestHandler):
         return "text/html" in self.headers.get("Accept", "") or "." not in os.path.basename(path)
 
     def list_directory(self, path: str | os.PathLike[str]) -> io.BytesIO:
-        names = sorted(it for it in os.listdir(path) if is_public(os.path.join(path, it)))
+        names = sorted(it for it in os.listdir(path) if self.may_serve(os.path.join(path, it)))
         links = (f'<li><a href="{quote(os.fsencode(it))}">{html.escape(it)}</a>' for it in names)
         page = f"<!doctype html><title>Files</title><ul>{''.join(links)}</ul>"
         body = page.encode(errors="replace")
@@ -108,5 +111,10 @@ class Handler(SimpleHTTPRequestHandler):
         broadcast_count()
 
 
-ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()
+def run(handler: type[Handler]) -> None:
+    ThreadingHTTPServer.request_queue_size = 128
+    ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), handler).serve_forever()
+
+
+if __name__ == "__main__":
+    run(Handler)

@@ -8,4 +8,4 @@ if command -v python3 >/dev/null; then
 fi
 if [ -f server.js ]; then exec node server.js; fi
 if grep -qs '"start"' package.json; then exec npm start; fi
-exec python3 /tmp/gavel/serve.py
+exec python3 /tmp/gavel/app_static.py

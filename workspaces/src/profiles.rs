@@ -14,7 +14,14 @@ use crate::config::HostConfig;
 pub(crate) const CLONE: &str = "clone";
 
 /// The scripts that `serve.sh` needs. A profile that lists it gets them too.
-const LAUNCHER: [&str; 3] = ["app_launcher.py", "app_python.py", "app_status.py"];
+const LAUNCHER: [&str; 6] = [
+    "app_django.py",
+    "app_launcher.py",
+    "app_python.py",
+    "app_site.py",
+    "app_static.py",
+    "app_status.py",
+];
 
 #[derive(rust_embed::RustEmbed)]
 #[folder = "profiles/"]

@@ -118,5 +118,43 @@ fn the_owner_uploads_and_downloads_files() {
     delete(yard.url(), &format!("{ALL}/{id}"));
     get(yard.url(), &path).refused(409, "conflict");
     assert_eq!(write("a"), 409);
+    assert!(run("! gavel app --repository repo 2>&1").contains("add a start.sh"));
+    run("cd repo; echo page >index.html; git add .; git commit -qm page");
     assert!(run("gavel app --repository repo").starts_with("http"));
+}
+
+#[test]
+fn server_side_sources_are_never_a_static_site() {
+    let yard = WorkspaceFixture::with(&[], &[]);
+    let index = (
+        "index.html",
+        "<a href='lesson%201.c'></a><script src='gone.js'></script>",
+    );
+    let vite = ("package.json", r#"{"devDependencies": {"vite": "6"}}"#);
+    let node = ("api/main.js", "require('http').createServer().listen(80)");
+    let projects: [(&[_], _); 7] = [
+        (&[(".env", "")], "has no files"),
+        (&[("index.html", "\n")], "index.html is empty"),
+        (&[("lib/shop.ex", "")], "cannot start lib/shop.ex"),
+        (&[("bot.js", "")], "cannot start bot.js"),
+        (&[index, ("login.php", "")], "login.php is server-side"),
+        (&[index, node], "api/main.js is server-side"),
+        (
+            &[index, vite, ("web.py", "import bottle")],
+            "web.py is server-side",
+        ),
+    ];
+    for (files, cause) in projects {
+        let end = when(yard.url(), &start(&yard, files), "ended");
+        assert!(end["message"].as_str().unwrap().contains(cause), "{end}");
+    }
+    let files = [index, ("lesson 1.c", "linked"), ("keys.py", ""), ("db", "")];
+    let site = when(yard.url(), &start(&yard, &files), "ready");
+    assert_eq!(page(&site, "/lesson%201.c"), "linked");
+    check_absent(&site, &["/keys.py", "/keys%2Epy?.html", "/db"]);
+    let logs = site["logs"].to_string();
+    assert!(
+        logs.contains("db, keys.py") && logs.contains("gone.js"),
+        "{logs}"
+    );
 }

@@ -106,7 +106,9 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
     let job = race(&yard, json!({"contenders": contenders}));
     for it in job["results"].as_array().unwrap() {
         assert!(
-            it["reason"] == "completed" && it["notices"] == json!([]),
+            it["reason"] == "completed"
+                && it["message"] == "its command has ended"
+                && it["notices"] == json!([]),
             "{it}"
         );
     }
@@ -172,6 +174,10 @@ fn a_missing_tool_is_named_and_nothing_runs_in_its_place() {
     assert_eq!(offered["suggested"], json!(["alternative", "standard"]));
     let job = race(&yard, json!({}));
     assert_eq!(job["winner"], "standard");
+    assert_eq!(
+        job["standardResult"]["message"],
+        "its command has ended: no tests were found"
+    );
     assert_eq!(
         job["elideResult"]["message"],
         "elide is not installed; add its directory to workspaces.tools"

@@ -198,6 +198,34 @@ fn a_cut_off_reply_is_completed_and_no_half_file_is_written() {
 }
 
 #[test]
+fn only_a_reply_that_is_known_to_be_whole_becomes_an_app() {
+    let mock = Mock::with(&["apps.model=m"]);
+    let half = "FILE: a.js\n```js\nlet a =";
+    let id = mock.prompt("one");
+    mock.call().begin(PAGE).more(half).finish("unheard_of");
+    drop(mock.call().begin(half).send("data: [DONE]\n\n"));
+    mock.call().begin("FILE: b.js\n```\n```").finish("stop");
+    let end = mock.check_failure(&id, "lacked a.js");
+    assert_eq!(file_names(&mock.yard, &end), "./b.js ./index.html");
+
+    let id = mock.prompt("two");
+    mock.call().begin("```html\n<script>f(").finish("stop");
+    mock.call()
+        .begin("```html\n<link href='a.css'>\n```")
+        .finish("STOP");
+    let last = mock.call();
+    assert!(last.body.contains("missing: a.css"));
+    let parts = json!([
+        {"type": "thinking", "thinking": [{"type": "text", "text": "hm"}]},
+        {"type": "text", "text": "p {}"},
+    ]);
+    last.begin("FILE: a.css\n```\n")
+        .event(&json!({"delta": {"content": parts}}))
+        .finish("eos");
+    assert_eq!(page(&mock.ready(&id), "/a.css"), "p {}\n");
+}
+
+#[test]
 fn file_names_that_leave_the_folder_are_refused() {
     let mock = Mock::with(&["apps.model=m"]);
     let repository = mock.yard.repository();
@@ -274,6 +302,7 @@ END
 read -r answer
 case $answer in
   *'"content": "all"'*) touch /tmp/built; echo '{"type":"result"}' ;;
+  *'"content": "half"'*) touch /tmp/built; echo '{"type":"assistant"}'; exit ;;
   *) echo '{"type":"result","is_error":true,"result":"no credit"}' ;;
 esac
 cat"#;
@@ -291,7 +320,11 @@ fn the_agent_shows_its_work_and_takes_input_in_a_race() {
         ("tools/claude", AGENT),
     ];
     let yard = WorkspaceFixture::with(&files, &[]);
-    for (answer, winner) in [("all\n", json!("claude-code")), ("none\n", Value::Null)] {
+    for (answer, winner) in [
+        ("all\n", json!("claude-code")),
+        ("none\n", Value::Null),
+        ("half\n", Value::Null),
+    ] {
         let (path, mut feed) = races::start(&yard, &["claude-code"]);
         let job = get(yard.url(), &path).json();
         let id = job["job"]["results"][0]["id"].as_str().unwrap();

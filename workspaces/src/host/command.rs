@@ -1,8 +1,8 @@
-//! Runs the command of a workspace that is not an app, and explains why it failed.
+//! Runs the command of a workspace that is not an app, and explains its result.
 
 use std::time::Duration;
 
-use super::environment::FAILURE_FILE;
+use super::environment::{FAILURE_FILE, NOTE_FILE};
 use super::failure::Failure;
 use super::life::Life;
 use super::room::ActiveSandbox;
@@ -42,8 +42,10 @@ impl Life {
         let (reason, mut message) = self.exited(code);
         if code == 0 {
             self.finish(Finish::Exit);
-        } else if self.running.profile.finish == Finish::Exit {
-            let read = ["sh", "-c", r#"head -c 400 "$0" 2>/dev/null"#, FAILURE_FILE];
+        }
+        if self.running.profile.finish == Finish::Exit {
+            let file = if code == 0 { NOTE_FILE } else { FAILURE_FILE };
+            let read = ["sh", "-c", r#"head -c 400 "$0" 2>/dev/null"#, file];
             if let Ok(Ok(cause)) = tokio::time::timeout(READ_TIMEOUT, room.output(&read, 400)).await
                 && !cause.is_empty()
             {

@@ -11,6 +11,8 @@ use crate::registries::Registries;
 
 /// A command may write the cause of its failure to this file.
 pub(super) const FAILURE_FILE: &str = "/tmp/.gavel-failure";
+/// A command that succeeds may write a remark for its result to this file.
+pub(super) const NOTE_FILE: &str = "/tmp/.gavel-note";
 const NODE_WATCHER: &str = "/etc/gavel-watch.cjs";
 const CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
 
@@ -21,6 +23,7 @@ const CONSTANT: &[(&str, &str)] = &[
     ("TERM", "xterm-256color"),
     ("GAVEL_PROGRESS_URL", PROGRESS_URL),
     ("GAVEL_FAILURE_FILE", FAILURE_FILE),
+    ("GAVEL_NOTE_FILE", NOTE_FILE),
     ("NO_PROXY", "localhost,127.0.0.1"),
     ("no_proxy", "localhost,127.0.0.1"),
     // A pager would wait for a key until the time is up.
