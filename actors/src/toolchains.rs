@@ -273,7 +273,11 @@ impl Toolchains {
             Err(_) => *state = ToolchainState::Testing,
         }
         let language = &tested.language.id;
-        tracing::info!(name: "routine", language, "toolchain or libraries have changed; new files and links in /etc need a restart");
+        tracing::info!(
+            name: "routine",
+            language,
+            "toolchain or libraries have changed; new files and links in /etc need a restart"
+        );
         tested.outdated.store(true, Ordering::Relaxed);
         tested.unprepared.store(false, Ordering::Relaxed);
         true

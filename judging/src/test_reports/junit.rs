@@ -46,6 +46,11 @@ impl TestReport {
                             explain(&mut test, TestStatus::Failed, &summary, &text)
                         }
                         "skipped" => explain(&mut test, TestStatus::Skipped, &summary, &text),
+                        "system-out"
+                            if test.status == TestStatus::Passed && is_container(&text) =>
+                        {
+                            explain(&mut test, TestStatus::Skipped, "it generated no tests", "");
+                        }
                         _ => {}
                     }
                 }
@@ -82,6 +87,17 @@ fn testcase(element: &BytesStart<'_>) -> TestResult {
         time_ms: millis(&attribute(element, "time")),
         message: String::new(),
     }
+}
+
+/// Whether this output describes a source of dynamic tests. JUnit reports one that is empty as a
+/// passed test.
+fn is_container(output: &str) -> bool {
+    let id = output.trim_start().strip_prefix("unique-id: ");
+    let kind = id.and_then(|it| it.lines().next()?.rsplit("/[").next()?.split(':').next());
+    matches!(
+        kind,
+        Some("test-factory" | "test-template" | "dynamic-container")
+    )
 }
 
 /// Records why a test did not pass. Its first failure counts. The summary comes first, because a

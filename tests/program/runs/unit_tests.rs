@@ -15,7 +15,7 @@ const PYTEST: &str = r#"
 {"source": "import os; os._exit(0)"}  {"outcome": "RTE", "message": "~no test results"}
 {"source": "import pytest\ndef test_a(): str(10**5000); pytest.skip()"}  {"outcome": "RTE", "message": "no test ran, 1 skipped"}
 {"source": "def test_a(): pass\ndef test_b(): raise KeyboardInterrupt"}  {"outcome": "RTE", "tests": [{"name": "test_a"}]}
-{"source": "import pytest\ndef test_a(request): request.addfinalizer(lambda: pytest.exit('', 0))\ndef test_b(): assert 0"}
+{"source": "import pytest\ndef test_a(request): request.addfinalizer(lambda: pytest.exit('x', 0))\ndef test_b(): assert 0"}
     {"outcome": "RTE", "message": "1 test passed; the suite ended early (exit code 0)"}
 {"source": "import unittest\nasync def test_a(): pass\ndef test_b(request): request.addfinalizer(lambda: 1 / 0); assert 0\nclass C(unittest.TestCase):\n async def test_c(self): pass\nclass D(unittest.IsolatedAsyncioTestCase):\n async def test_d(self): pass"}
     {"outcome": "WA", "message": "3 of 4 tests failed"}
@@ -30,10 +30,10 @@ const JUNIT: &str = r#"
      "tests": [{"suite": "Sum"}, {"suite": "Sum"}, {"name": "c", "suite": "old.Four", "status": "passed"}]}
 {"source": "public class A { @org.junit.jupiter.api.Test void a() {} @org.junit.Test public void b() { System.exit(0); } }"}
     {"outcome": "RTE", "exitCode": 0}
-{"source": "class A { @org.junit.jupiter.api.Test void a() throws Exception { assert A.class.getResourceAsStream(\"/d/a b\").read() == 't' && A.class.getResource(\"/m\") != null; } }",
+{"source": "class A { @org.junit.jupiter.api.Test void a() throws Exception { assert A.class.getResourceAsStream(\"/d/a b\").read() == 't' && A.class.getResource(\"/m\") != null; } @org.junit.jupiter.api.TestFactory java.util.List<org.junit.jupiter.api.DynamicTest> none() { return java.util.List.of(); } }",
     "files": [{"name": "src/test/resources/d/a b", "content": "t"}, {"name": "src/main/resources/d/a b", "content": "m"},
               {"name": "core/src/main/resources/m", "content": ""}, {"name": "src/test/resources/Broken.java", "content": "{"}]}
-    {"outcome": "OK", "message": "1 test passed"}
+    {"outcome": "OK", "message": "1 test passed, 1 skipped"}
 {"code": "", "files": {"ATest.java": "class ATest { @org.junit.jupiter.api.Test void a() {} }"}}
     {"status": "Success", "compile_result": {"status": "Finished"}, "run_result": {"stdout": "~1 tests successful"}}
 "#;
