@@ -11,6 +11,7 @@ use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
 use judging::identities::{Holder, Incarnations};
 use judging::ids::{ContestId, ProblemId, TenantId, Timestamp, UserId};
+use judging::judgements::Basis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{CurrentResult, Store, StoreError, Tally};
@@ -21,8 +22,6 @@ use crate::scoreboard::Outcomes;
 
 /// The most stored submissions and runs of one user that are read.
 pub const MAX_READS: usize = 20_000;
-/// Scoreboards round scores to millionths too.
-const SCORE_TOLERANCE: f64 = 5e-7;
 
 /// A user's progress at one problem.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,13 +70,12 @@ pub(crate) fn attempt(
     }
     let mut tally = Tally::of(submission);
     if result.verdict == Verdict::Ac {
-        let version = result.score.and(result.package);
-        let package = version.and_then(|it| outcomes.package(&submission.problem, it));
-        tally.minimises = package.is_some_and(|it| it.kind.minimise);
+        let (version, at) = (result.score.and(result.package), result.ended_at);
+        let basis = version.map(|version| Basis { version, at });
+        let scale = outcomes.rules(&submission.problem, basis).scale;
+        tally.minimises = scale.minimises;
         tally.best_score = result.score;
-        let most = package.and_then(|it| it.max_score()).unwrap_or(0.0);
-        let is_full = |score: f64| score > 0.0 && score + SCORE_TOLERANCE >= most;
-        let solves = tally.minimises || result.score.is_none_or(is_full);
+        let solves = scale.solves(result.verdict, result.score);
         tally.solved_at = solves.then_some(submission.received_at.0);
     }
     Some(tally)

@@ -78,6 +78,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         problem_imports::read,
         problem_imports::cancel,
         versions::versions,
+        versions::outdated,
         versions::download,
         editing::definition,
         editing::edit,

@@ -273,6 +273,7 @@ fn of_problems(all: &mut Routes) {
     );
     all.add("DELETE /api/v1/problems/{id}", versions::delete);
     all.add("GET /api/v1/problems/{id}/versions", versions::versions);
+    all.add("GET /api/v1/problems/{id}/outdated", versions::outdated);
     all.add(
         "DELETE /api/v1/problems/{id}/versions/{hash}",
         versions::delete_version,

@@ -132,7 +132,7 @@ pub struct ProblemEntry {
     pub rgb: Option<String>,
     /// The name of the balloon colour.
     pub color: Option<String>,
-    /// The points for solving a problem that has no scores of its own. Defaults to 100.
+    /// The points for the full score. Defaults to the problem's own full score, or else to 100.
     pub points: Option<u32>,
 }
 

@@ -51,7 +51,7 @@ pub struct ContestProblem {
     pub rgb: Option<String>,
     /// The name of the balloon colour.
     pub color: Option<String>,
-    /// The points for solving a problem that has no scores of its own. The default is 100.
+    /// The points for the full score. The default is the problem's own full score, or else 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub points: Option<u32>,
     /// Whether the operator listed it. The contest then restricts the problem, and its staff see

@@ -96,6 +96,15 @@ impl ContestFile {
         }
     }
 
+    /// Returns whether this version has to wait until the final results of `current` are reopened.
+    #[must_use]
+    pub fn is_held_by(&self, current: &Contest) -> bool {
+        let applied = current.file.as_ref();
+        current.schedule.finalised.is_some()
+            && applied.is_none_or(|it| it.hash != self.hash)
+            && self.is_due(applied, true)
+    }
+
     /// Returns the records that hold the text.
     #[must_use]
     pub fn text_writes(&self) -> Vec<Write> {

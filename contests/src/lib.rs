@@ -13,6 +13,7 @@ mod effects;
 pub mod feed_replay;
 mod feedback;
 mod files;
+mod final_entries;
 pub mod imports;
 pub mod logos;
 mod reading;
@@ -32,6 +33,7 @@ pub use self::body::{
 pub use self::contest::{Contest, ContestProblem, EntryError};
 pub use self::feedback::Feedback;
 pub use self::files::{ContestFile, FileState, Sighting, named_problems};
+pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
 pub use self::settings::{Medals, MedalsBody, Scoring, Settings};

@@ -11,6 +11,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{Contest, ContestProblem, FileState, Schedule, Settings, Team, Teams};
+use crate::final_entries::{FinalEntries, Piece};
 
 /// The head. The contest exists once this is written.
 pub const OWNERS: RecordType<Head, 1> = RecordType::new(CONTEST, "{contest}");
@@ -18,6 +19,8 @@ pub const OWNERS: RecordType<Head, 1> = RecordType::new(CONTEST, "{contest}");
 const SETTINGS: RecordType<Settings, 1> = RecordType::new(CONTEST, "{contest}/settings");
 /// Its times.
 const SCHEDULES: RecordType<Schedule, 1> = RecordType::new(CONTEST, "{contest}/schedule");
+/// The submissions that count in its final results.
+const FINAL_ENTRIES: RecordType<Piece, 2> = RecordType::new(CONTEST, "{contest}/final/{number}");
 /// Each problem with its position.
 const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
     RecordType::new(CONTEST, "{contest}/problem/{name}");
@@ -57,6 +60,7 @@ pub struct Assembly {
     head: Option<Head>,
     settings: Option<Settings>,
     schedule: Option<Schedule>,
+    final_entries: BTreeMap<String, Piece>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
     bindings: BTreeMap<ProblemId, Binding>,
     teams: Teams,
@@ -80,6 +84,10 @@ impl Assembly {
             ("", _) => self.head = parse(value)?,
             ("settings", _) => self.settings = parse(value)?,
             ("schedule", _) => self.schedule = parse(value)?,
+            ("final", number) => match parse(value)? {
+                Some(piece) => drop(self.final_entries.insert(number.to_owned(), piece)),
+                None => drop(self.final_entries.remove(number)),
+            },
             ("file", _) => self.file = parse(value)?,
             ("problem", name) => match parse(value)? {
                 Some(placed) => drop(self.problems.insert(name.to_owned(), placed)),
@@ -108,6 +116,10 @@ impl Assembly {
     #[must_use]
     pub fn contest(&self, id: &ContestId) -> Option<Contest> {
         let head = self.head.clone()?;
+        let (mut schedule, pieces) = (self.schedule.clone()?, self.final_entries.values());
+        schedule.final_entries = schedule
+            .finalised
+            .and_then(|at| FinalEntries::join(pieces, at));
         let mut problems = Vec::from_iter(self.problems.values());
         problems.sort_by_key(|placed| placed.position);
         let problems = problems.into_iter().map(|placed| ContestProblem {
@@ -119,7 +131,7 @@ impl Assembly {
             tenant: head.tenant,
             external_id: head.external_id,
             settings: self.settings.clone()?,
-            schedule: self.schedule.clone()?,
+            schedule,
             problems: problems.collect(),
             bindings: self.bindings.clone(),
             teams: self.teams.clone(),
@@ -175,6 +187,9 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
         SETTINGS.key([id]).write(&contest.settings),
         SCHEDULES.key([id]).write(&contest.schedule),
     ];
+    for (number, piece) in contest.schedule.final_pieces().iter().enumerate() {
+        all.push(FINAL_ENTRIES.key([id, &number]).write(piece));
+    }
     all.extend(
         contest
             .file

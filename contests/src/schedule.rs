@@ -8,7 +8,7 @@ use std::time::Duration;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::EditError;
+use super::{EditError, FinalEntries};
 
 /// The most pauses of one contest.
 const MAX_PAUSES: usize = 100;
@@ -33,6 +33,10 @@ pub struct Schedule {
     pub pauses: Vec<Pause>,
     /// When the results were declared final.
     pub finalised: Option<Timestamp>,
+    /// The submissions that count in the final results, which have records of their own. Results
+    /// that were finalised before 0.3.0 have no such list.
+    #[serde(skip)]
+    pub final_entries: Option<FinalEntries>,
 }
 
 /// An interval that does not count as contest time.
@@ -264,7 +268,7 @@ impl Schedule {
             }
             Action::Thaw => self.thaw = Some(now),
             Action::Finalise => self.finalised = Some(now),
-            Action::Reopen => self.finalised = None,
+            Action::Reopen => (self.finalised, self.final_entries) = (None, None),
         }
         Ok(())
     }

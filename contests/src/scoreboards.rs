@@ -26,10 +26,12 @@ mod rows;
 mod supplement;
 #[cfg(test)]
 mod tests;
+mod valuation;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use judging::grading::Scale;
 use judging::ids::{JudgementId, ProblemId, SubmissionId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -38,7 +40,8 @@ pub use self::outcome::Outcome;
 pub use self::resolving::{Resolution, ResolverStep};
 pub use self::rows::{Cell, GroupRank, Medal, OwnRow, Row};
 pub use self::supplement::Supplement;
-use crate::Contest;
+pub use self::valuation::Valuation;
+use crate::{Contest, FinalEntries};
 
 /// Both boards of a contest.
 #[derive(Clone, Debug)]
@@ -188,6 +191,35 @@ impl Scoreboard {
     #[must_use]
     pub fn unsettled(&self) -> Vec<SubmissionId> {
         self.jury.unsettled()
+    }
+
+    /// Returns the list of submissions for results that become final now.
+    #[must_use]
+    pub fn final_entries(&self) -> FinalEntries {
+        FinalEntries::of(self.history.entries.keys().copied())
+    }
+
+    /// Returns the submissions that were stored after the results became final, ordered by id.
+    #[must_use]
+    pub fn excluded(&self) -> Vec<SubmissionId> {
+        let (schedule, all) = (&self.history.contest.schedule, self.history.entries.iter());
+        let excluded = all.filter(|(id, entry)| schedule.excludes(**id, &entry.team));
+        let mut ids = Vec::from_iter(excluded.map(|(id, _)| *id));
+        ids.sort_unstable();
+        ids
+    }
+
+    /// Returns the scale of the last accepted submission to each problem, by its listed id.
+    #[must_use]
+    pub fn scales(&self, view: View) -> HashMap<ProblemId, Scale> {
+        let both = self
+            .history
+            .contest
+            .problems
+            .iter()
+            .zip(self.board(view).scales());
+        both.filter_map(|(listed, scale)| Some((listed.id.clone(), scale?)))
+            .collect()
     }
 
     /// Replaces the contest by an edited one. Returns true if the rows were recomputed, and the

@@ -16,6 +16,7 @@ mod naive;
 mod points;
 mod replay;
 mod samples;
+mod scale;
 mod subtasks;
 #[cfg(test)]
 mod tests;
@@ -27,7 +28,8 @@ use crate::packages::{ProblemKind, ProblemPackage, TestGroup};
 use crate::verdicts::Verdict;
 pub use custom::{GraderCall, GraderReply};
 pub use points::{TestcasePoints, share_of_rest, sum_of_points};
-pub use replay::{PartScore, part_scores};
+pub use replay::{PartScore, Scheme, part_scores};
+pub use scale::Scale;
 
 /// The result of judging one testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]

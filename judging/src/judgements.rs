@@ -117,6 +117,15 @@ pub struct VerdictReport {
     pub ended_at: Timestamp,
 }
 
+/// Selects the scoring rules of a judgement among those of its problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Basis {
+    /// The version that it was judged with.
+    pub version: ContentHash,
+    /// When the verdict was reached.
+    pub at: Timestamp,
+}
+
 /// The user who cancelled a judgement before it had a verdict, and the time.
 ///
 /// It is encoded in the messages of a judge error instead of a separate field. Gateways of the
@@ -159,6 +168,13 @@ impl Cancellation {
 }
 
 impl VerdictReport {
+    /// Returns what selects its scoring rules, unless judging failed before it had a package.
+    #[must_use]
+    pub fn basis(&self) -> Option<Basis> {
+        let (version, at) = (self.provenance.as_ref()?.package, self.ended_at);
+        Some(Basis { version, at })
+    }
+
     /// Returns the cancellation, if the judgement was cancelled.
     #[must_use]
     pub fn cancellation(&self) -> Option<Cancellation> {

@@ -22,6 +22,7 @@ mod editing;
 mod entering;
 mod exporting;
 mod files;
+mod full_scores;
 mod importing;
 mod logos;
 mod overview;

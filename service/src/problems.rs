@@ -15,6 +15,7 @@ mod imports;
 mod listing;
 pub(crate) mod parts;
 mod quota;
+mod scoring;
 mod sources;
 pub(crate) mod statements;
 pub mod trial;

@@ -1,6 +1,6 @@
 //! Reads what retention and user progress need to know of a submission. It opens no artifact.
 
-use judging::ids::{ContentHash, JudgementId, SubmissionId};
+use judging::ids::{ContentHash, JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
@@ -39,6 +39,8 @@ pub struct CurrentResult {
     pub score: Option<f64>,
     /// The version of the problem that it was judged with.
     pub package: Option<ContentHash>,
+    /// When the verdict was reached.
+    pub ended_at: Timestamp,
     /// False if the submission is cancelled or ignored.
     pub counts: bool,
 }
@@ -127,5 +129,6 @@ fn result(db: &Database, id: SubmissionId) -> Result<Option<CurrentResult>, Stor
         score,
         counts: !current.ignored && cancellation(&body).is_none(),
         package: body.provenance.map(|it| ContentHash(it.package)),
+        ended_at: Timestamp(body.ended_at),
     }))
 }

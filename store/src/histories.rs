@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use judging::ids::{ContentHash, ContestId, JudgementId, SubmissionId};
+use judging::ids::{ContestId, JudgementId, SubmissionId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 
@@ -32,8 +32,6 @@ pub struct Generation {
     pub seq: u64,
     /// The verdict.
     pub summary: VerdictSummary,
-    /// The version of the package with which it was judged.
-    pub package: Option<ContentHash>,
     /// The runs, in judging order.
     pub runs: Vec<RunSummary>,
 }
@@ -126,11 +124,6 @@ impl Store {
         }
         Ok(Some(Generation {
             seq: record.body.seq,
-            package: record
-                .body
-                .provenance
-                .as_ref()
-                .map(|it| ContentHash(it.package)),
             summary: summary(&self.shared.artifacts, record.body, &current)?,
             runs,
         }))

@@ -441,6 +441,8 @@ pub(crate) struct ResultRecord {
     pub(crate) verdict: u8,
     pub(crate) score: Option<f64>,
     pub(crate) max_score: Option<f64>,
+    /// A last one without a name and with the score 0 marks an override. Unlike a new field, that
+    /// leaves the row readable for 0.2.0.
     pub(crate) subtasks: Vec<(String, f64)>,
 }
 

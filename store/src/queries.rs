@@ -310,8 +310,13 @@ impl Store {
                     Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
                     None => None,
                 };
-                let judgement = (current.overridden.or(result))
-                    .map(|(verdict, score)| (current.judgement, verdict, score.is_some()));
+                let judgement = (current.overridden.or(result)).map(|(verdict, score)| {
+                    (
+                        current.judgement,
+                        verdict,
+                        score.is_some() || current.overridden.is_some(),
+                    )
+                });
                 let (problem, received_at) = (
                     record.problem.as_str().into(),
                     Timestamp(record.received_at),

@@ -256,6 +256,7 @@ pub(crate) fn summary(
         started_at: Timestamp(record.started_at),
         ended_at: Timestamp(record.ended_at),
         cancelled: cancellation(&record),
+        package: record.provenance.as_ref().map(|it| ContentHash(it.package)),
         judgehost: record.provenance.map(|it| it.judgehost),
         overridden: current.overridden.is_some(),
         ignored: current.ignored,

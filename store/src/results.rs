@@ -35,6 +35,8 @@ impl Batch<'_> {
         if known.is_some_and(|it| it.generation >= generation) {
             return Ok(());
         }
+        let mut subtasks = outcome.subtasks;
+        subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
         let record = ResultRecord {
             team: team.0.clone(),
             problem: submission.problem.0.clone(),
@@ -43,7 +45,7 @@ impl Batch<'_> {
             verdict: verdict_code(outcome.verdict),
             score: outcome.score,
             max_score: outcome.max_score,
-            subtasks: outcome.subtasks,
+            subtasks,
         };
         self.put(Table::Results, key, &record)
     }
@@ -91,7 +93,8 @@ impl Store {
         })?;
         rows.sort_by_key(|(_, record)| record.received_at);
         let mut changes = Vec::with_capacity(rows.len() * 2);
-        for (submission, record) in rows {
+        for (submission, mut record) in rows {
+            let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
             changes.push(Change::Submitted {
                 submission,
                 team: record.team.as_str().into(),
@@ -108,6 +111,7 @@ impl Store {
                     score: record.score,
                     max_score: record.max_score,
                     subtasks: record.subtasks,
+                    is_overridden,
                 },
             });
         }

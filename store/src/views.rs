@@ -6,7 +6,7 @@ use judging::ids::{
     ContentHash, ContestId, JudgementId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId,
     Timestamp, UserId,
 };
-use judging::judgements::Cancellation;
+use judging::judgements::{Basis, Cancellation};
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
 
@@ -78,10 +78,21 @@ pub struct VerdictSummary {
     pub cancelled: Option<Cancellation>,
     /// The judgehost that ran the submission.
     pub judgehost: Option<String>,
+    /// The version of the problem that it was judged with.
+    pub package: Option<ContentHash>,
     /// Whether the jury has set the verdict.
     pub overridden: bool,
     /// Whether the jury has taken the submission off the scoreboards.
     pub ignored: bool,
+}
+
+impl VerdictSummary {
+    /// Returns what selects its scoring rules, unless judging failed before it had a package.
+    #[must_use]
+    pub fn basis(&self) -> Option<Basis> {
+        let (version, at) = (self.package?, self.ended_at);
+        Some(Basis { version, at })
+    }
 }
 
 /// A submission as lists show it.
@@ -175,7 +186,7 @@ pub struct ContestEntry {
     pub problem: ProblemId,
     /// When it was received.
     pub received_at: Timestamp,
-    /// Its current judgement with the verdict, and whether that has a score.
+    /// Its current judgement with the verdict, and whether that has a score or is an override.
     pub judgement: Option<(JudgementId, Verdict, bool)>,
 }
 

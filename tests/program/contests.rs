@@ -6,6 +6,7 @@ mod clarifications;
 mod contest_api;
 pub(crate) mod demo;
 mod files;
+mod final_results;
 mod identities;
 pub(crate) mod importing;
 mod large;

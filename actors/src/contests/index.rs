@@ -18,7 +18,7 @@ pub struct Contests {
     pub withheld: BTreeMap<ContestId, Arc<Contest>>,
     /// The contests that list or dropped a problem, by its name without the owner.
     by_problem: Arc<HashMap<String, Vec<ContestId>>>,
-    /// For each broken file, the names that it hides.
+    /// For each file that is broken or waits for a reopening, the names that it hides.
     embargoes: Arc<Vec<BTreeSet<String>>>,
 }
 
@@ -92,7 +92,21 @@ impl Contests {
             let words = file.words.iter().filter(|word| !is_released(word));
             words.cloned().collect()
         });
-        self.embargoes = Arc::new(embargoes.collect());
+        let held = files.valid.iter().filter_map(|(id, file)| {
+            let current = self.by_id.get(id).filter(|it| file.is_held_by(it))?;
+            let added = file
+                .contest
+                .problems
+                .iter()
+                .filter(|it| !current.lists(&it.id));
+            Some(
+                added
+                    .map(|it| it.id.0.clone())
+                    .chain([file.contest.tenant.clone()])
+                    .collect(),
+            )
+        });
+        self.embargoes = Arc::new(embargoes.chain(held).collect());
         self.by_problem = Arc::new(by_problem);
     }
 

@@ -75,6 +75,12 @@ impl Registry {
         self.state.lock().unstored.iter().cloned().collect()
     }
 
+    /// Whether the changes of a contest's file wait until its final results are reopened.
+    #[must_use]
+    pub fn holds_file(&self, contest: &Contest) -> bool {
+        self.is_held(contest) && self.state.lock().unstored.contains(&contest.id)
+    }
+
     /// Returns the writes that store the changes of a contest's file, in two steps. If there are
     /// none, the file is not looked at again.
     ///
@@ -84,6 +90,9 @@ impl Registry {
         let mut state = self.state.lock();
         self.update(&mut state)?;
         let stored = state.assemblies.get(id).and_then(|it| it.contest(id));
+        if stored.as_ref().is_some_and(|it| self.is_held(it)) {
+            return Ok(None);
+        }
         let Some(merged) = self.with_file(&state, id, stored.as_ref())? else {
             state.unstored.remove(id);
             return Ok(None);
@@ -92,6 +101,13 @@ impl Registry {
         // The previous text is needed until everything else is stored.
         let text = self.files.valid.get(id).map(ContestFile::text_writes);
         Ok(Some([early, [text.unwrap_or_default(), late].concat()]))
+    }
+
+    fn is_held(&self, contest: &Contest) -> bool {
+        self.files
+            .valid
+            .get(&contest.id)
+            .is_some_and(|it| it.is_held_by(contest))
     }
 
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
@@ -162,6 +178,11 @@ impl Registry {
         // A gateway may learn only after its start that the id is taken.
         if !file.is_due(applied, stored.is_some()) || why_taken(&self.store, file)?.is_some() {
             return Ok(None);
+        }
+        if let Some(mut contest) = stored.filter(|it| file.is_held_by(it)).cloned() {
+            // A contest whose file is back must be served, or nobody could reopen it.
+            contest.file.iter_mut().for_each(|it| it.removed = None);
+            return Ok(Some(contest));
         }
         let previous = applied.map_or(Ok(None), |applied| self.previous_file(id, applied))?;
         Ok(Some(file.merge(stored, previous.as_ref(), now)))

@@ -96,7 +96,7 @@ impl Cleaner {
     fn settled(&self, head: &Head) -> Option<CurrentResult> {
         head.result
             .filter(|it| head.submission.contest.is_none() || it.seq <= (self.followed)())
-            // The score that is kept depends on the package.
+            // Until its rules are stored, the score that is kept depends on the package.
             .filter(|it| it.score.is_none() || !self.problems.is_fetching(&head.submission.problem))
     }
 
@@ -111,7 +111,7 @@ impl Cleaner {
             score: result.score,
             ..result.verdict.into()
         });
-        if outcome.is_some() && result.score.is_some() {
+        if outcome.is_some() {
             let report = self.store.scores_of(result.judgement)?;
             outcome = report
                 .map(|it| outcomes.of(&submission.problem, &it))

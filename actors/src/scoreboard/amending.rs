@@ -31,9 +31,8 @@ pub(super) fn changes(
     if current.ignored {
         return Ok(Some((contest, vec![Change::Withdrawn { submission }])));
     }
-    let report = summary
-        .score
-        .map(|_| store.report_with(&current, Fetch::Nothing));
+    let report = (summary.score.is_some() || summary.overridden)
+        .then(|| store.report_with(&current, Fetch::Nothing));
     let outcome = match report.transpose()?.flatten() {
         Some(report) => outcomes.of(&head.problem, &report),
         None => summary.verdict.into(),

@@ -12,9 +12,10 @@ use std::sync::Arc;
 
 use contests::scoreboards::{Change, Scoreboard, View};
 use contests::{Contest, Phase};
-use judging::ids::{ProblemId, Timestamp};
+use judging::ids::Timestamp;
 
 use super::table::Table;
+use crate::problems::VersionKey;
 use crate::sessions::{Content, Frame, Notice, Outbox};
 
 /// The largest delta, in rows, that is not followed by a pause.
@@ -26,8 +27,8 @@ const VIEWS: [View; 2] = [View::Jury, View::Public];
 
 pub(super) struct Board {
     pub(super) scoreboard: Scoreboard,
-    /// The problems whose scores were read without their package.
-    pub(super) missing: BTreeSet<ProblemId>,
+    /// The versions whose scores were read without their rules.
+    pub(super) missing: BTreeSet<VersionKey>,
     /// Whether it lacks a change that could not be read, and has to be built again.
     pub(super) is_stale: bool,
     /// When it was last read.

@@ -26,7 +26,7 @@ use super::board::{Board, Instant};
 use super::outcomes::Outcomes;
 use super::table::Table;
 use crate::contests::{Contests, Registry};
-use crate::problems::ProblemLibrary;
+use crate::problems::{ProblemLibrary, VersionKey};
 use crate::sessions::Outbox;
 
 /// A whole board.
@@ -271,7 +271,7 @@ impl Boards {
             if state.boards.get(id).is_some_and(|it| it.is_stale) {
                 self.load(&mut state, contest);
             }
-            let has_arrived = |problem| self.problems.get(problem).is_some();
+            let has_arrived = |it: &VersionKey| self.problems.has_rules(&it.0, it.1);
             match state.boards.get_mut(id) {
                 Some(board) if !board.missing.iter().any(has_arrived) => {
                     board.keep_time(at);

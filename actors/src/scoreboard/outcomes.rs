@@ -1,21 +1,22 @@
-//! Turns judgements into outcomes. Scores need the version of the package that was used.
+//! Turns judgements into outcomes, with the scoring rules of the versions that judged them.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use contests::scoreboards::Outcome;
+use judging::grading::Scheme;
 use judging::ids::{ContentHash, ProblemId};
-use judging::judgements::VerdictReport;
-use judging::packages::ProblemPackage;
+use judging::judgements::{Basis, VerdictReport};
 
-use crate::problems::ProblemLibrary;
+use crate::problems::{ProblemLibrary, Rules, VersionKey, VersionRules};
 
-/// Looks up each version of a package only once.
+/// Reads the rules of each version only once. Its methods block.
 pub struct Outcomes<'a> {
     problems: &'a ProblemLibrary,
-    versions: HashMap<ContentHash, Option<Arc<ProblemPackage>>>,
-    /// The problems of which this gateway has no version yet.
-    pub(super) missing: Vec<ProblemId>,
+    rules: HashMap<VersionKey, VersionRules>,
+    schemes: HashMap<Option<ContentHash>, Option<Scheme>>,
+    /// The versions whose rules this gateway does not have yet. Their judgements must be read
+    /// again once [`ProblemLibrary::has_rules`] is true.
+    pub missing: Vec<VersionKey>,
 }
 
 impl<'a> Outcomes<'a> {
@@ -24,34 +25,33 @@ impl<'a> Outcomes<'a> {
     pub fn new(problems: &'a ProblemLibrary) -> Self {
         Self {
             problems,
-            versions: HashMap::new(),
+            rules: HashMap::new(),
+            schemes: HashMap::new(),
             missing: Vec::new(),
         }
     }
 
-    /// Blocks like [`Outcomes::package`].
     pub(crate) fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
-        let used = report.score.and(report.provenance.as_ref());
-        Outcome::of(
-            report,
-            used.and_then(|it| self.package(problem, it.package)),
-        )
+        let rules = self.rules(problem, report.basis());
+        if report.score.is_none() {
+            return Outcome::of(report, rules.scale, None);
+        }
+        let scheme = self.schemes.entry(rules.version);
+        let scheme = scheme.or_insert_with(|| self.problems.scheme(problem, &rules));
+        Outcome::of(report, rules.scale, scheme.as_ref())
     }
 
-    /// Blocks if an old version has to be read. One that is gone is replaced by the current one.
-    pub fn package(
-        &mut self,
-        problem: &ProblemId,
-        version: ContentHash,
-    ) -> Option<&ProblemPackage> {
-        let found = self.versions.entry(version).or_insert_with(|| {
-            let found = self.problems.version(problem, version).ok().flatten();
-            let found = found.or_else(|| self.problems.get(problem));
-            if found.is_none() {
-                self.missing.push(problem.clone());
-            }
-            found
-        });
-        found.as_deref()
+    /// Like [`ProblemLibrary::rules`].
+    pub fn rules(&mut self, problem: &ProblemId, basis: Option<Basis>) -> Rules {
+        let Some(Basis { version, at }) = basis else {
+            return Rules::default();
+        };
+        let (key, problems) = ((problem.clone(), version), self.problems);
+        let found = self.rules.entry(key.clone());
+        let found = found.or_insert_with(|| problems.version_rules(problem, version));
+        if found.is_provisional() && !self.missing.contains(&key) {
+            self.missing.push(key);
+        }
+        found.at(at)
     }
 }

@@ -274,6 +274,7 @@ impl Feed {
             score: judgement.score.or(max_score),
             max_score,
             subtasks: subtasks.cloned().unwrap_or_default(),
+            is_overridden: false,
         }
     }
 }

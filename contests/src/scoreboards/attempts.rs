@@ -12,7 +12,7 @@ use std::sync::Arc;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::verdicts::Verdict;
 
-use super::Outcome;
+use super::{Outcome, Valuation};
 use crate::Scoring;
 
 /// Orders submissions: by time received, then by id.
@@ -28,8 +28,7 @@ type Best = BTreeSet<(Reverse<Points>, Moment)>;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rule {
     pub(super) scoring: Scoring,
-    /// The points for an accepted submission without a score.
-    pub(super) points: u32,
+    pub(super) valuation: Valuation,
 }
 
 /// What the attempts are worth.
@@ -86,7 +85,7 @@ impl Rule {
             (Verdict::Ac, Scoring::Icpc) => {
                 Outcome::is_enough(outcome.score, outcome.required_score()).into()
             }
-            (Verdict::Ac, _) => to_points(outcome.score.unwrap_or(self.points.into())),
+            (Verdict::Ac, _) => to_points(outcome.score.unwrap_or(self.valuation.points.into())),
             _ => 0,
         }
     }

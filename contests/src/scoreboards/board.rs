@@ -3,16 +3,18 @@
 //! The cost of a change depends on the rows that it affects, not on the number of teams. Ranks are
 //! computed only when rows are requested.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use judging::grading::Scale;
 use judging::ids::{ProblemId, SubmissionId, TeamId};
 use judging::verdicts::Verdict;
 
 use super::attempts::{Attempt, Attempts, Moment, Rule, Worth, to_score};
 use super::ranking::{Ranking, Score, Standing};
-use super::{Cell, Entry, GroupRank, History, Row, View};
+use super::{Cell, Entry, GroupRank, History, Row, Valuation, View};
 use crate::{Contest, JURY_TEAM, Scoring, Team};
 
 #[derive(Clone, Debug)]
@@ -49,6 +51,8 @@ struct ProblemColumn {
     /// The earliest decides who is first to solve.
     open: BTreeMap<Moment, Option<usize>>,
     first_to_solve: Option<usize>,
+    /// The scales of the accepted attempts, in the contest's points.
+    scales: BTreeMap<Moment, Scale>,
 }
 
 impl TeamLine {
@@ -168,10 +172,11 @@ impl Board {
         let columns = contest.problems.iter().map(|problem| ProblemColumn {
             rule: Rule {
                 scoring: contest.settings.scoring,
-                points: problem.full_points(),
+                valuation: Valuation::of(contest, problem),
             },
             open: BTreeMap::new(),
             first_to_solve: None,
+            scales: BTreeMap::new(),
         });
         let names = contest.problems.iter().map(|problem| problem.id.0.clone());
         let mut board = Self {
@@ -209,6 +214,9 @@ impl Board {
     /// Updates the board after a submission was added to `history`, changed there or removed.
     pub(super) fn update(&mut self, id: SubmissionId, entry: &Entry, history: &History) {
         let contest = &history.contest;
+        if contest.schedule.excludes(id, &entry.team) {
+            return;
+        }
         let Some(&team) = self.team_index.get(&entry.team) else {
             self.strays
                 .entry(entry.team.clone())
@@ -222,7 +230,12 @@ impl Board {
         };
         let (moment, rule) = ((entry.at, id), self.problems[problem].rule);
         let is_present = history.entries.contains_key(&id);
-        let attempt = is_present.then(|| self.attempt(entry, history));
+        let attempt = is_present.then(|| self.attempt(rule, entry, history));
+        let scales = &mut self.problems[problem].scales;
+        match attempt.iter().flatten().find_map(|it| it.scale()) {
+            Some(scale) => scales.insert(moment, scale),
+            None => scales.remove(&moment),
+        };
         if self.teams[team].team.status.is_ranked() {
             let open = &mut self.problems[problem].open;
             match &attempt {
@@ -254,6 +267,13 @@ impl Board {
         pending.into_iter().map(|(_, id)| id).collect()
     }
 
+    /// Returns the scale of the last accepted attempt at each problem.
+    pub(super) fn scales(&self) -> impl Iterator<Item = Option<Scale>> {
+        self.problems
+            .iter()
+            .map(|it| it.scales.values().next_back().copied())
+    }
+
     /// All rows, best first.
     pub(super) fn rows(&self, contest: &Contest) -> Vec<Row> {
         let rows = self.standings(contest).map(|(team, standing)| {
@@ -277,7 +297,8 @@ impl Board {
                 && let Some(problem) = self.column(&entry.problem, contest)
                 && (team.as_str() == JURY_TEAM || contest.schedule.counts(entry.at))
             {
-                let (rule, attempt) = (self.problems[problem].rule, self.attempt(entry, history));
+                let rule = self.problems[problem].rule;
+                let attempt = self.attempt(rule, entry, history);
                 line.set_attempt(problem, rule, (entry.at, *id), Some(attempt), contest);
             }
         }
@@ -349,7 +370,7 @@ impl Board {
         self.problem_index.get(name).copied()
     }
 
-    fn attempt(&self, entry: &Entry, history: &History) -> Attempt {
+    fn attempt(&self, rule: Rule, entry: &Entry, history: &History) -> Attempt {
         let is_late = history
             .contest
             .schedule
@@ -357,7 +378,12 @@ impl Board {
             .is_some_and(|it| entry.at >= it);
         let is_hidden = self.view == View::Public && is_late && !history.is_thawed;
         let (_, outcome) = entry.judged.as_ref()?;
-        (!is_hidden && outcome.verdict != Verdict::Je).then(|| Arc::clone(outcome))
+        (!is_hidden && outcome.verdict != Verdict::Je).then(|| {
+            match rule.valuation.apply(outcome) {
+                Cow::Borrowed(_) => Arc::clone(outcome),
+                Cow::Owned(valued) => Arc::new(valued),
+            }
+        })
     }
 
     /// Computes a team's totals again, and moves it to its new position.

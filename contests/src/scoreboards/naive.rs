@@ -168,20 +168,28 @@ impl World {
         tries
     }
 
+    /// Converts a score out of 100 into the points of the contest.
+    fn scaled(problem: &str, score: f64) -> f64 {
+        if problem == "q" {
+            score * 40.0 / 100.0
+        } else {
+            score
+        }
+    }
+
     fn points(&self, it: &Try) -> f64 {
-        let usual = if it.problem == "q" { 40.0 } else { 100.0 };
         let accepted = it.outcome.as_ref().filter(|it| it.verdict == Verdict::Ac);
-        let points = accepted.map_or(0.0, |it| it.score.unwrap_or(usual));
+        let points = accepted.map_or(0.0, |it| it.score.unwrap_or(100.0));
         match self.contest.settings.scoring {
             Scoring::Icpc => points.min(1.0),
-            _ => points,
+            _ => Self::scaled(it.problem, points),
         }
     }
 
     fn is_full(&self, points: f64, it: &Try) -> bool {
         let has_scores = it.outcome.as_ref().is_some_and(|it| it.score.is_some());
         let is_icpc = self.contest.settings.scoring == Scoring::Icpc;
-        points > 0.0 && (is_icpc || !has_scores || points >= 100.0)
+        points > 0.0 && (is_icpc || !has_scores || points >= Self::scaled(it.problem, 100.0))
     }
 
     /// Returns a cell, its points and the second in which they were reached.
@@ -210,7 +218,7 @@ impl World {
             scores.reduce(|best, next| if next.0 > best.0 { next } else { best })
         };
         let parts: Vec<_> = (0..2).filter_map(of_subtask).collect();
-        let sum: f64 = parts.iter().map(|it| it.0).sum();
+        let sum = Self::scaled(shown.problem_id.as_str(), parts.iter().map(|it| it.0).sum());
         if scoring == Scoring::Ioi && sum > points {
             (points, at) = (sum, parts.iter().map(|it| it.1).max());
         }

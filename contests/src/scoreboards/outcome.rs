@@ -1,8 +1,9 @@
 //! What scoring needs to know about a judgement.
 
-use judging::grading::{PartScore, part_scores};
+use judging::amendments::OVERRIDE_MESSAGE;
+use judging::grading::{PartScore, Scale, Scheme};
 use judging::judgements::VerdictReport;
-use judging::packages::{ProblemPackage, Subtask};
+use judging::packages::Subtask;
 use judging::verdicts::Verdict;
 
 use super::attempts::to_points;
@@ -19,6 +20,8 @@ pub struct Outcome {
     /// The name and score of each subtask. Unless their sum is `score`, groups are left out, and
     /// the subtasks of `scoring.yaml` have the score 0.
     pub subtasks: Vec<(String, f64)>,
+    /// Whether the jury has set the verdict and the score.
+    pub is_overridden: bool,
 }
 
 impl From<Verdict> for Outcome {
@@ -28,32 +31,53 @@ impl From<Verdict> for Outcome {
             score: None,
             max_score: None,
             subtasks: Vec::new(),
+            is_overridden: false,
         }
     }
 }
 
 impl Outcome {
-    /// Returns the outcome of a judgement. `package` is the version with which it was judged.
+    /// Returns the outcome of a judgement without its subtasks.
     #[must_use]
-    pub fn of(report: &VerdictReport, package: Option<&ProblemPackage>) -> Self {
-        let mut outcome = Self::from(report.verdict);
-        let minimises = package.is_some_and(|it| it.kind.minimise);
-        outcome.score = report.score.filter(|_| !minimises);
-        if let (Some(_), Some(package)) = (outcome.score, package) {
-            outcome.max_score = package.max_score();
-            let subtasks = Self::subtasks(report, package).into_iter();
+    pub fn new(verdict: Verdict, score: Option<f64>, is_overridden: bool, scale: Scale) -> Self {
+        Self {
+            verdict,
+            score: score.filter(|_| !scale.minimises),
+            max_score: scale.max_score,
+            subtasks: Vec::new(),
+            is_overridden,
+        }
+    }
+
+    /// Returns the outcome of a judgement, given the rules of the version that judged it.
+    #[must_use]
+    pub fn of(report: &VerdictReport, scale: Scale, scheme: Option<&Scheme>) -> Self {
+        let is_overridden = report.message == OVERRIDE_MESSAGE;
+        let mut outcome = Self::new(report.verdict, report.score, is_overridden, scale);
+        if let (Some(_), Some(scheme)) = (outcome.score, scheme) {
+            let subtasks = Self::subtasks(report, scheme).into_iter();
             outcome.subtasks = subtasks
                 .map(|it| (it.path, it.score.unwrap_or(0.0)))
                 .collect();
             if outcome.subtasks.is_empty() {
-                let all = package.scoring.iter().flat_map(|it| &it.subtasks);
-                outcome.subtasks = all.map(|it| (it.path(), 0.0)).collect();
+                outcome.subtasks = scheme.subtasks().map(|it| (it.path(), 0.0)).collect();
             }
         }
         outcome
     }
 
-    /// Returns [`ProblemPackage::required_score`]. It is derived from the subtasks, because they
+    /// Returns the scale of its problem, if the outcome tells it. That of a problem that prefers
+    /// lower scores is the one of a pass-fail problem.
+    pub(super) fn scale(&self) -> Option<Scale> {
+        (self.verdict == Verdict::Ac && !self.is_overridden).then(|| Scale {
+            is_scored: self.score.is_some(),
+            minimises: false,
+            max_score: self.max_score,
+            needs_full_score: self.required_score().is_some(),
+        })
+    }
+
+    /// Returns [`Scale::required_score`]. It is derived from the subtasks, because they
     /// are stored with the result of a deleted submission.
     #[must_use]
     pub fn required_score(&self) -> Option<f64> {
@@ -70,11 +94,11 @@ impl Outcome {
     /// Grades the subtasks again from the runs. Returns none unless their sum is the score. A
     /// subtask without a score counts as 0.
     #[must_use]
-    pub fn subtasks(report: &VerdictReport, package: &ProblemPackage) -> Vec<PartScore> {
-        let Some(score) = report.score.filter(|_| !package.kind.minimise) else {
+    pub fn subtasks(report: &VerdictReport, scheme: &Scheme) -> Vec<PartScore> {
+        let Some(score) = report.score else {
             return Vec::new();
         };
-        let mut subtasks = part_scores(package, &report.runs);
+        let mut subtasks = scheme.part_scores(&report.runs);
         subtasks.retain(|it| it.is_subtask);
         let sum: f64 = subtasks.iter().filter_map(|it| it.score).sum();
         if (sum - score).abs() > 1e-6 * score.abs().max(1.0) {

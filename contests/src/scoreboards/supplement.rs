@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
 
-use super::History;
+use super::{History, Valuation};
 use crate::Scoring;
 
 /// The data of the extra event in an exported feed.
@@ -32,9 +32,17 @@ impl History {
     pub fn supplement(&self) -> Supplement {
         let settings = &self.contest.settings;
         let subtasks = self.entries.iter().filter_map(|(id, entry)| {
-            let all = &entry.judged.as_ref()?.1.subtasks;
-            let matters = settings.scoring == Scoring::Ioi && !all.is_empty();
-            matters.then(|| (id.to_string(), all.clone()))
+            let (contest, outcome) = (&self.contest, &entry.judged.as_ref()?.1);
+            let valuation = Valuation::of(contest, contest.listing(&entry.problem)?);
+            let matters = settings.scoring == Scoring::Ioi
+                && !outcome.subtasks.is_empty()
+                && !contest.schedule.excludes(*id, &entry.team);
+            matters.then(|| {
+                (
+                    id.to_string(),
+                    valuation.apply(outcome).into_owned().subtasks,
+                )
+            })
         });
         Supplement {
             scoring: settings.scoring,

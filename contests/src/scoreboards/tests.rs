@@ -5,6 +5,7 @@ use judging::verdicts::Verdict;
 use uuid::Uuid;
 
 use super::*;
+use crate::records::{Assembly, split_key, writes};
 use crate::{Action, Scoring};
 
 pub(super) const MINUTE: i64 = 60_000;
@@ -47,6 +48,7 @@ pub(super) fn scored(subtasks: &[u8]) -> Outcome {
         verdict: Verdict::Ac,
         score: Some(subtasks.iter().map(|it| f64::from(*it)).sum()),
         max_score: Some(100.0),
+        is_overridden: false,
         subtasks: named
             .map(|(n, it)| (n.to_string(), f64::from(*it)))
             .collect(),
@@ -323,5 +325,38 @@ fn subtasks_with_fractional_points_add_up_to_the_full_score() {
             board.apply(&ended(id, 1, outcome));
         }
         assert_eq!(board.rows(View::Jury)[0].score, Some(100.0));
+    }
+}
+
+#[test]
+fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
+    for count in [0, 450] {
+        let (mut board, mut assembly, now) = (board(&[]), Assembly::default(), Timestamp(i64::MAX));
+        let mut store = |old: Option<&Contest>, new: &Contest| {
+            for write in writes(old, new).concat() {
+                assembly.set(split_key(&write.key).1, &write.value).unwrap();
+            }
+            Arc::new(assembly.contest(&new.id).unwrap())
+        };
+        for id in 0..count {
+            board.apply(&submitted(id, "a", "p", 2 * MINUTE));
+            board.apply(&judged(id, 1, Verdict::Wa));
+        }
+        let (mut contest, rows) = (contest(), board.rows(View::Jury));
+        contest.schedule.act(Action::Finalise, now).unwrap();
+        contest.schedule.final_entries = Some(board.final_entries());
+        // One arrives before the commit, and one after it.
+        board.apply(&submitted(1000, "a", "p", MINUTE));
+        let finalised = store(None, &contest);
+        board.edit(Arc::clone(&finalised), now);
+        board.apply(&submitted(1001, "n", "p", MINUTE));
+        board.apply(&judged(1001, 1, Verdict::Ac));
+        assert_eq!(board.rows(View::Jury), rows);
+        assert_eq!(board.excluded().len(), 2);
+
+        contest.schedule.act(Action::Reopen, now).unwrap();
+        board.edit(store(Some(&*finalised), &contest), now);
+        assert_eq!(board.rows(View::Jury)[0].num_solved, 1);
+        assert_eq!((board.excluded().len(), board.unsettled().len()), (0, 1));
     }
 }

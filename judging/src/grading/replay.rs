@@ -1,10 +1,35 @@
 //! Computes the scores of groups and subtasks from the stored runs of a judgement.
 
 use std::collections::HashMap;
+use std::io::{BufReader, Read};
+use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bincode::{Decode, Encode, config};
+use flate2::Compression;
+use flate2::read::{ZlibDecoder, ZlibEncoder};
+
+use super::subtasks::SubtaskGrading;
 use super::{Grading, Rules, TestcaseResult};
 use crate::judgements::RunReport;
-use crate::packages::{ProblemPackage, TestGroup};
+use crate::packages::{ProblemKind, ProblemPackage, Scoring, Subtask, TestGroup};
+
+/// The most memory of a decoded scheme, which is far more than the limits of a package allow.
+const MAX_BYTES: usize = 1 << 30;
+
+/// The part of a package that turns runs into scores. It outlives the package in the store.
+///
+/// **Invariant**: the fields, and those of their types, are a stored layout. A change to one of
+/// them needs a reader for the old layout.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub struct Scheme {
+    kind: ProblemKind,
+    /// The names of the testcases, in judging order.
+    testcases: Vec<String>,
+    groups: Vec<TestGroup>,
+    scoring: Option<Arc<Scoring>>,
+}
 
 /// The result of a test group, or of a subtask of `scoring.yaml`.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,37 +47,85 @@ pub struct PartScore {
 /// Returns the scores of the subtasks of `scoring.yaml`, or of all groups without that file.
 #[must_use]
 pub fn part_scores(package: &ProblemPackage, runs: &[RunReport]) -> Vec<PartScore> {
-    let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
-    let mut grading = Grading::new(package);
-    for (index, testcase) in package.testcases.iter().enumerate() {
-        if let Some(run) = runs.get(&testcase.name) {
-            let result = TestcaseResult {
-                score: run.score,
-                ..TestcaseResult::of(run.verdict)
-            };
-            grading.record(index, result);
+    Scheme::of(package).part_scores(runs)
+}
+
+impl Scheme {
+    /// Copies the rules of a package.
+    #[must_use]
+    pub fn of(package: &ProblemPackage) -> Self {
+        Self {
+            kind: package.kind,
+            testcases: package.testcases.iter().map(|it| it.name.clone()).collect(),
+            groups: package.groups.clone(),
+            scoring: package.scoring.clone(),
         }
     }
-    if let (Rules::Subtasks(grading), Some(scoring)) = (&grading.0, &package.scoring) {
-        let scores = grading.scores().unwrap_or_default();
-        let subtasks = scoring.subtasks.iter().enumerate();
-        let parts = subtasks.map(|(index, subtask)| PartScore {
-            path: subtask.path(),
-            score: scores.get(index).copied(),
-            max_score: scoring.max_score().map(|_| subtask.points),
-            is_subtask: true,
-        });
-        return parts.collect();
+
+    /// Returns its stored form, which is compressed and in base64.
+    ///
+    /// # Panics
+    /// Never, because it has no paths and is encoded in memory.
+    #[must_use]
+    pub fn to_text(&self) -> String {
+        let plain = bincode::encode_to_vec(self, config::standard()).expect("it has no paths");
+        let mut packed = Vec::new();
+        let read = ZlibEncoder::new(&plain[..], Compression::default()).read_to_end(&mut packed);
+        read.expect("reading from memory cannot fail");
+        STANDARD.encode(packed)
     }
-    let secret = package.groups.iter().position(|it| it.name == "secret");
-    let groups = package.groups.iter().zip(grading.group_scores());
-    let parts = groups.map(|(group, score)| PartScore {
-        path: group.name.clone(),
-        score,
-        max_score: max_score(group),
-        is_subtask: secret.is_some() && group.parent == secret,
-    });
-    parts.collect()
+
+    /// Reads the result of [`Scheme::to_text`].
+    #[must_use]
+    pub fn from_text(text: &str) -> Option<Self> {
+        let packed = STANDARD.decode(text).ok()?;
+        let mut plain = BufReader::new(ZlibDecoder::new(&packed[..]));
+        bincode::decode_from_std_read(&mut plain, config::standard().with_limit::<MAX_BYTES>()).ok()
+    }
+
+    /// Returns the subtasks of `scoring.yaml`.
+    pub fn subtasks(&self) -> impl Iterator<Item = &Subtask> {
+        self.scoring.iter().flat_map(|it| &it.subtasks)
+    }
+
+    /// Like [`part_scores`].
+    #[must_use]
+    pub fn part_scores(&self, runs: &[RunReport]) -> Vec<PartScore> {
+        let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
+        let mut grading = match self.scoring.clone() {
+            Some(scoring) => Grading(Rules::Subtasks(SubtaskGrading::new(scoring))),
+            None => Grading::of(&self.groups, self.kind, self.testcases.len()),
+        };
+        for (index, name) in self.testcases.iter().enumerate() {
+            if let Some(run) = runs.get(name) {
+                let result = TestcaseResult {
+                    score: run.score,
+                    ..TestcaseResult::of(run.verdict)
+                };
+                grading.record(index, result);
+            }
+        }
+        if let (Rules::Subtasks(grading), Some(scoring)) = (&grading.0, &self.scoring) {
+            let scores = grading.scores().unwrap_or_default();
+            let subtasks = scoring.subtasks.iter().enumerate();
+            let parts = subtasks.map(|(index, subtask)| PartScore {
+                path: subtask.path(),
+                score: scores.get(index).copied(),
+                max_score: scoring.max_score().map(|_| subtask.points),
+                is_subtask: true,
+            });
+            return parts.collect();
+        }
+        let secret = self.groups.iter().position(|it| it.name == "secret");
+        let groups = self.groups.iter().zip(grading.group_scores());
+        let parts = groups.map(|(group, score)| PartScore {
+            path: group.name.clone(),
+            score,
+            max_score: max_score(group),
+            is_subtask: secret.is_some() && group.parent == secret,
+        });
+        parts.collect()
+    }
 }
 
 fn max_score(group: &TestGroup) -> Option<f64> {
@@ -60,13 +133,6 @@ fn max_score(group: &TestGroup) -> Option<f64> {
 }
 
 impl ProblemPackage {
-    /// Returns the score that solves the problem under ICPC rules: the full score of
-    /// `scoring.yaml`. `None` means any positive score.
-    #[must_use]
-    pub fn required_score(&self) -> Option<f64> {
-        self.scoring.as_ref()?.max_score()
-    }
-
     /// Returns the highest score of the problem, if the package states it.
     #[must_use]
     pub fn max_score(&self) -> Option<f64> {
@@ -76,5 +142,56 @@ impl ProblemPackage {
         let secret = self.groups.iter().find(|group| group.name == "secret");
         let of_root = self.groups.first().and_then(max_score);
         of_root.or(secret.and_then(max_score))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::packages::{
+        Aggregation, GroupConfig, GroupItem, PassRule, ScoreAggregation, StaticValidation,
+    };
+
+    const STORED: &str = "eJxjZGBkYGBg5ChOTS5KLdE3ZGSDsBiYgKIgKTj4YM+AAj78h9L1jMhqHYBM\
+                          5sScHAjPxYEVJuHiADITxmZEEmZkAABj9A2u";
+
+    #[test]
+    fn the_stored_layout_is_still_read() {
+        let subtask = Subtask {
+            name: "all".to_owned(),
+            points: 40.0,
+            aggregation: Aggregation::PassFail,
+            testcases: vec![(0, 40.0)],
+            requires: Vec::new(),
+        };
+        let config = GroupConfig {
+            aggregation: Some(ScoreAggregation::Min),
+            static_validation: Some(StaticValidation {
+                max_score: Some(2.0),
+                args: Vec::new(),
+            }),
+            ..GroupConfig::default()
+        };
+        let scheme = Scheme {
+            kind: ProblemKind {
+                scoring: true,
+                multi_pass: true,
+                ..ProblemKind::default()
+            },
+            testcases: vec!["secret/1".to_owned()],
+            groups: vec![TestGroup {
+                name: "secret".to_owned(),
+                parent: None,
+                items: vec![GroupItem::Testcase(0), GroupItem::Group(1)],
+                config,
+            }],
+            scoring: Some(Arc::new(Scoring {
+                pass: PassRule::Capped,
+                ..Scoring::new(vec![subtask], 1)
+            })),
+        };
+        assert_eq!(Scheme::from_text(STORED).as_ref(), Some(&scheme));
+        assert_eq!(Scheme::from_text(&scheme.to_text()), Some(scheme));
+        assert_eq!(Scheme::from_text(&STORED[..40]), None);
     }
 }

@@ -55,7 +55,7 @@ pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageE
 /// # Errors
 /// [`PackageError`] if the directory cannot be read or is not a valid package tree.
 pub fn content_hash(root: &Path) -> Result<ContentHash, PackageError> {
-    hash::package(&Tree::open(root, &Leniency::kept())?)
+    Ok(hash::package(&Tree::open(root, &Leniency::kept())?)?.0)
 }
 
 fn walk(tree: &Tree, dir: &Dir, found: &mut Vec<Member>) -> Result<(), PackageError> {

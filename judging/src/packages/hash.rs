@@ -8,13 +8,27 @@ use std::fs;
 use std::path::Path;
 
 use super::error::PackageError;
+use super::package::{ProblemPackage, ProgramSource, Validation};
+use super::time_limits::TimeLimit;
 use super::tree::{Dir, Entry, File, Tree};
+use crate::grading::Scheme;
 use crate::ids::ContentHash;
 
 /// The maximum size of a package. The largest real ones are about 1 GB.
 const MAX_BYTES: u64 = 16 << 30;
 /// The only dotfile that affects judging.
 pub(super) const DOT_TIMELIMIT: &str = ".timelimit";
+/// The files beside testcases that only describe them, or whose settings are hashed once parsed.
+const DESCRIPTIVE: [&str; 8] = [
+    "desc",
+    "hint",
+    "interaction",
+    "jpeg",
+    "jpg",
+    "png",
+    "svg",
+    "yaml",
+];
 
 /// Hashes one file, reading it in small pieces.
 pub(super) fn file(tree: &Tree, file: &File) -> Result<ContentHash, PackageError> {
@@ -25,11 +39,12 @@ pub(super) fn file(tree: &Tree, file: &File) -> Result<ContentHash, PackageError
     Ok(ContentHash(*hasher.finalize().as_bytes()))
 }
 
-/// Hashes the whole package.
-pub(super) fn package(tree: &Tree) -> Result<ContentHash, PackageError> {
+/// Returns the hash of the whole package, and that of its test data.
+pub(super) fn package(tree: &Tree) -> Result<(ContentHash, ContentHash), PackageError> {
     let mut walk = Walk {
         tree,
         hasher: Paths::new(),
+        data: Paths::new(),
         bytes: 0,
     };
     let top = tree.top();
@@ -37,7 +52,54 @@ pub(super) fn package(tree: &Tree) -> Result<ContentHash, PackageError> {
         walk.file(&file)?;
     }
     walk.dir(&top)?;
-    Ok(walk.hasher.finish())
+    Ok((walk.hasher.finish(), walk.data.finish()))
+}
+
+impl ProblemPackage {
+    /// Returns a hash of what decides verdicts and scores: test data, limits, validators and
+    /// scoring rules. It does not change with the name, the statements or the jury's solutions.
+    #[must_use]
+    pub fn tests_hash(&self) -> ContentHash {
+        let validators: &[ProgramSource] = match &self.validation {
+            Validation::Custom { validators, .. } => validators,
+            Validation::Default(_) => &[],
+        };
+        let programs = validators
+            .iter()
+            .chain(&self.grader)
+            .chain(&self.static_validator);
+        let programs = programs.chain(self.includes.iter().map(|it| &it.program));
+        let programs = Vec::from_iter(programs.map(|it| (it.hash, &it.convention, &it.settings)));
+        let testcases = Vec::from_iter(
+            self.testcases
+                .iter()
+                .map(|it| (&it.validator_flags, &it.validator, &it.args, it.limits)),
+        );
+        let time = match self.time_limit {
+            TimeLimit::Given { limit, .. } => Some(limit),
+            TimeLimit::Infer(_) => None,
+        };
+        let all = (
+            (self.data_hash, Scheme::of(self), testcases, programs),
+            (time, self.limits.memory_bytes, self.limits.output_bytes),
+            (self.limits.validation_passes, &self.language_factors),
+            (
+                &self.function,
+                &self.communication,
+                &self.compiler_args,
+                &self.constants,
+            ),
+            (&self.input_file, &self.output_file, self.allow_file_writing),
+        );
+        let encoded = bincode::encode_to_vec(all, bincode::config::standard());
+        encoded.map_or(self.hash, |it| ContentHash::of(&it))
+    }
+}
+
+fn is_test_data(path: &Path) -> bool {
+    let has = |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
+    let is_input = path.ancestors().any(|it| has(it, "files"));
+    path.starts_with("data") && (is_input || !DESCRIPTIVE.iter().any(|it| has(path, it)))
 }
 
 /// Hashes a sequence of paths and content hashes. The order of calls matters.
@@ -63,6 +125,7 @@ impl Paths {
 struct Walk<'a> {
     tree: &'a Tree,
     hasher: Paths,
+    data: Paths,
     bytes: u64,
 }
 
@@ -82,7 +145,11 @@ impl Walk<'_> {
         if self.bytes > MAX_BYTES {
             return Err(self.tree.too_many(&file.path, "bytes", MAX_BYTES));
         }
-        self.hasher.add(&file.path, self::file(self.tree, file)?);
+        let content = self::file(self.tree, file)?;
+        self.hasher.add(&file.path, content);
+        if is_test_data(&file.path) {
+            self.data.add(&file.path, content);
+        }
         Ok(())
     }
 }

@@ -59,11 +59,13 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         .any(|group| matches!(group.config.grader, Grader::Custom { .. }));
     let statements = statements::read(&tree)?;
     let (input_validators, unsupported_input_validators) = programs::read_input_validators(&tree)?;
+    let (hash, data_hash) = hash::package(&tree)?;
     let mut package = ProblemPackage {
         id: ProblemId(tree.name.clone()),
         name: String::new(),
         names: metadata.names,
-        hash: hash::package(&tree)?,
+        hash,
+        data_hash,
         root: tree.root().to_owned(),
         format: metadata.format,
         kind: metadata.kind,
@@ -99,8 +101,17 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
     let named = metadata.name.or(ini.name);
     let named = named.or_else(|| statements::title(&package.statements));
     package.name = named.unwrap_or_else(|| tree.name.clone());
+    complete(tree, package, metadata.is_extended)
+}
+
+/// Applies the rules that concern several parts of a package.
+fn complete(
+    tree: Tree,
+    mut package: ProblemPackage,
+    is_extended: bool,
+) -> Result<ProblemPackage, PackageError> {
     communication::declare_manager(&tree, &mut package)?;
-    program_settings::check(&tree, &package, metadata.is_extended)?;
+    program_settings::check(&tree, &package, is_extended)?;
     named_files::check(&tree, &package)?;
     Ok(with_findings(tree, package))
 }

@@ -38,6 +38,8 @@ pub struct ProblemPackage {
     pub names: BTreeMap<String, String>,
     /// Hash of every path and content in it.
     pub hash: ContentHash,
+    /// Hash of the paths and contents of its inputs and answers.
+    pub data_hash: ContentHash,
     /// The absolute path of its directory.
     pub root: PathBuf,
     /// The version of the package format.

@@ -34,6 +34,8 @@ kinds! {
     NAME = "name" [];
     /// The last action on a version of an uploaded package.
     PACKAGE = "package" [Expiring, Journaled];
+    /// The scoring rules of a version of a problem, which outlive it.
+    SCORING = "scoring" [Quiet];
     /// Says that accounts are enabled, and since when.
     SITE = "site" [];
     /// A tenant.

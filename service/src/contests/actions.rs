@@ -1,6 +1,6 @@
 //! Starts, pauses, extends, freezes, ends, thaws and finalises contests.
 
-use contests::Action;
+use contests::{Action, Contest, FinalEntries};
 use judging::ids::ContestId;
 
 use super::Precondition;
@@ -8,6 +8,7 @@ use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::views::ContestView;
 use crate::commands::retrying;
+use crate::jury::views::rejudgings::OutdatedGroup;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -30,23 +31,47 @@ impl Service {
                 check_provisional(&edit.old)?;
             }
             edit.new.schedule.act(action, times::now())?;
+            let mut warnings = Vec::new();
             if action == Action::Finalise {
                 for part in [Part::Questions, Part::Decisions] {
                     edit.tx.rely_on(part.of(id))?;
                 }
-                self.check_settled(id).await?;
+                edit.new.schedule.final_entries = Some(self.check_settled(id).await?);
+                warnings = self.prepare_final_scores(&edit.old).await?;
             }
-            self.finish_edit(caller, edit, action.name()).await
+            let mut view = self.finish_edit(caller, edit, action.name()).await?;
+            view.warnings.extend(warnings);
+            Ok(view)
         })
         .await
     }
 
+    /// Makes the scores independent of the packages, and returns warnings about outdated verdicts.
+    async fn prepare_final_scores(&self, contest: &Contest) -> Result<Vec<String>, Refusal> {
+        let (doubts, mut warnings) = (self.doubts_in(contest).await?, Vec::new());
+        for (listed, doubts) in contest.problems.iter().zip(doubts) {
+            self.preserve_scores(&self.contests.library.listed_id(contest, &listed.id))
+                .await?;
+            if doubts.outdated > 0 {
+                let group =
+                    OutdatedGroup::new(Some(&contest.id), listed.id.as_str(), doubts.outdated);
+                let (label, what) = (&listed.label, group.warning(false));
+                warnings.push(format!(
+                    "problem {label} has {what} after you reopen the contest"
+                ));
+            }
+        }
+        Ok(warnings)
+    }
+
     /// Fails while a submission is unjudged or a judge error, a question is unanswered, or a
-    /// rejudging is open.
-    async fn check_settled(&self, id: &ContestId) -> Result<(), Refusal> {
+    /// rejudging is open. Returns the submissions that it has checked.
+    async fn check_settled(&self, id: &ContestId) -> Result<FinalEntries, Refusal> {
         let (boards, contest) = (std::sync::Arc::clone(&self.contests.boards), id.clone());
-        let unsettled = self.blocking(move |_| Ok(boards.inspect(&contest, |it| it.unsettled())));
-        let unsettled = unsettled.await?.ok_or_else(|| self.no_board(id))?;
+        let found = self.blocking(move |_| {
+            Ok(boards.inspect(&contest, |it| (it.unsettled(), it.final_entries())))
+        });
+        let (unsettled, entries) = found.await?.ok_or_else(|| self.no_board(id))?;
         let mut reasons = Vec::new();
         if !unsettled.is_empty() {
             let named = Vec::from_iter(unsettled.iter().take(NAMED).map(ToString::to_string));
@@ -65,7 +90,7 @@ impl Service {
             reasons.push(format!("open rejudgings: {}", open.join(", ")));
         }
         match reasons.is_empty() {
-            true => Ok(()),
+            true => Ok(entries),
             false => Err(Refusal::Conflict(format!(
                 "the results cannot be final yet; {}",
                 reasons.join("; ")

@@ -5,6 +5,7 @@
 
 mod people;
 mod problems;
+mod results;
 
 use std::sync::Arc;
 
@@ -96,6 +97,7 @@ impl Service {
             None => self.staffed(caller, id, Scope::Read)?,
         };
         self.once_arrived(|| self.check_arrived(&contest)).await?;
+        let doubts = self.doubts_in(&contest).await?;
         let (service, caller) = (Arc::clone(self), caller.clone());
         blocking(move || {
             let mut check = Check {
@@ -108,6 +110,7 @@ impl Service {
             check.file();
             check.times();
             check.problems();
+            check.results(&doubts);
             check.judging();
             let teams = check.people()?;
             let mut findings = check.findings;

@@ -2,11 +2,12 @@
 
 use actors::scoreboard::View;
 use contests::scoreboards::Cell;
-use contests::{ContestProblem, Phase, Scoring};
+use contests::{ContestProblem, Phase};
 use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::full_scores::FullScores;
 use crate::problems::title;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -64,6 +65,7 @@ impl Service {
         let contest = &table.contest;
         let is_shown = table.phase != Phase::Before || caller.is_staff_of(contest);
         self.check_arrived(contest)?;
+        let full = FullScores::of(self, contest, view);
         let summary = |(index, listed): (usize, &ContestProblem)| {
             let id = self.listed_problem(contest, &listed.id);
             let package = self.listed_package(caller, contest, &listed.id);
@@ -71,10 +73,6 @@ impl Service {
             let ranked = table.lines.iter().filter(|it| it.row.status.is_ranked());
             let cells: Vec<&Cell> = ranked.map(|it| &it.row.problems[index]).collect();
             let solved = || cells.iter().filter(|cell| cell.solved);
-            let max_score = package.and_then(|it| match it.kind.scoring && !it.kind.minimise {
-                true => it.max_score(),
-                false => Some(listed.full_points().into()),
-            });
             ProblemSummary {
                 id: listed.id.to_string(),
                 problem_id: self.absolute_id(&id),
@@ -86,10 +84,9 @@ impl Service {
                     .and_then(|it| self.contests.library.time_limit(it))
                     .map(times::millis),
                 memory_limit_bytes: package.map(|it| it.limits.memory_bytes),
-                max_score: match contest.settings.scoring {
-                    Scoring::Icpc => package.and_then(|it| it.required_score()),
-                    _ => max_score,
-                },
+                max_score: full
+                    .scale(listed, package)
+                    .and_then(|it| full.points(listed, it)),
                 solved: solved().count(),
                 tried: cells
                     .iter()

@@ -1,8 +1,9 @@
 //! What rejudgings and decisions share, and reading the generations that they create.
 
+use contests::Contest;
 use judging::amendments::{Action, Amendment, Current};
 use judging::audiences::Audience;
-use judging::ids::{JudgementId, SubmissionId};
+use judging::ids::{JudgementId, ProblemId, SubmissionId};
 use judging::records::{Aggregate, REJUDGING};
 use judging::tenants::OPERATOR;
 use judging::verdicts::Verdict;
@@ -69,6 +70,39 @@ impl Service {
                     "{member} does not support rejudgings and jury decisions: upgrade it or stop it"
                 )))
             })
+    }
+
+    /// Fails if an override would give more than the problem is worth. `max_score` is that of the
+    /// judgement. Without one, the score counts as the points of the contest.
+    pub(crate) fn check_override_score(
+        &self,
+        contest: Option<&Contest>,
+        problem: &ProblemId,
+        max_score: Option<f64>,
+        score: f64,
+    ) -> Result<(), Refusal> {
+        let listed = contest.and_then(|it| it.listing(problem));
+        let current = self
+            .jury
+            .library
+            .get(problem)
+            .map(|it| it.scale())
+            .unwrap_or_default();
+        let points = match (current.is_scored, current.minimises) {
+            // Such a score never counts as points.
+            (true, true) => None,
+            (true, false) => listed
+                .and_then(|it| it.points)
+                .map(f64::from)
+                .or(current.max_score),
+            (false, _) => listed.map(|it| f64::from(it.full_points())),
+        };
+        match max_score.or(points) {
+            Some(most) if score > most => Err(Refusal::invalid(format!(
+                "score may be at most {most}, which is the full score of this problem"
+            ))),
+            _ => Ok(()),
+        }
     }
 
     /// Lists the generations of a submission. A frozen one has none.

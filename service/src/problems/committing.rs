@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use actors::problems::{Entry, Mark, Summary, VersionRecord, VersionState};
+use actors::problems::{Entry, Mark, RuleWrites, Summary, VersionRecord, VersionState};
 use cluster::gateway::roster::{commits_started, known_gateways};
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
@@ -58,6 +58,7 @@ impl Service {
     ) -> Result<UploadedView, Refusal> {
         let held = self.hold_version(pending).await?;
         let (id, visibility) = (&held.pending.id, held.pending.visibility);
+        let replaced = self.problems.library.in_use(id);
         let mut view = retrying(|| async {
             let mut tx = self
                 .problems
@@ -73,6 +74,8 @@ impl Service {
         .await?;
         view.id = self.id_for(caller, id);
         self.settle_files().await;
+        view.warnings
+            .extend(self.outdated_warnings(caller, id, replaced).await);
         drop(held.pending);
         view.warnings
             .extend(self.statement_warnings(&held.package).await);
@@ -94,6 +97,7 @@ impl Service {
                 bytes,
             });
         };
+        self.preserve_scores(&pending.id).await?;
         let (library, key) = (
             self.problems.library.clone(),
             (pending.id.clone(), staged.package.hash),
@@ -176,6 +180,11 @@ impl Service {
                 bytes: Some(bytes),
             }),
         });
+        let mut rules = RuleWrites::default();
+        rules.add(id, package);
+        for step in rules.steps.into_iter().filter(|_| record.is_some()) {
+            tx.write_all(step);
+        }
         tx.write_all(record.map(|it| it.write()));
         self.write_visibility(tx, id, change.filter(|_| is_last));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));

@@ -38,7 +38,7 @@ impl Service {
                 tokio::time::sleep(INTERVAL).await;
             }
         };
-        tokio::join!(settling, recording);
+        tokio::join!(settling, recording, self.keep_rules());
     }
 
     /// Applies commits to the disk, and returns whether that worked. A failure is logged and

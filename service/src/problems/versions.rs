@@ -134,6 +134,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
         self.prepare_identities().await?;
+        self.preserve_scores(&id).await?;
         retrying(|| async {
             let mut tx = self
                 .problems

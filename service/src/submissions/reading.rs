@@ -321,11 +321,13 @@ fn whole(
     let Some(report) = report else {
         return Ok(view);
     };
-    let used = report.provenance.as_ref();
-    if let Some(used) = used.filter(|_| report.score.is_some())
-        && let Ok(Some(package)) = problems.version(&found.submission.problem, used.package)
+    let problem = &found.submission.problem;
+    let rules = problems.rules(problem, report.score.and(report.basis()));
+    view.score_estimated = rules.is_estimated;
+    if !rules.is_estimated
+        && let Some(scheme) = problems.scheme(problem, &rules)
     {
-        view.set_subtasks(&Outcome::subtasks(&report, &package), feedback);
+        view.set_subtasks(&Outcome::subtasks(&report, &scheme), feedback);
     }
     Ok(view.with_verdict(&feedback.report(report)))
 }

@@ -86,6 +86,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("files.contentBase64", Owner),
     ("tenant", Staff),
     ("overridden", Staff),
+    ("scoreEstimated", Staff),
     ("staffMessage", Jury),
     ("judgehost", Staff),
     ("attempt", Staff),

@@ -1,11 +1,13 @@
 //! Finds the submissions that may match a filter, newest first, by intersecting lists. Each list
 //! skips ahead to the number that the others have reached, so the shortest one decides the cost.
 
-use judging::ids::{ContentHash, SubmissionId, UserId};
+use std::collections::BTreeSet;
+
+use judging::ids::{ContentHash, JudgementId, ProblemId, SubmissionId, UserId};
 use uuid::Uuid;
 
-use super::numbers_in;
 use super::terms::Term;
+use super::{judgement_in, numbers_in};
 use crate::codec::decode_among;
 use crate::convert::{VERDICTS, verdict_code};
 use crate::database::{Database, read};
@@ -244,6 +246,66 @@ fn lists_of_user(
 }
 
 impl Store {
+    /// Returns the problems that have stored submissions.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn submitted_problems(&self) -> Result<Vec<ProblemId>, StoreError> {
+        let behind = |name: &str| [Term::Problem(name).key(), vec![u8::MAX; 9]].concat();
+        let (name_at, end) = (Term::Problem("").key().len(), Term::AnyProblem.key());
+        self.shared.with(|db| {
+            let (mut all, mut from) = (Vec::new(), behind(""));
+            loop {
+                let Some((key, _)) = db.range(Table::Index, &from, &end).next().transpose()? else {
+                    return Ok(all);
+                };
+                let name = key.get(name_at..key.len().saturating_sub(8));
+                let name = String::from_utf8_lossy(name.unwrap_or_default()).into_owned();
+                from = behind(&name).max([&key[..], &[0]].concat());
+                all.push(ProblemId(name));
+            }
+        })
+    }
+
+    /// Returns the versions with which the stored submissions to a problem were judged. `None`
+    /// stands for those that have no verdict yet. It reads one judgement for each version.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn judged_versions(
+        &self,
+        problem: &ProblemId,
+    ) -> Result<BTreeSet<Option<ContentHash>>, StoreError> {
+        self.shared.with(|db| {
+            let numbers = |term: Term<'_>| {
+                let mut all = Vec::new();
+                for row in db.prefix(Table::Index, &term.key()) {
+                    all.extend(numbers_in(&row?.1));
+                }
+                Ok::<_, StoreError>(all)
+            };
+            let mut left = BTreeSet::from_iter(numbers(Term::Problem(problem.as_str()))?);
+            let (mut search, mut found) =
+                (Search::new(db, &Filter::default(), 0)?, BTreeSet::new());
+            while let Some(seq) = left.pop_last() {
+                let Some(id) = search.accepted_at(seq)? else {
+                    continue;
+                };
+                let row = db.get(Table::Judgements, &keys::judgement(JudgementId::first(id)))?;
+                let version = match judgement_in(row.as_deref()).map(|it| it.provenance) {
+                    Some(None) => continue,
+                    judged => judged.flatten().map(|it| ContentHash(it.package)),
+                };
+                if found.insert(version) {
+                    for same in numbers(version.map_or(Term::Unjudged, Term::Version))? {
+                        left.remove(&same);
+                    }
+                }
+            }
+            Ok(found)
+        })
+    }
+
     /// Whether a stored submission was judged with this version of a package.
     ///
     /// # Errors

@@ -9,6 +9,7 @@
   import Title from "../parts/Title.svelte";
   import { editPath } from "../problem/ids";
   import { ManagedProblem } from "./managed.svelte";
+  import Outdated from "./Outdated.svelte";
   import Publish from "./Publish.svelte";
   import SettingsForm from "./SettingsForm.svelte";
   import Testcases from "./Testcases.svelte";
@@ -48,6 +49,7 @@
         {#each problem.warnings as warning, at (at)}<p>{warning}</p>{/each}
       </section>
     {/if}
+    {#if tab !== "Preview"}<Outdated {id} hash={definition.hash} />{/if}
     <div hidden={tab !== "Settings"}><SettingsForm {problem} {view} {definition} /></div>
     <div hidden={tab !== "Testcases"}><Testcases {problem} {definition} /></div>
     <div hidden={tab !== "Verify"}>

@@ -10,7 +10,11 @@ type EditParameters = { path: { id: string }; header: { "If-Match": string } };
 /** The last upload, whose warnings are shown on the page that opens after it. */
 let lastUpload: Uploaded | undefined;
 
-export const remember = (version: Uploaded) => (lastUpload = version);
+/** Outdated verdicts have a notice of their own, which offers the rejudging. */
+export function remember(version: Uploaded) {
+  const warnings = version.warnings.filter((warning) => !warning.startsWith("verdicts from outdated test data"));
+  return (lastUpload = { ...version, warnings });
+}
 
 /** Adds a prefix to an error, because a field or file name at its start must not be capitalised. */
 export async function save<T>(request: Reply<T>): Promise<T> {

@@ -64,7 +64,7 @@
         {#if values.verdict === "AC" && jury.context.view.scoring !== "icpc"}
           <Input
             label="Score"
-            hint="Empty for the problem’s points"
+            hint="On the problem’s own scale, if it has one. Empty for all points"
             type="number"
             min="0"
             step="any"

@@ -88,6 +88,11 @@
         {jury.languageName(stored.language ?? "")}
       </p>
       <Standing {history} />
+      {#if stored.scoreEstimated}
+        <p class="note warn">
+          The version that judged this submission is gone, so its subtasks may be wrong on the scoreboard.
+        </p>
+      {/if}
       {#if isOutdated && !history.earlier.value}
         <p class="note wait">
           The problem has changed since this judgement.

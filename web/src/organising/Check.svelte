@@ -6,6 +6,7 @@
   import Table from "../parts/Table.svelte";
   import { api, byId, unwrap } from "../server/api";
   import { Reading } from "../server/requests.svelte";
+  import Finding from "./Finding.svelte";
 
   const { context }: TabProps = $props();
   const PAGE = 100;
@@ -32,10 +33,8 @@
       <h2>Setup</h2>
       <button class="small push" onclick={() => check.again()}>Check again</button>
     </div>
-    {#each check.value.findings as { severity, message }, at (at)}
-      <p class={["note", severity === "error" ? "bad" : "warn"]}>
-        <b>{severity === "error" ? "Error" : "Warning"}:</b> <bdi>{message}</bdi>
-      </p>
+    {#each check.value.findings as finding, at (at)}
+      <Finding {context} {finding} />
     {:else}<p class="note good">✓ Nothing is wrong with the setup.</p>{/each}
     <small>
       The check runs no programs. To judge the jury's solutions, open a problem under “Problems”, and verify it.

@@ -10,15 +10,17 @@
   import { me } from "../state/me.svelte";
   import { news } from "../state/news.svelte";
   import { actionsOf, type ContestAction } from "./actions";
+  import Finding from "./Finding.svelte";
   import Pauses from "./Pauses.svelte";
 
   const { contest, context }: TabProps = $props();
   const [acting, deleting] = [new Action(), new Action()];
   let minutes = $state(15);
   const isOver = $derived(contest.phase === "over");
-  const check = new Reading(async () =>
-    contest.phase === "before" ? unwrap(api.GET("/api/v1/contests/{id}/check", byId(context.id))) : undefined,
-  );
+  const readCheck = () => unwrap(api.GET("/api/v1/contests/{id}/check", byId(context.id)));
+  const check = new Reading(async () => (contest.phase === "before" ? readCheck() : undefined));
+  const readOutdated = async () => (await readCheck()).findings.filter(({ code }) => code === "outdated_verdicts");
+  const outdated = new Reading(async () => (isOver && !contest.finalisedAt ? readOutdated() : []));
   const steps = $derived(
     [
       { name: "Start", at: contest.startTime, isDone: contest.phase !== "before" },
@@ -32,7 +34,9 @@
   async function act({ name, question }: ContestAction) {
     const errors =
       name === "start" && check.value?.errors ? `The check found ${count(check.value.errors, "error")}. ` : "";
-    if (question && !confirm(errors + question)) return;
+    const problems = name === "finalise" ? (outdated.value = await readOutdated()).length : 0;
+    const stale = problems ? `Verdicts of ${count(problems, "problem")} came from outdated test data. ` : "";
+    if (question && !confirm(errors + stale + question)) return;
     await context.change((params) => api.POST(`/api/v1/contests/{id}/${name}`, { params }));
   }
 
@@ -74,6 +78,7 @@
 <section class="card stack">
   <h2>Actions</h2>
   <Failure of={acting} />
+  {#each outdated.value ?? [] as finding (finding.problem)}<Finding {context} {finding} />{/each}
   {#each actionsOf(contest) as action (action.name)}
     <div class="action">
       <button class={action.look} aria-disabled={acting.busy} onclick={() => acting.run(() => act(action))}>

@@ -10,6 +10,7 @@ use actix_web::body::SizedStream;
 use actix_web::http::header::{CACHE_CONTROL, ContentDisposition};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
+use gavel_service::jury::views::rejudgings::OutdatedVerdicts;
 use gavel_service::problems::{ProblemError, VersionList};
 use gavel_service::{Refusal, Service};
 use judging::ids::{ContentHash, ProblemId};
@@ -53,6 +54,19 @@ pub(crate) async fn versions(
 ) -> Result<web::Json<VersionList>, ApiError> {
     let id = ProblemId(id.into_inner());
     Ok(web::Json(service.versions(&caller, &id).await?))
+}
+
+/// Counts the verdicts that came from other test data than the problem has now.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/outdated", operation_id = "outdated_verdicts", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id")),
+    responses((status = 200, body = OutdatedVerdicts), (status = 404, body = ErrorBody)))]
+pub(crate) async fn outdated(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<OutdatedVerdicts>, ApiError> {
+    let id = ProblemId(id.into_inner());
+    Ok(web::Json(service.outdated_verdicts(&caller, &id).await?))
 }
 
 /// Downloads a version of a problem as a zip archive, which can be uploaded again.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actors::scoreboard::Outcomes;
 use contests::contest_api::{contest_time, identifier, seconds, without_nulls};
-use contests::scoreboards::{Change, Outcome};
+use contests::scoreboards::{Change, Outcome, Valuation};
 use contests::{Contest, ContestProblem, Feedback, Schedule, Scoring};
 use judging::audiences::Audience::{Owner, Public, Staff};
 use judging::ids::{ContentHash, ContestId, JudgementId, ProblemId, Timestamp};
@@ -16,7 +16,6 @@ use store::{RunSummary, SubmissionHistory};
 
 use super::history::{Entry, Head, Step};
 use super::objects::{Kind, Object};
-use crate::Service;
 use crate::views::times::iso;
 
 /// The language of a submission that was deleted, and of which only the result remains.
@@ -29,28 +28,16 @@ const MAX_ENTRY_POINT_BYTES: usize = 255;
 pub(super) struct Rules {
     contest: ContestId,
     tenant: String,
-    /// Only the start and the pauses.
+    /// Only the start, the pauses and the final entries.
     clock: Schedule,
     scoring: Scoring,
     feedback: Feedback,
-    problems: HashMap<String, Points>,
-}
-
-#[derive(PartialEq)]
-struct Points {
-    /// What an accepted submission without a score is worth.
-    full: u32,
-    /// Whether lower scores are better, so that they do not count as points.
-    minimises: bool,
-    /// The score that the current version requires under ICPC rules. Judgements use that of their
-    /// own version, but must be read again when a package arrives at this gateway.
-    required_score: Option<f64>,
+    problems: HashMap<String, Valuation>,
 }
 
 struct Judgement<'a> {
     id: JudgementId,
-    verdict: Verdict,
-    score: Option<f64>,
+    outcome: &'a Outcome,
     required_score: Option<f64>,
     started_at: Timestamp,
     ended_at: Timestamp,
@@ -58,17 +45,9 @@ struct Judgement<'a> {
 }
 
 impl Rules {
-    pub(super) fn of(service: &Service, contest: &Contest) -> Self {
-        let points = |listed: &ContestProblem| {
-            let id = service.listed_problem(contest, &listed.id);
-            let package = service.contests.library.get(&id);
-            let points = Points {
-                full: listed.full_points(),
-                required_score: package.as_ref().and_then(|it| it.required_score()),
-                minimises: package.is_some_and(|it| it.kind.minimise),
-            };
-            (listed.id.to_string(), points)
-        };
+    pub(super) fn of(contest: &Contest) -> Self {
+        let points =
+            |listed: &ContestProblem| (listed.id.to_string(), Valuation::of(contest, listed));
         Self {
             contest: contest.id.clone(),
             tenant: contest.tenant.clone(),
@@ -76,6 +55,7 @@ impl Rules {
                 start: contest.schedule.start,
                 paused_at: contest.schedule.paused_at,
                 pauses: contest.schedule.pauses.clone(),
+                final_entries: contest.schedule.final_entries.clone(),
                 ..Schedule::default()
             },
             scoring: contest.settings.scoring,
@@ -84,7 +64,8 @@ impl Rules {
         }
     }
 
-    /// Returns the entries of a submission, or `None` if its problem has left the contest.
+    /// Returns the entries of a submission, or `None` if its problem has left the contest or it
+    /// was stored after the results became final.
     pub(super) fn entries(
         &self,
         history: SubmissionHistory,
@@ -99,6 +80,12 @@ impl Rules {
             language: submission.language.0,
             received_at: submission.received_at,
         });
+        // Scoreboards do not list a withdrawn submission, and its deletion stays in the feed.
+        let last = history.generations.last().map(|it| &it.summary);
+        let is_withdrawn = last.is_some_and(|it| it.ignored || it.cancelled.is_some());
+        if !is_withdrawn && self.clock.excludes(head.id, &head.team) {
+            return None;
+        }
         let id = head.id.to_string();
         let whole = self.own_submission(&head, submission.entry_point.as_deref());
         let forms = vec![
@@ -112,14 +99,13 @@ impl Rules {
             let counts = !summary.ignored && summary.cancelled.is_none();
             if counts {
                 entries.extend((!counted).then(|| submitted(seq)));
-                let version = summary.score.and(generation.package);
-                let version = version.filter(|_| self.scoring == Scoring::Icpc);
-                let package = version.and_then(|it| outcomes.package(&head.problem, it));
+                let scale = outcomes.rules(&head.problem, summary.basis()).scale;
+                let outcome =
+                    Outcome::new(summary.verdict, summary.score, summary.overridden, scale);
                 let judgement = Judgement {
                     id: summary.judgement,
-                    verdict: summary.verdict,
-                    score: summary.score,
-                    required_score: package.and_then(|it| it.required_score()),
+                    outcome: &outcome,
+                    required_score: scale.required_score(),
                     started_at: summary.started_at,
                     ended_at: summary.ended_at,
                     runs: &generation.runs,
@@ -153,6 +139,9 @@ impl Rules {
         else {
             return None;
         };
+        if self.clock.excludes(*submission, team) {
+            return None;
+        }
         let head = Arc::new(Head {
             id: *submission,
             team: team.clone(),
@@ -162,8 +151,7 @@ impl Rules {
         });
         let judgement = Judgement {
             id: *judgement,
-            verdict: outcome.verdict,
-            score: outcome.score,
+            outcome,
             required_score: outcome.required_score(),
             started_at: *at,
             ended_at: *at,
@@ -214,7 +202,7 @@ impl Rules {
     }
 
     /// Returns a judgement and its runs.
-    fn judged(&self, judgement: &Judgement<'_>, points: &Points) -> Vec<Object> {
+    fn judged(&self, judgement: &Judgement<'_>, points: Valuation) -> Vec<Object> {
         let mut id = ContentHash::of(judgement.id.to_string().as_bytes()).to_string();
         id.truncate(24);
         let (verdict, score) = self.result(judgement, points);
@@ -257,9 +245,9 @@ impl Rules {
     }
 
     /// Returns the verdict and the score from which a client computes the same result as Gavel.
-    fn result(&self, judgement: &Judgement<'_>, points: &Points) -> (Verdict, Option<f64>) {
-        let score = judgement.score.filter(|_| !points.minimises);
-        match (self.scoring, judgement.verdict) {
+    fn result(&self, judgement: &Judgement<'_>, points: Valuation) -> (Verdict, Option<f64>) {
+        let score = points.apply(judgement.outcome).score;
+        match (self.scoring, judgement.outcome.verdict) {
             (Scoring::Icpc, Verdict::Ac)
                 if !Outcome::is_enough(score, judgement.required_score) =>
             {
@@ -268,13 +256,13 @@ impl Rules {
             (Scoring::Icpc, verdict) => (verdict, None),
             (_, Verdict::Ac) => (
                 Verdict::Ac,
-                Some(score.unwrap_or(points.full.into()).max(0.0)),
+                Some(score.unwrap_or(points.points.into()).max(0.0)),
             ),
             (_, verdict) => (verdict, Some(0.0)),
         }
     }
 
-    fn points(&self, problem: &ProblemId) -> Option<&Points> {
-        self.problems.get(problem.name_for(&self.tenant))
+    fn points(&self, problem: &ProblemId) -> Option<Valuation> {
+        self.problems.get(problem.name_for(&self.tenant)).copied()
     }
 }

@@ -14,6 +14,7 @@ use sandboxes::languages::Language;
 use serde_json::{Value, json};
 
 use super::objects::{Kind, Object};
+use crate::contests::full_scores::FullScores;
 use crate::contests::records::LOGOS;
 use crate::problems::title;
 use crate::submissions::draft::source_bytes;
@@ -61,12 +62,18 @@ pub(super) fn problems(
         .into_iter()
         .filter(|it| has_started || *it == Staff)
     {
+        let view = if audience == Staff {
+            View::Jury
+        } else {
+            View::Public
+        };
+        let full = FullScores::of(service, contest, view);
         let reader = representative(contest, audience);
         for (ordinal, listed) in contest.problems.iter().enumerate() {
             let id = service.listed_problem(contest, &listed.id);
             let is_shown = audience == Staff && listed.is_granted || service.shows(&reader, &id);
             let package = service.contests.library.get(&id).filter(|_| is_shown);
-            let forms = problem(service, contest, ordinal, package.as_deref());
+            let forms = problem(service, contest, ordinal, package.as_deref(), &full);
             objects.extend(forms.map(|it| it.seen_by(audience..=audience)));
         }
     }
@@ -92,11 +99,11 @@ fn problem(
     contest: &Contest,
     ordinal: usize,
     package: Option<&ProblemPackage>,
+    full: &FullScores<'_>,
 ) -> [Object; 2] {
     let listed = &contest.problems[ordinal];
     let id = identifier(listed.id.as_str());
-    let scored = package.filter(|it| it.kind.scoring && !it.kind.minimise);
-    let max_score = scored.map_or(Some(listed.full_points().into()), |it| it.max_score());
+    let max_score = full.points(listed, full.scale(listed, package).unwrap_or_default());
     Version::ALL.map(|version| {
         let mut data = json!({
             "id": id,

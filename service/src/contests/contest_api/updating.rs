@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::problems::VersionKey;
 use actors::scoreboard::{Outcomes, Table, View};
 use contests::contest_api::state;
 use contests::{Contest, JURY_TEAM};
@@ -39,6 +40,8 @@ pub(super) struct Updater {
     last: Option<Inputs>,
     /// The number of kept results of deleted submissions, and when they were counted.
     deleted: Option<(usize, Instant)>,
+    /// The versions whose scores were read without their rules.
+    missing: BTreeSet<VersionKey>,
     languages: BTreeSet<String>,
     logos: setup::Logos,
     tables: Vec<Arc<Table>>,
@@ -85,7 +88,7 @@ impl Updater {
         let since = last.map_or(0, |it| it.journal_count);
         let (journal_count, records) = service.contests.store.journal_since(since);
         let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
-        let (now, rules) = (times::now(), Rules::of(service, &contest));
+        let (now, rules) = (times::now(), Rules::of(&contest));
         let is_new_contest = last.is_none_or(|it| {
             !Arc::ptr_eq(&it.contest, &contest)
                 || state(&contest.schedule, it.now) != state(&contest.schedule, now)
@@ -93,9 +96,11 @@ impl Updater {
         let is_message = |(kind, key): &RecordKey| {
             *kind == CLARIFICATION && key.split('/').next() == Some(id.as_str())
         };
+        let has_arrived = |it: &VersionKey| service.contests.library.has_rules(&it.0, it.1);
         Ok(Inputs {
             // Without a list of records, a snapshot or a repair may have changed anything.
             is_continuous: records.is_some()
+                && !self.missing.iter().any(has_arrived)
                 && last.is_some_and(|it| it.rules == rules && it.seq <= seq),
             has_edits: is_new_contest || records.is_none_or(|it| it.iter().any(is_message)),
             is_new_contest,
@@ -122,13 +127,16 @@ impl Updater {
             true => changed_submissions(service, projection, since, inputs.seq),
             false => None,
         };
+        let mut outcomes = Outcomes::new(&service.contests.library);
         let mut entries = match &changed {
-            Some(ids) => read_entries(service, &inputs, ids.iter().copied())?,
+            Some(ids) => read_entries(service, &inputs, &mut outcomes, ids.iter().copied())?,
             None => {
                 self.languages.clear();
-                read_all_entries(service, &inputs)?
+                self.missing.clear();
+                read_all_entries(service, &inputs, &mut outcomes)?
             }
         };
+        self.missing.extend(outcomes.missing);
         entries.retain(|it| changed.is_none() || it.seq > since);
         entries.sort_by_key(|it| it.seq);
         let of_teams = entries
@@ -233,24 +241,28 @@ fn changed_submissions(
 fn read_entries(
     service: &Service,
     inputs: &Inputs,
+    outcomes: &mut Outcomes<'_>,
     ids: impl IntoIterator<Item = SubmissionId>,
 ) -> Result<Vec<Entry>, Refusal> {
     let mut entries = Vec::new();
-    let mut outcomes = Outcomes::new(&service.contests.library);
     for id in ids {
         let history = service.contests.store.submission_history(id, inputs.seq)?;
         entries.extend(
             history
-                .and_then(|it| inputs.rules.entries(it, &mut outcomes))
+                .and_then(|it| inputs.rules.entries(it, outcomes))
                 .unwrap_or_default(),
         );
     }
     Ok(entries)
 }
 
-fn read_all_entries(service: &Service, inputs: &Inputs) -> Result<Vec<Entry>, Refusal> {
+fn read_all_entries(
+    service: &Service,
+    inputs: &Inputs,
+    outcomes: &mut Outcomes<'_>,
+) -> Result<Vec<Entry>, Refusal> {
     let (store, id) = (&service.contests.store, &inputs.contest.id);
-    let mut entries = read_entries(service, inputs, store.contest_submission_ids(id)?)?;
+    let mut entries = read_entries(service, inputs, outcomes, store.contest_submission_ids(id)?)?;
     let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
     let kept = store.kept_results(id)?;
     let kept = kept

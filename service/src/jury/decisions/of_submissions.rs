@@ -39,6 +39,16 @@ impl Service {
             Some(_) => {}
             None => {
                 check_decidable(&found, &action)?;
+                if let (Some(score), State::Judged(summary)) = (body.score, &found.state) {
+                    let head = &found.submission;
+                    let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+                    let most = self
+                        .jury
+                        .library
+                        .scale(&head.problem, summary.basis())
+                        .max_score;
+                    self.check_override_score(contest.as_deref(), &head.problem, most, score)?;
+                }
                 let amendment = (id.clone(), action, made);
                 self.commit_amendment(tx, caller, &found.submission, amendment)
                     .await?;

@@ -47,6 +47,25 @@ pub struct RejudgingSelection {
     pub reason: Option<String>,
 }
 
+/// The verdicts that came from other test data, limits, validators or scoring rules than the
+/// problem has now. Final results are left out.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct OutdatedVerdicts {
+    /// One for the submissions outside of contests, and one for each contest.
+    pub groups: Vec<OutdatedGroup>,
+    /// True if only the newest submissions were examined, at most 20,000.
+    pub incomplete: bool,
+}
+
+/// Outdated verdicts that one rejudging corrects.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct OutdatedGroup {
+    /// Their number.
+    pub submissions: usize,
+    /// The request that starts the rejudging.
+    pub rejudging: RejudgingSelection,
+}
+
 /// The status of a rejudging.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]

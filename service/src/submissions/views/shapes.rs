@@ -70,6 +70,10 @@ pub struct SubmissionView {
     /// Staff only: true if the jury has set the verdict.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub overridden: bool,
+    /// Staff only: true if the version that judged it was deleted before its scoring rules were
+    /// stored. Its subtasks and its full score may then be wrong on scoreboards.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub score_estimated: bool,
     /// True if the jury has taken the submission off the scoreboards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignored: bool,
@@ -305,6 +309,7 @@ impl SubmissionView {
             verdict: None,
             score: None,
             overridden: false,
+            score_estimated: false,
             ignored: false,
             subtask_scores: Vec::new(),
             subtasks: Vec::new(),

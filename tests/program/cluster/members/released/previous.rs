@@ -1,5 +1,7 @@
 //! A rolling upgrade under load from 0.2.0, the last version without commits.
 
+mod scores;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;

@@ -1,0 +1,273 @@
+//! The scoring rules of each version, as records that outlive it. With them, the stored runs of a
+//! judgement give its scores on every gateway, whichever release judged it.
+//!
+//! **Invariants**: these records are never changed or deleted. A package is read only until its
+//! record exists.
+
+use judging::grading::{Scale, Scheme};
+use judging::ids::{ContentHash, ProblemId, Timestamp};
+use judging::judgements::Basis;
+use judging::packages::ProblemPackage;
+use judging::records::{RecordType, SCORING, TypedKey, Write};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
+
+use super::{ProblemLibrary, Unavailable};
+
+const RULES: RecordType<RulesRecord, 2> = RecordType::new(SCORING, "{problem}/{version}");
+/// The text of a [`Scheme`] in pieces. Versions with the same scheme share them.
+const SCHEMES: RecordType<String, 3> = RecordType::new(SCORING, "{problem}/scheme/{hash}/{number}");
+const SUBSTITUTES: RecordType<Substitute, 2> =
+    RecordType::new(SCORING, "{problem}/{version}/substitute");
+
+/// Keeps a record near 4 kB.
+const PIECE_BYTES: usize = 4000;
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RulesRecord {
+    is_scored: bool,
+    minimises: bool,
+    /// As text, because the JSON parser may change the last digit of a number.
+    max_score: Option<String>,
+    needs_full_score: bool,
+    tests: ContentHash,
+    /// The hash of the scheme's text and the number of its pieces, if scores count as points.
+    scheme: Option<(ContentHash, usize)>,
+}
+
+/// Keeps the scores of a version that was gone before its rules could be stored. Releases before
+/// 0.3.0 computed them with the version in use.
+#[derive(Serialize, Deserialize)]
+struct Substitute {
+    /// The version that was in use, if the problem existed.
+    version: Option<ContentHash>,
+    /// If the lost version is uploaded again, judgements after this time have its own rules.
+    until: Timestamp,
+}
+
+/// The rules by which a judgement is scored.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rules {
+    /// The range of scores.
+    pub scale: Scale,
+    /// The version that they come from.
+    pub version: Option<ContentHash>,
+    /// The [`ProblemPackage::tests_hash`] of that version.
+    pub tests: Option<ContentHash>,
+    /// Whether they stand in for the rules of the version that judged it.
+    pub is_estimated: bool,
+}
+
+/// The rules of all judgements with one version.
+#[derive(Clone, Copy, Debug)]
+pub struct VersionRules {
+    /// Those that apply up to a time.
+    substitute: Option<(Timestamp, Rules)>,
+    usual: Rules,
+}
+
+impl VersionRules {
+    /// Returns the rules of a judgement that ended at this time.
+    #[must_use]
+    pub fn at(&self, at: Timestamp) -> Rules {
+        let substitute = self.substitute.filter(|(until, _)| at <= *until);
+        substitute.map_or(self.usual, |(_, rules)| rules)
+    }
+
+    /// Whether they may change when [`ProblemLibrary::has_rules`] becomes true.
+    #[must_use]
+    pub fn is_provisional(&self) -> bool {
+        self.usual.is_estimated && self.substitute.is_none()
+    }
+}
+
+/// When a judged version counts as gone although no record says that it was deleted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Unknown {
+    /// Always, because the problem is about to change.
+    IsGone,
+    /// If the problem has another version. A missing directory may be back at the next start.
+    IsGoneIfReplaced,
+    /// Not yet, because an older gateway announces its uploads only afterwards.
+    MayArrive,
+}
+
+/// Writes of rules. Each step must be durable before the next, or all must be in one commit.
+#[derive(Default)]
+pub struct RuleWrites {
+    /// The schemes, the rules and the substitutes.
+    pub steps: [Vec<Write>; 3],
+}
+
+impl RuleWrites {
+    /// Adds the rules of a version.
+    pub fn add(&mut self, problem: &ProblemId, package: &ProblemPackage) {
+        let (scale, [schemes, rules, _]) = (package.scale(), &mut self.steps);
+        let scheme = (scale.is_scored && !scale.minimises).then(|| {
+            let text = Scheme::of(package).to_text().into_bytes();
+            let hash = ContentHash::of(&text);
+            for (number, piece) in text.chunks(PIECE_BYTES).enumerate() {
+                let piece = String::from_utf8_lossy(piece).into_owned();
+                schemes.push(SCHEMES.key([problem, &hash, &number]).write(&piece));
+            }
+            (hash, text.len().div_ceil(PIECE_BYTES))
+        });
+        rules.push(RULES.key([problem, &package.hash]).write(&RulesRecord {
+            is_scored: scale.is_scored,
+            minimises: scale.minimises,
+            max_score: scale.max_score.map(|it| it.to_string()),
+            needs_full_score: scale.needs_full_score,
+            tests: package.tests_hash(),
+            scheme,
+        }));
+    }
+}
+
+impl ProblemLibrary {
+    /// Returns the range of a judgement's score.
+    #[must_use]
+    pub fn scale(&self, problem: &ProblemId, basis: Option<Basis>) -> Scale {
+        self.rules(problem, basis).scale
+    }
+
+    /// Returns the rules of a judgement. A run has none.
+    #[must_use]
+    pub fn rules(&self, problem: &ProblemId, basis: Option<Basis>) -> Rules {
+        let basis = basis.filter(|_| !problem.as_str().is_empty());
+        basis.map_or_else(Rules::default, |it| {
+            self.version_rules(problem, it.version).at(it.at)
+        })
+    }
+
+    /// Returns the rules of the judgements with a version. Blocks if it has no record yet.
+    #[must_use]
+    pub fn version_rules(&self, problem: &ProblemId, version: ContentHash) -> VersionRules {
+        let estimate = |other: Option<ContentHash>| Rules {
+            is_estimated: true,
+            ..other
+                .and_then(|it| self.own_rules(problem, it))
+                .unwrap_or_default()
+        };
+        let substitute = self.scoring_record(&SUBSTITUTES.key([problem, &version]));
+        let substitute = substitute.map(|it| (it.until, estimate(it.version)));
+        let usual = self
+            .own_rules(problem, version)
+            .or(substitute.map(|it| it.1));
+        VersionRules {
+            usual: usual.unwrap_or_else(|| estimate(self.in_use(problem))),
+            substitute,
+        }
+    }
+
+    /// Returns the rules of a version itself, if they are known. Blocks if it has no record yet.
+    #[must_use]
+    pub fn own_rules(&self, problem: &ProblemId, version: ContentHash) -> Option<Rules> {
+        let (scale, tests) =
+            if let Some(record) = self.scoring_record(&RULES.key([problem, &version])) {
+                let scale = Scale {
+                    is_scored: record.is_scored,
+                    minimises: record.minimises,
+                    max_score: record.max_score.and_then(|it| it.parse().ok()),
+                    needs_full_score: record.needs_full_score,
+                };
+                (scale, record.tests)
+            } else {
+                let package = self.version(problem, version).ok()??;
+                (package.scale(), package.tests_hash())
+            };
+        Some(Rules {
+            scale,
+            version: Some(version),
+            tests: Some(tests),
+            is_estimated: false,
+        })
+    }
+
+    /// Returns what computes the scores of subtasks, if scores count as points. Blocks.
+    #[must_use]
+    pub fn scheme(&self, problem: &ProblemId, rules: &Rules) -> Option<Scheme> {
+        let version = rules
+            .version
+            .filter(|_| rules.scale.is_scored && !rules.scale.minimises)?;
+        let stored = || {
+            let (hash, pieces) = self
+                .scoring_record(&RULES.key([problem, &version]))?
+                .scheme?;
+            let piece =
+                |number: usize| self.scoring_record(&SCHEMES.key([problem, &hash, &number]));
+            Scheme::from_text(&(0..pieces).map(piece).collect::<Option<String>>()?)
+        };
+        stored().or_else(|| {
+            self.version(problem, version)
+                .ok()?
+                .as_deref()
+                .map(Scheme::of)
+        })
+    }
+
+    /// Whether the store has the rules of a version, or a substitute.
+    #[must_use]
+    pub fn has_rules(&self, problem: &ProblemId, version: ContentHash) -> bool {
+        self.scoring_record(&RULES.key([problem, &version]))
+            .is_some()
+            || self
+                .scoring_record(&SUBSTITUTES.key([problem, &version]))
+                .is_some()
+    }
+
+    /// Adds the rules that a problem's judgements need and the store lacks. Returns false if that
+    /// needs files that are on their way. Blocks.
+    ///
+    /// # Errors
+    /// [`RecordError`] when the store cannot be read.
+    pub fn add_missing_rules(
+        &self,
+        records: &Records,
+        problem: &ProblemId,
+        unknown: Unknown,
+        writes: &mut RuleWrites,
+    ) -> Result<bool, RecordError> {
+        // This is read before the substitutes, because whoever changes it writes those first.
+        let (in_use, store) = (self.in_use(problem), records.store());
+        let mut versions = store.judged_versions(problem).map_err(RecordError::Read)?;
+        if versions.contains(&None) {
+            versions.extend(self.marks(|it| it.versions(problem)).into_iter().map(Some));
+        }
+        versions.insert(in_use);
+        let mut is_complete = true;
+        for version in versions.into_iter().flatten() {
+            if records.get(&RULES.key([problem, &version]))?.is_some() {
+                continue;
+            }
+            let key = SUBSTITUTES.key([problem, &version]);
+            let is_marked = self.marks(|it| it.mark(problem, version)).is_some();
+            if let Ok(Some(package)) = self.version(problem, version) {
+                writes.add(problem, &package);
+            } else if self.marks(|it| it.has(problem, version)) {
+                is_complete &= self.check_files(problem, version) != Err(Unavailable::Arriving);
+            } else if !is_marked && unknown == Unknown::MayArrive {
+                is_complete = false;
+            } else if (unknown == Unknown::IsGone || is_marked || in_use.is_some())
+                && records.get(&key)?.is_none()
+            {
+                tracing::warn!(%problem, %version, "a judged version is gone; its scores are kept");
+                let substitute = Substitute {
+                    version: in_use,
+                    until: store.clock().now(),
+                };
+                writes.steps[2].push(key.write(&substitute));
+            }
+        }
+        Ok(is_complete)
+    }
+
+    fn scoring_record<T: DeserializeOwned>(&self, key: &TypedKey<T>) -> Option<T> {
+        let found = self.shared.records.get()?.get(key);
+        found.unwrap_or_else(|error| {
+            tracing::warn!(key = key.text, %error, "failed to read scoring rules");
+            None
+        })
+    }
+}

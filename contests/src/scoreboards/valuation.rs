@@ -1,0 +1,121 @@
+//! Converts the scores of a problem into the points of a contest.
+
+use std::borrow::Cow;
+
+use judging::grading::Scale;
+use judging::verdicts::Verdict;
+
+use super::Outcome;
+use super::attempts::{to_points, to_score};
+use crate::{Contest, ContestProblem, Scoring};
+
+/// What one problem is worth in one contest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Valuation {
+    /// The points for an accepted submission without a score.
+    pub points: u32,
+    /// Whether the organiser has set them.
+    is_given: bool,
+    /// False under ICPC rules, and for results that were finalised before 0.3.0.
+    converts: bool,
+}
+
+impl Valuation {
+    /// Returns the valuation of one of a contest's problems.
+    #[must_use]
+    pub fn of(contest: &Contest, listed: &ContestProblem) -> Self {
+        let schedule = &contest.schedule;
+        let is_older = schedule.finalised.is_some() && schedule.final_entries.is_none();
+        Self {
+            points: listed.full_points(),
+            is_given: listed.points.is_some(),
+            converts: contest.settings.scoring != Scoring::Icpc && !is_older,
+        }
+    }
+
+    /// Returns the points for the full score, or `None` if scores are unbounded.
+    #[must_use]
+    pub fn full_score(self, scale: Scale) -> Option<f64> {
+        if !scale.is_scored || scale.minimises {
+            return Some(self.points.into());
+        }
+        let most = scale.max_score?;
+        Some(self.given().filter(|_| most > 0.0).unwrap_or(most))
+    }
+
+    /// Returns an outcome with its scores in points.
+    #[must_use]
+    pub fn apply(self, outcome: &Outcome) -> Cow<'_, Outcome> {
+        let (mut valued, most) = (
+            Cow::Borrowed(outcome),
+            outcome.max_score.filter(|it| *it > 0.0),
+        );
+        if outcome.verdict != Verdict::Ac {
+            return valued;
+        }
+        if outcome.is_overridden && self.converts {
+            // The points may have been lowered since the override.
+            let limit = most.or(self.given()).unwrap_or(f64::INFINITY);
+            valued.to_mut().score = outcome.score.map(|it| it.min(limit)).or(most);
+        }
+        match (valued.score, most, self.given()) {
+            (None, Some(_), _) => valued.to_mut().max_score = None,
+            (Some(score), Some(most), Some(points)) => {
+                let scaled = |it: f64| match to_points(it) == to_points(most) {
+                    true => points,
+                    false => it * points / most,
+                };
+                let valued = valued.to_mut();
+                valued.score = Some(to_score(to_points(scaled(score))));
+                valued.max_score = Some(points);
+                for (_, score) in &mut valued.subtasks {
+                    *score = scaled(*score);
+                }
+            }
+            _ => {}
+        }
+        valued
+    }
+
+    fn given(self) -> Option<f64> {
+        (self.is_given && self.converts).then_some(f64::from(self.points))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use judging::ids::Timestamp;
+
+    use super::*;
+    use crate::scoreboards::tests::contest;
+
+    #[test]
+    fn points_scale_scores_and_limit_overrides_unless_an_older_version_finalised() {
+        // The points, whether it is an override, the score and its maximum, and the result.
+        for (points, is_overridden, score, max_score, expected) in [
+            (Some(10), false, Some(30.0), Some(100.0), Some(3.0)),
+            (Some(10), false, Some(1.0), Some(3.0), Some(3.333_333)),
+            (Some(900), false, Some(0.999_999_9), Some(1.0), Some(900.0)),
+            (Some(0), false, Some(30.0), Some(100.0), Some(0.0)),
+            (Some(10), false, Some(500.0), None, Some(500.0)),
+            (None, false, Some(30.0), Some(40.0), Some(30.0)),
+            (Some(20), true, Some(500.0), None, Some(20.0)),
+            (Some(20), true, Some(500.0), Some(100.0), Some(20.0)),
+            (Some(20), true, Some(50.0), Some(100.0), Some(10.0)),
+            (None, true, None, Some(40.0), Some(40.0)),
+        ] {
+            let outcome = Outcome {
+                score,
+                max_score,
+                is_overridden,
+                ..Verdict::Ac.into()
+            };
+            let value = |it: &Contest| Valuation::of(it, &it.problems[0]).apply(&outcome).score;
+            let mut contest = contest();
+            (contest.settings.scoring, contest.problems[0].points) = (Scoring::Ioi, points);
+            assert_eq!(value(&contest), expected, "{outcome:?}");
+            contest.schedule.finalised = Some(Timestamp(1));
+            assert_eq!(value(&contest), score, "{outcome:?}");
+        }
+    }
+}

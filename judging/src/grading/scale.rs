@@ -1,0 +1,49 @@
+//! What the score of a judgement means.
+
+use crate::packages::ProblemPackage;
+use crate::verdicts::Verdict;
+
+/// Scoreboards round scores to millionths too.
+const TOLERANCE: f64 = 5e-7;
+
+/// The range of the scores of one version of a problem. The default is a pass-fail problem.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Scale {
+    /// Whether accepted submissions get a score.
+    pub is_scored: bool,
+    /// Whether a lower score is better.
+    pub minimises: bool,
+    /// The full score, if the package states it and higher scores are better.
+    pub max_score: Option<f64>,
+    /// Whether only the full score solves the problem under ICPC rules.
+    pub needs_full_score: bool,
+}
+
+impl Scale {
+    /// Returns whether a judgement with this verdict and score solves the problem.
+    #[must_use]
+    pub fn solves(self, verdict: Verdict, score: Option<f64>) -> bool {
+        let is_full = |it: f64| it > 0.0 && it + TOLERANCE >= self.max_score.unwrap_or(0.0);
+        verdict == Verdict::Ac && (self.minimises || score.is_none_or(is_full))
+    }
+
+    /// Returns the score that solves the problem under ICPC rules. `None` means any positive score.
+    #[must_use]
+    pub fn required_score(self) -> Option<f64> {
+        self.max_score.filter(|_| self.needs_full_score)
+    }
+}
+
+impl ProblemPackage {
+    /// Returns the range of its scores.
+    #[must_use]
+    pub fn scale(&self) -> Scale {
+        let (is_scored, minimises) = (self.kind.scoring, self.kind.minimise);
+        Scale {
+            is_scored,
+            minimises,
+            max_score: self.max_score().filter(|_| is_scored && !minimises),
+            needs_full_score: self.scoring.is_some(),
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Checks whether the results of a contest may be wrong or incomplete.
+
+use contests::Scoring;
+
+use super::Severity::Warning;
+use super::{Check, Finding};
+use crate::jury::outdated::Doubts;
+use crate::jury::views::rejudgings::OutdatedGroup;
+
+impl Check<'_> {
+    /// `doubts` has an entry for each problem.
+    pub(super) fn results(&mut self, doubts: &[Doubts]) {
+        let (service, contest) = (self.service, self.contest);
+        let reopen = contest
+            .schedule
+            .finalised
+            .map_or("", |_| " after you reopen the contest");
+        for (listed, doubts) in contest.problems.iter().zip(doubts) {
+            let mut add = |code, what: &str| {
+                self.findings.push(Finding {
+                    severity: Warning,
+                    code,
+                    problem: Some(listed.id.to_string()),
+                    message: format!("problem {} ({}) has {what}", listed.label, listed.id),
+                });
+            };
+            if doubts.outdated > 0 {
+                let group =
+                    OutdatedGroup::new(Some(&contest.id), listed.id.as_str(), doubts.outdated);
+                add("outdated_verdicts", &(group.warning(false) + reopen));
+            }
+            if doubts.estimated > 0 {
+                let what = format!(
+                    "scores from a version that was deleted without its scoring rules: {}; they \
+                     are kept as they were, and their subtasks may be wrong until a rejudging",
+                    doubts.estimated
+                );
+                add("scores_estimated", &what);
+            }
+            let package = service.listed_package(self.caller, contest, &listed.id);
+            let scale = package.map(|it| it.scale()).unwrap_or_default();
+            let is_unbounded = scale.is_scored && !scale.minimises && scale.max_score <= Some(0.0);
+            if is_unbounded && listed.points.is_some() && contest.settings.scoring != Scoring::Icpc
+            {
+                add(
+                    "points_ignored",
+                    "no full score, so its points cannot scale its scores",
+                );
+            }
+        }
+        let excluded = service
+            .contests
+            .boards
+            .inspect(&contest.id, |it| it.excluded());
+        let excluded = Vec::from_iter(excluded.iter().flatten().map(ToString::to_string));
+        let what = "these submissions were stored after the results became final, and count only \
+                    if you reopen the contest";
+        self.add_list(Warning, "stored_after_final", what, &excluded);
+        if service.contests.registry.holds_file(contest) {
+            let message =
+                "the contest's file has changed, and applies only if you reopen the contest";
+            self.add(Warning, "file_not_applied", message);
+        }
+    }
+}

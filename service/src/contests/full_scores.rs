@@ -1,0 +1,55 @@
+//! The full score of each problem of a contest. It comes from the results once they are final or
+//! the problem is gone, so that it always fits them.
+
+use std::collections::HashMap;
+
+use contests::scoreboards::{Valuation, View};
+use contests::{Contest, ContestProblem, Scoring};
+use judging::grading::Scale;
+use judging::ids::ProblemId;
+use judging::packages::ProblemPackage;
+
+use crate::Service;
+
+/// The full scores for one view of the scoreboard.
+pub(super) struct FullScores<'a> {
+    contest: &'a Contest,
+    judged: HashMap<ProblemId, Scale>,
+}
+
+impl<'a> FullScores<'a> {
+    pub(super) fn of(service: &Service, contest: &'a Contest, view: View) -> Self {
+        let judged = service
+            .contests
+            .boards
+            .inspect(&contest.id, |it| it.scales(view));
+        Self {
+            contest,
+            judged: judged.unwrap_or_default(),
+        }
+    }
+
+    /// Returns the scale of a problem, if its package or its results tell it.
+    pub(super) fn scale(
+        &self,
+        listed: &ContestProblem,
+        package: Option<&ProblemPackage>,
+    ) -> Option<Scale> {
+        let (judged, current) = (
+            self.judged.get(&listed.id).copied(),
+            package.map(ProblemPackage::scale),
+        );
+        match self.contest.schedule.finalised {
+            Some(_) => judged.or(current),
+            None => current.or(judged),
+        }
+    }
+
+    /// Returns the points for the full score, or under ICPC rules the score that is required.
+    pub(super) fn points(&self, listed: &ContestProblem, scale: Scale) -> Option<f64> {
+        match self.contest.settings.scoring {
+            Scoring::Icpc => scale.required_score(),
+            _ => Valuation::of(self.contest, listed).full_score(scale),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Finds the verdicts that came from other test data than their problem has now. Limits,
+//! validators and scoring rules count as test data, and statements do not.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use actors::problems::ProblemLibrary;
+use actors::scoreboard::Outcomes;
+use contests::{Contest, JURY_TEAM};
+use judging::audiences::Audience;
+use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
+use judging::judgements::Basis;
+use judging::submissions::Submission;
+use judging::verdicts::Verdict;
+use store::{Filter, State, Store, StoreError};
+
+use super::views::rejudgings::{OutdatedGroup, OutdatedVerdicts, RejudgingSelection};
+use crate::problems::blocking;
+use crate::{Caller, Refusal, Scope, Service};
+
+/// Submissions per read of the store.
+const PAGE: usize = 1000;
+/// The most pages that the report on a problem reads. An edit reads one.
+const MAX_PAGES: usize = 20;
+/// The most warnings of one edit.
+const MAX_WARNINGS: usize = 10;
+
+/// The number of a contest's results for one problem that a rejudging may correct.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Doubts {
+    /// Verdicts from other test data.
+    pub(crate) outdated: usize,
+    /// Scores whose version is gone without its rules.
+    pub(crate) estimated: usize,
+}
+
+impl Service {
+    /// Counts the outdated verdicts of a problem that the caller can rejudge.
+    pub async fn outdated_verdicts(
+        self: &Arc<Self>,
+        caller: &Caller,
+        name: &ProblemId,
+    ) -> Result<OutdatedVerdicts, Refusal> {
+        let id = self.managed_id(caller, name, Scope::Read)?;
+        let (service, caller) = (Arc::clone(self), caller.clone());
+        blocking(move || service.count_outdated(&caller, &id, MAX_PAGES)).await
+    }
+
+    /// Returns the warnings of an edit that has replaced this version. The edit is stored, so a
+    /// failure gives none.
+    pub(crate) async fn outdated_warnings(
+        self: &Arc<Self>,
+        caller: &Caller,
+        id: &ProblemId,
+        replaced: Option<ContentHash>,
+    ) -> Vec<String> {
+        let (service, caller, id) = (Arc::clone(self), caller.clone(), id.clone());
+        let warnings = blocking(move || {
+            let library = &service.jury.library;
+            let tests = |version| tests_of(library, &id, version);
+            if replaced.is_none() || tests(replaced) == tests(library.in_use(&id)) {
+                return Ok(Vec::new());
+            }
+            let found = service.count_outdated(&caller, &id, 1)?;
+            let groups = found.groups.iter().take(MAX_WARNINGS);
+            Ok(groups.map(|it| it.warning(found.incomplete)).collect())
+        });
+        warnings.await.unwrap_or_default()
+    }
+
+    /// Counts the doubtful results of each problem of a contest, in the order of its problems.
+    pub(crate) async fn doubts_in(&self, contest: &Contest) -> Result<Vec<Doubts>, Refusal> {
+        let mut all = Vec::new();
+        for listed in &contest.problems {
+            let library = self.jury.library.clone();
+            let problem = library.listed_id(contest, &listed.id);
+            let filter = Filter {
+                contest: Some(contest.id.clone()),
+                ..Filter::default()
+            };
+            let counted = self.blocking(move |store| {
+                let mut sum = Doubts::default();
+                scan((store, &library), &problem, filter, usize::MAX, |_, one| {
+                    sum.outdated += one.outdated;
+                    sum.estimated += one.estimated;
+                })?;
+                Ok(sum)
+            });
+            all.push(counted.await?);
+        }
+        Ok(all)
+    }
+
+    /// Blocks.
+    fn count_outdated(
+        &self,
+        caller: &Caller,
+        id: &ProblemId,
+        pages: usize,
+    ) -> Result<OutdatedVerdicts, Refusal> {
+        let (mut filter, mut counts) = (
+            Filter::default(),
+            BTreeMap::<Option<ContestId>, usize>::new(),
+        );
+        caller.narrow(&mut filter)?;
+        let sources = (&self.jury.store, &self.jury.library);
+        let is_complete = scan(sources, id, filter, pages, |head, one| {
+            let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+            if one.outdated > 0
+                && contest
+                    .as_ref()
+                    .is_none_or(|it| it.schedule.finalised.is_none() && it.lists(id))
+                && self
+                    .visibility(caller, head)
+                    .is_some_and(|it| it.audience >= Audience::Staff)
+            {
+                *counts.entry(contest.map(|it| it.id.clone())).or_default() += 1;
+            }
+        })?;
+        let group = |(contest, submissions): (Option<ContestId>, usize)| {
+            let problem = match contest.as_ref().and_then(|id| self.find_contest(id)) {
+                Some(contest) => id.name_for(&contest.tenant).to_owned(),
+                None => self.id_for(caller, id),
+            };
+            OutdatedGroup::new(contest.as_ref(), &problem, submissions)
+        };
+        Ok(OutdatedVerdicts {
+            groups: counts.into_iter().map(group).collect(),
+            incomplete: !is_complete,
+        })
+    }
+}
+
+impl OutdatedGroup {
+    pub(crate) fn new(contest: Option<&ContestId>, problem: &str, submissions: usize) -> Self {
+        let rejudging = RejudgingSelection {
+            contest: contest.map(ToString::to_string),
+            problem: Some(problem.to_owned()),
+            ..RejudgingSelection::default()
+        };
+        Self {
+            submissions,
+            rejudging,
+        }
+    }
+
+    /// Returns a warning with the command that starts the rejudging.
+    pub(crate) fn warning(&self, may_be_more: bool) -> String {
+        let contest = self
+            .rejudging
+            .contest
+            .as_ref()
+            .map(|it| format!(" --contest {it}"));
+        format!(
+            "verdicts from outdated test data: {}{}; to correct them, run \
+             `gavel rejudge start{} --problem {}`",
+            self.submissions,
+            if may_be_more { " or more" } else { "" },
+            contest.unwrap_or_default(),
+            self.rejudging.problem.as_deref().unwrap_or_default(),
+        )
+    }
+}
+
+fn tests_of(
+    library: &ProblemLibrary,
+    problem: &ProblemId,
+    version: Option<ContentHash>,
+) -> Option<ContentHash> {
+    library.own_rules(problem, version?)?.tests
+}
+
+/// Visits the results of a problem that count, newest first, unless none can be doubtful. Returns
+/// false if there are more than `pages`. Blocks.
+fn scan(
+    (store, library): (&Store, &ProblemLibrary),
+    problem: &ProblemId,
+    mut filter: Filter,
+    pages: usize,
+    mut visit: impl FnMut(&Submission, Doubts),
+) -> Result<bool, StoreError> {
+    let (in_use, mut outcomes) = (library.in_use(problem), Outcomes::new(library));
+    let tests = tests_of(library, problem, in_use);
+    // Returns whether a judgement is outdated, and whether its rules are estimated.
+    let mut compare = |basis: Basis| {
+        let rules = outcomes.rules(problem, Some(basis));
+        let differs = Some(basis.version) != in_use && (rules.is_estimated || rules.tests != tests);
+        (differs && tests.is_some(), rules.is_estimated)
+    };
+    let (mut versions, at) = (
+        store.judged_versions(problem)?.into_iter().flatten(),
+        Timestamp(0),
+    );
+    if versions.all(|version| compare(Basis { version, at }) == (false, false)) {
+        return Ok(true);
+    }
+    (filter.problem, filter.samples_only) = (Some(problem.clone()), Some(false));
+    let mut before = None;
+    for _ in 0..pages {
+        let page = store.list(&filter, before, PAGE)?;
+        for found in &page.items {
+            let head = &found.submission;
+            if let State::Judged(it) = &found.state
+                && let Some(basis) = it.basis().filter(|_| !it.ignored)
+                && !head.tenant.is_for_reruns()
+                && head
+                    .team
+                    .as_ref()
+                    .is_none_or(|team| team.as_str() != JURY_TEAM)
+            {
+                let (differs, is_estimated) = compare(basis);
+                let was_tested = !it.overridden && it.verdict != Verdict::Ce;
+                let doubts = Doubts {
+                    outdated: usize::from(differs && was_tested && library.is_for_current(head)),
+                    estimated: usize::from(is_estimated && it.score.is_some()),
+                };
+                visit(head, doubts);
+            }
+        }
+        before = page.next;
+        if before.is_none() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

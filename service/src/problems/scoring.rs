@@ -1,0 +1,105 @@
+//! Stores the scoring rules of the versions that no commit has described: those of configured
+//! directories and of older releases.
+//!
+//! **Invariant**: every write stands for itself, and all gateways derive the same rules. The work
+//! therefore needs no leader, and is simply repeated after a crash.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use actors::problems::{RuleWrites, Unknown};
+use judging::ids::ProblemId;
+use judging::records::SCORING;
+
+use super::{ProblemError, blocking};
+use crate::{Refusal, Service};
+
+/// The interval of checks for new versions, and the delay after a failure.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The number of problems whose rules are written together.
+const BATCH: usize = 64;
+
+impl Service {
+    /// Makes the scores of a problem independent of its versions. Call it before the problem
+    /// changes or loses a version. It usually writes nothing.
+    pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
+        match self
+            .store_rules(vec![problem.clone()], Unknown::IsGone)
+            .await?
+            .is_empty()
+        {
+            true => Err(ProblemError::Arriving.into()),
+            false => Ok(()),
+        }
+    }
+
+    /// Runs forever.
+    pub(super) async fn keep_rules(&self) {
+        let (mut due, mut seen, mut is_listed) = (BTreeSet::new(), HashMap::new(), false);
+        loop {
+            let library = &self.problems.library;
+            for package in library.list() {
+                if seen.insert(package.id.clone(), package.hash) != Some(package.hash) {
+                    due.insert(package.id.clone());
+                }
+            }
+            if let Err(error) = self.store_due_rules(&mut due, &mut is_listed).await {
+                tracing::debug!(%error, "some scoring rules are not stored yet");
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// `is_listed` says whether the problems of all stored submissions were added to `due`.
+    async fn store_due_rules(
+        &self,
+        due: &mut BTreeSet<ProblemId>,
+        is_listed: &mut bool,
+    ) -> Result<(), Refusal> {
+        if *is_listed && due.is_empty() {
+            return Ok(());
+        }
+        // A gateway that is behind would take a new version for one that is gone.
+        self.problems.records.catch_up().await?;
+        if !*is_listed {
+            due.extend(self.blocking(store::Store::submitted_problems).await?);
+            *is_listed = true;
+        }
+        let unknown = match &self.problems.availability.members {
+            Some(all) if !all.are_known() || all.gateway_ignoring(SCORING).is_some() => {
+                Unknown::MayArrive
+            }
+            _ => Unknown::IsGoneIfReplaced,
+        };
+        let all = Vec::from_iter(due.iter().cloned());
+        for batch in all.chunks(BATCH) {
+            for problem in self.store_rules(batch.to_vec(), unknown).await? {
+                due.remove(&problem);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the problems that wait for no more files.
+    async fn store_rules(
+        &self,
+        problems: Vec<ProblemId>,
+        unknown: Unknown,
+    ) -> Result<Vec<ProblemId>, Refusal> {
+        let (library, records) = (self.problems.library.clone(), self.problems.records.clone());
+        let (writes, complete) = blocking(move || {
+            let (mut writes, mut complete) = (RuleWrites::default(), Vec::new());
+            for problem in problems {
+                if library.add_missing_rules(&records, &problem, unknown, &mut writes)? {
+                    complete.push(problem);
+                }
+            }
+            Ok((writes, complete))
+        })
+        .await?;
+        for step in writes.steps {
+            self.problems.records.write_all(step).await?;
+        }
+        Ok(complete)
+    }
+}

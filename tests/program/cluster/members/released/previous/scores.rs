@@ -1,0 +1,103 @@
+//! The scores that 0.2.0 has stored or judged, at two gateways.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::{Operator, previous, upgrade};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::people::{Caller, admin};
+use crate::common::server::GAVEL;
+use crate::common::waiting::within;
+
+#[test]
+fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
+    let fixture = Fixture::new();
+    let mut first = previous(&fixture, "gateway", "g1");
+    let _host = previous(&fixture, "judgehost", "j1");
+    admin(&first.start.data, "init");
+    let key = admin(&first.start.data, "key add --role operator");
+    let [one, other] = ["g1", "g2"].map(|name| Operator {
+        directory: Arc::clone(&fixture.directory),
+        gateway: name.to_owned(),
+        bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
+    });
+    let [kept, gone] = ["kept", "gone"].map(|id| one.play(id));
+    one.write("DELETE", &gone, &Value::Null);
+    let mut last = previous(&fixture, "gateway", "g2");
+    within("0.2.0 has lost the subtasks", WAIT_TIMEOUT, || {
+        Caller::of(&key).get(last.url(), "contests/gone").status == 200
+            && other.total("gone") == 60.0
+    });
+
+    // The first start is killed while it may be storing the rules.
+    assert!(first.terminate(WAIT_TIMEOUT).success());
+    first.start.program = GAVEL.into();
+    first.start_again();
+    first.kill();
+    first.start_again();
+    first.ready();
+    one.write("DELETE", &kept, &Value::Null);
+    upgrade(&mut last);
+    // Not even the return of the lost version changes final scores.
+    other.write("POST", "problems", &problem("gone"));
+    let new = other.play("new");
+    one.write("DELETE", &new, &Value::Null);
+    upgrade(&mut first);
+    for operator in [&one, &other] {
+        for (id, total) in [("kept", 100.0), ("gone", 60.0), ("new", 10.0)] {
+            assert_eq!(operator.total(id), total, "{id} at {}", operator.gateway);
+            let check = operator.read(&format!("contests/{id}/check")).to_string();
+            assert_eq!(check.contains("scores_estimated"), id == "gone", "{check}");
+        }
+    }
+    one.write("POST", "contests/kept/reopen", &Value::Null);
+    assert_eq!(other.total("kept"), 10.0);
+}
+
+fn problem(id: &str) -> Value {
+    json!({
+        "id": id, "timeLimitMs": 10_000,
+        "groups": [{"name": "small", "points": 40}, {"name": "big", "points": 60}],
+        "testcases": [
+            {"input": "1 2\n", "output": "3\n", "group": "small"},
+            {"input": "50 60\n", "output": "110\n", "group": "big"},
+        ],
+    })
+}
+
+impl Operator {
+    /// Finalises a contest in which a team solves each subtask once, and then edits its problem.
+    /// Returns the path of the version that judged.
+    fn play(&self, id: &str) -> String {
+        let version = self.write("POST", "problems", &problem(id)).json();
+        let contest = json!({
+            "id": id, "name": id, "startTime": "2047-01-09T09:00:00Z", "duration": "5h",
+            "scoring": "ioi", "problems": [{"id": id, "points": 10}], "teams": [{"id": "red"}],
+        });
+        self.write("POST", "contests", &contest);
+        let act = |action: &str| {
+            self.send("POST", &format!("contests/{id}/{action}"), &Value::Null)
+                .0
+                .status
+        };
+        assert_eq!(act("start"), 200);
+        for source in ["echo 3", "echo 110"] {
+            let body = json!({"problem": id, "language": "bash", "source": source, "contest": id, "team": "red"});
+            let accepted = self.write("POST", "submissions", &body).json();
+            self.wait_for_verdict(accepted["id"].as_str().unwrap());
+        }
+        assert_eq!(act("end"), 200);
+        within("it is final", WAIT_TIMEOUT, || act("finalise") == 200);
+        let testcase = json!({"input": "2 2\n", "output": "4\n", "group": "small"});
+        self.write("POST", &format!("problems/{id}/testcases"), &testcase);
+        format!(
+            "problems/{id}/versions/{}",
+            version["hash"].as_str().unwrap()
+        )
+    }
+
+    fn total(&self, id: &str) -> Value {
+        self.read(&format!("contests/{id}/scoreboard"))["rows"][0]["score"].take()
+    }
+}
