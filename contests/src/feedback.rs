@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
+use judging::grading::PARTIALLY_CORRECT;
 use judging::judgements::{RunReport, VerdictReport};
 use judging::verdicts::Verdict;
 use serde::{Deserialize, Serialize};
@@ -36,7 +37,10 @@ impl Feedback {
                 ordinal: run.ordinal,
                 testcase: format!("secret/{}", run.ordinal),
                 verdict: run.verdict,
-                message: in_words(run.verdict).to_owned(),
+                message: match run.message.starts_with(PARTIALLY_CORRECT) {
+                    true => PARTIALLY_CORRECT.to_owned(),
+                    false => in_words(run.verdict).to_owned(),
+                },
                 judge_message: None,
                 score: run.score,
                 evidence: Evidence {

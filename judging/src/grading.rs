@@ -5,6 +5,7 @@
 //! the same as in sequential judging: results that sequential judging would not have produced are
 //! ignored.
 
+mod achieved;
 #[cfg(test)]
 mod comparison;
 mod custom;
@@ -26,9 +27,10 @@ use self::groups::{GroupGrading, largest_score};
 use self::subtasks::SubtaskGrading;
 use crate::packages::{ProblemKind, ProblemPackage, TestGroup};
 use crate::verdicts::Verdict;
+pub use achieved::{Achieved, PARTIALLY_CORRECT, score_text};
 pub use custom::{GraderCall, GraderReply};
 pub use points::{TestcasePoints, share_of_rest, sum_of_points};
-pub use replay::{PartScore, Scheme, part_scores};
+pub use replay::{Loss, PartScore, Scheme, part_scores};
 pub use scale::Scale;
 
 /// The result of judging one testcase.

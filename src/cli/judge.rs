@@ -78,6 +78,8 @@ pub(crate) struct Args {
 struct Judged {
     verdict: String,
     score: Option<f64>,
+    max_score: Option<f64>,
+    solved: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     subtasks: Vec<SubtaskView>,
     language: String,
@@ -345,6 +347,8 @@ impl From<SubmissionView> for Judged {
         Self {
             verdict: done.verdict.unwrap_or_default(),
             score: done.score,
+            max_score: done.max_score,
+            solved: done.solved == Some(true),
             subtasks: done.subtasks,
             language: done.language,
             language_version: of(|known| &known.language_version),

@@ -9,6 +9,7 @@ use gavel_service::jury::views::rejudgings::{
     RankAndTotals, RejudgingPreview, RejudgingSelection, RejudgingStatus, RejudgingView,
     Rejudgings, VerdictAndScore,
 };
+use judging::grading::score_text;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -278,7 +279,9 @@ pub(super) fn print_table<const N: usize>(
 }
 
 fn result(result: &VerdictAndScore) -> String {
-    let score = result.score.map(|score| format!(" {score}"));
+    let score = result
+        .score
+        .map(|score| format!(" {}", score_text(score, result.max_score)));
     format!("{}{}", result.verdict, score.unwrap_or_default())
 }
 

@@ -8,6 +8,7 @@ use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
 use gavel_service::submissions::views::shapes::{CompileView, RunView};
 use indicatif::{ProgressBar, ProgressStyle};
+use judging::grading::PARTIALLY_CORRECT;
 
 /// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
 /// replacing control characters with visible symbols.
@@ -45,7 +46,10 @@ pub(crate) fn runs(runs: &[RunView]) -> Table {
         let message = run.judge_message.as_deref().unwrap_or(&run.message);
         table.add_row([
             Cell::new(plain(&run.testcase)),
-            verdict(&run.verdict),
+            match run.message.starts_with(PARTIALLY_CORRECT) {
+                true => Cell::new("partial").fg(Color::Yellow),
+                false => verdict(&run.verdict),
+            },
             right(time(run.cpu_ms)),
             right(time(run.wall_ms)),
             right(memory(run.memory_bytes)),

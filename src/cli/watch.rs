@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use gavel_config::pools::KINDS;
 use gavel_service::submissions::views::shapes::{PlaceView, ProvenanceView, SubmissionView};
+use judging::grading::score_text;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -114,9 +115,14 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
         anstream::println!("{}", table::runs(&done.runs));
     }
     for subtask in &done.subtasks {
-        let (name, score) = (table::plain(&subtask.name), subtask.score);
-        let full = subtask.max_score.map(|full| format!(" of {full}"));
-        anstream::println!("Subtask {name}: {score}{}", full.unwrap_or_default());
+        let score = score_text(subtask.score, subtask.max_score);
+        let reason = subtask.message.as_ref().map(|it| format!(" ({it})"));
+        let line = format!(
+            "Subtask {}: {score}{}",
+            subtask.name,
+            reason.unwrap_or_default()
+        );
+        anstream::println!("{}", table::plain(&line));
     }
     // The pool is empty if judging did not need to run a program.
     if let Some(provenance) = done
@@ -126,11 +132,15 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
     {
         anstream::println!("{}", place(provenance));
     }
-    let score = done
-        .score
-        .map_or_else(String::new, |score| format!(", score {score}"));
+    let score = done.score.map_or_else(String::new, |score| {
+        format!(", score {}", score_text(score, done.max_score))
+    });
     let message = done.staff_message.as_ref().or(done.message.as_ref());
     match message.filter(|message| !message.is_empty()) {
+        _ if verdict == "AC" && done.solved == Some(false) && done.score.is_some() => {
+            let all = Vec::from_iter(done.message.iter().chain(&done.staff_message).cloned());
+            anstream::println!("Not solved, {}", table::plain(&all.join("; ")));
+        }
         Some(message) => anstream::println!("{verdict}{score}: {}", table::plain(message)),
         None => anstream::println!("{verdict}{score}"),
     }

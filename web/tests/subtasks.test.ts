@@ -14,8 +14,11 @@ test("the subtasks of scoring.yaml appear in a verdict and in the editor", async
   await page.goto(`${server.url}/problems/parts`);
   await write(page, "print(1)");
   await button(page, "Submit").click();
-  await expect(page.getByText("small: 30 of 30")).toBeVisible();
-  await expect(page.getByText("all: 35 of 70")).toBeVisible();
+  await expect(page.getByText("small: 30 / 30")).toBeVisible();
+  await expect(page.getByText("all: 35 / 70")).toBeVisible();
+  await expect(page.locator(".verdict.warn")).toContainText("Partly correct, 65 / 100");
+  await expect(page.getByRole("list", { name: "Subtasks" })).toContainText("secret/2: the output is wrong");
+  await look(page, "partial score");
   await page.goto(`${server.url}/problems/parts?edit`);
   await link(page, "Testcases").click();
   const row = (hasText: string) => page.getByRole("row").filter({ hasText });

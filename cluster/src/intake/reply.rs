@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use judging::amendments::Action;
+use judging::grading::Achieved;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
@@ -55,8 +56,12 @@ pub struct Outcome {
 impl Outcome {
     /// Describes a verdict, which may be `JE`.
     #[must_use]
-    pub fn of_submission(submission: &Submission, report: &VerdictReport) -> Self {
-        let mut body = verdict(report);
+    pub fn of_submission(
+        submission: &Submission,
+        report: &VerdictReport,
+        achieved: &Achieved,
+    ) -> Self {
+        let mut body = verdict(report, achieved);
         body["problem"] = json!(submission.problem_name());
         body["language"] = json!(submission.language);
         body["contest"] = json!(submission.contest);
@@ -201,7 +206,7 @@ fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
 }
 
 /// Renders the contestant's view of a verdict, with the fields of `GET /api/v1/submissions/{id}`.
-fn verdict(report: &VerdictReport) -> Value {
+fn verdict(report: &VerdictReport, achieved: &Achieved) -> Value {
     let SubmissionId(id) = report.judgement.submission;
     let runs: Vec<Value> = report.runs.iter().map(run).collect();
     let mut summary = json!({
@@ -210,7 +215,9 @@ fn verdict(report: &VerdictReport) -> Value {
         "generation": report.judgement.generation,
         "verdict": report.verdict,
         "score": report.score,
-        "message": report.message,
+        "maxScore": achieved.max_score,
+        "solved": achieved.solved,
+        "message": achieved.message(&report.message),
         "compile": report.compile.as_ref().map(|compile| json!({
             "success": compile.success,
             "message": compile.message,
@@ -225,7 +232,10 @@ fn verdict(report: &VerdictReport) -> Value {
         "startedAt": format_time(report.started_at),
         "endedAt": format_time(report.ended_at),
     });
-    drop_nulls(&mut summary, &["score", "compile", "cancelled"]);
+    drop_nulls(
+        &mut summary,
+        &["score", "maxScore", "solved", "compile", "cancelled"],
+    );
     summary
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use actors::problems::ProblemLibrary;
 use judging::amendments::Amendment;
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
@@ -26,7 +27,7 @@ pub enum Outputs {
 }
 
 /// Builds the message about a finished submission or run.
-pub type Describe = fn(SubmissionView, VerdictReport, Outputs) -> Outcome;
+pub type Describe = fn(&ProblemLibrary, SubmissionView, VerdictReport, Outputs) -> Outcome;
 
 /// Sends replies and feeds. Cheap to clone.
 #[derive(Clone)]
@@ -43,6 +44,8 @@ pub struct Outbound {
     pub duty: Duty,
     /// Builds the messages.
     pub describe: Describe,
+    /// The problems, whose rules say what a score means.
+    pub problems: ProblemLibrary,
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The name of this gateway.
@@ -93,7 +96,8 @@ impl Outbound {
             Ok::<_, StoreError>(found.zip(self.store.judgement_with(judgement, fetch)?))
         };
         match read() {
-            Ok(found) => Ok(found.map(|(found, report)| (self.describe)(found, report, outputs))),
+            Ok(found) => Ok(found
+                .map(|(found, report)| (self.describe)(&self.problems, found, report, outputs))),
             Err(error) if error.is_of_a_record() => {
                 tracing::error!(%judgement, %error, "a verdict cannot be read and is not sent");
                 Ok(None)

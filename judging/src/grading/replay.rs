@@ -14,6 +14,7 @@ use super::subtasks::SubtaskGrading;
 use super::{Grading, Rules, TestcaseResult};
 use crate::judgements::RunReport;
 use crate::packages::{ProblemKind, ProblemPackage, Scoring, Subtask, TestGroup};
+use crate::verdicts::Verdict;
 
 /// The most memory of a decoded scheme, which is far more than the limits of a package allow.
 const MAX_BYTES: usize = 1 << 30;
@@ -42,6 +43,19 @@ pub struct PartScore {
     pub max_score: Option<f64>,
     /// Whether it is a subtask of `scoring.yaml` or a group directly below `secret`.
     pub is_subtask: bool,
+}
+
+/// Why a subtask did not earn its full score.
+#[derive(Clone, Copy, Debug)]
+pub enum Loss<'a> {
+    /// This is its first rejected run.
+    Rejected(&'a RunReport),
+    /// A subtask that it requires did not pass.
+    Requirement,
+    /// Judging stopped before its testcases.
+    Skipped,
+    /// The validator accepted each output, but gave fewer points.
+    Partial,
 }
 
 /// Returns the scores of the subtasks of `scoring.yaml`, or of all groups without that file.
@@ -86,6 +100,48 @@ impl Scheme {
     /// Returns the subtasks of `scoring.yaml`.
     pub fn subtasks(&self) -> impl Iterator<Item = &Subtask> {
         self.scoring.iter().flat_map(|it| &it.subtasks)
+    }
+
+    /// Returns for each of `parts` why it lost points in these runs, if it did.
+    #[must_use]
+    pub fn losses<'a>(&self, parts: &[PartScore], runs: &'a [RunReport]) -> Vec<Option<Loss<'a>>> {
+        let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
+        let loss = |part: &PartScore| {
+            let (names, has_requirements) = self.members(&part.path);
+            let own = || names.iter().filter_map(|name| runs.get(name).copied());
+            let rejected = own().filter(|run| run.verdict != Verdict::Ac);
+            let score = part.score.unwrap_or(0.0);
+            let is_short = part
+                .max_score
+                .map_or(score <= 0.0, |it| score < it * (1.0 - 1e-9));
+            match rejected.min_by_key(|run| run.ordinal) {
+                _ if !is_short && part.max_score > Some(0.0) => None,
+                Some(run) => Some(Loss::Rejected(run)),
+                None if !is_short => None,
+                None if has_requirements && score <= 0.0 => Some(Loss::Requirement),
+                None if own().next().is_none() => Some(Loss::Skipped),
+                None => Some(Loss::Partial),
+            }
+        };
+        parts.iter().map(loss).collect()
+    }
+
+    /// Returns the testcases of a subtask or group, and whether it requires others.
+    fn members(&self, path: &str) -> (Vec<&String>, bool) {
+        if let Some(subtask) = self.subtasks().find(|it| it.path() == path) {
+            let names = subtask
+                .testcases
+                .iter()
+                .filter_map(|(at, _)| self.testcases.get(*at));
+            return (names.collect(), !subtask.requires.is_empty());
+        }
+        let prefix = format!("{path}/");
+        let names = self.testcases.iter().filter(|it| it.starts_with(&prefix));
+        let group = self.groups.iter().find(|it| it.name == path);
+        (
+            names.collect(),
+            group.is_some_and(|it| !it.config.require_pass.is_empty()),
+        )
     }
 
     /// Like [`part_scores`].

@@ -95,6 +95,18 @@ impl ScoreRule {
         }
     }
 
+    /// Returns whether `scores` are known to be less than the testcase's full score.
+    #[must_use]
+    pub fn is_partial(self, scores: Scores) -> bool {
+        let full = match self {
+            Self::Bounded(full) => full,
+            Self::Subtasks(rules) if rules.is_capped => rules.points,
+            _ => return false,
+        };
+        scores.multiplier.is_some_and(|it| it < 1.0)
+            || scores.score.is_some_and(|it| it < full * (1.0 - 1e-9))
+    }
+
     /// Converts a checker's acceptance with `points` into a decision and scores. `accept_score` is
     /// the score of an accepted testcase in groups with legacy grading.
     ///

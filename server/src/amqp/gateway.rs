@@ -42,6 +42,7 @@ pub struct Gateway {
     pub(crate) usage: Arc<UsageOutbox>,
     clock: Arc<dyn Clock>,
     store: Store,
+    problems: ProblemLibrary,
     pub(crate) stop_intake: tokio::sync::watch::Sender<bool>,
     /// The URL at which packages are served to judgehosts.
     pub url: Arc<Mutex<Option<String>>>,
@@ -82,6 +83,7 @@ impl Gateway {
             leading,
             clock,
             store: store.clone(),
+            problems: problems.clone(),
             stop_intake: tokio::sync::watch::Sender::new(false),
             url: Arc::default(),
         })
@@ -121,6 +123,7 @@ impl Gateway {
             records: records.clone(),
             duty: self.duty.clone(),
             describe: gavel_service::submissions::views::messages::outcome,
+            problems: self.problems.clone(),
             clock: Arc::clone(&self.clock),
             name: link.name.clone(),
             is_replying: Arc::clone(&link.is_replying),

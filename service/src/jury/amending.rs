@@ -10,6 +10,7 @@ use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
 
 use super::views::rejudgings::{GenerationView, Generations};
+use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
 use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -117,6 +118,7 @@ impl Service {
         if !matches!(found.state, State::Judged(_)) || found.submission.is_snippet() {
             return Ok(Generations { judgements });
         }
+        let library = self.jury.library.clone();
         self.blocking(move |store| {
             let amendments = store.amendments(id)?;
             for count in 0..=amendments.len() {
@@ -126,11 +128,14 @@ impl Service {
                 };
                 let cause = amendments[..count].last();
                 let at = cause.map_or(summary.ended_at, |it| it.at);
+                let achieved = achieved::of_summary(&library, &found.submission, &summary);
                 judgements.push(GenerationView {
                     generation: current.judgement.generation,
                     current: count == amendments.len(),
                     verdict: summary.verdict.code(),
                     score: summary.score,
+                    max_score: achieved.max_score,
+                    solved: achieved.solved,
                     ignored: summary.ignored,
                     at: (visibility.audience >= Audience::Owner).then(|| times::iso(at)),
                     ..cause

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use actors::problems::ProblemLibrary;
 use contests::Feedback;
-use contests::scoreboards::Outcome;
 use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId};
@@ -14,6 +13,7 @@ use judging::snippets::Snippet;
 use judging::submissions::Submission;
 use store::{Fetch, Filter, State, Store, StoreError, SubmissionView as Stored};
 
+use super::views::achieved;
 use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
 use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use crate::access::rights::{Visibility, feedback};
@@ -187,7 +187,8 @@ impl Service {
                     return Ok(SubmissionPage { submissions, next });
                 }
                 last = found.seq;
-                let line = move |store: &Store| line_for(store, visibility, found);
+                let library = self.submissions.library.clone();
+                let line = move |store: &Store| line_for(store, &library, visibility, found);
                 submissions.push(self.blocking(line).await?);
             }
             before = page.next;
@@ -327,9 +328,10 @@ fn whole(
     if !rules.is_estimated
         && let Some(scheme) = problems.scheme(problem, &rules)
     {
-        view.set_subtasks(&Outcome::subtasks(&report, &scheme), feedback);
+        view.set_subtasks(&report, &scheme, feedback);
     }
-    Ok(view.with_verdict(&feedback.report(report)))
+    let achieved = achieved::of_report(problems, &found.submission, &report);
+    Ok(view.with_verdict(&feedback.report(report), &achieved))
 }
 
 /// Adds the progress of the latest attempt to `view`.

@@ -1,5 +1,6 @@
 //! The JSON representations of submissions and their events.
 
+pub(crate) mod achieved;
 pub mod feed;
 pub mod lists;
 pub mod messages;

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::evidence::{Evidence, Exit};
+use judging::grading::Achieved;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::{Attachment, CompileReport, RunReport, VerdictReport};
 use judging::verdicts::Verdict;
@@ -135,7 +136,7 @@ fn one_submission_has_four_views() {
         "contest": "demo", "team": "otters", "priority": "high", "receivedAt": 0,
     });
     let whole = SubmissionView::queued(&serde_json::from_value(submission).unwrap());
-    let whole = whole.with_verdict(&report);
+    let whole = whole.with_verdict(&report, &Achieved::default());
     let run = Event::RunJudged {
         judgement: report.judgement,
         run: Box::new(report.runs[0].clone()),
@@ -153,7 +154,7 @@ fn one_submission_has_four_views() {
         serde_json::from_value::<SubmissionView>(view.clone()).expect("clients read every view");
         let frames = events
             .iter()
-            .filter_map(|one| feed::event(one, audience, true, None));
+            .filter_map(|one| feed::event(one, audience, true, None, &Achieved::default()));
         (marks(view.to_string()), marks(frames.collect()))
     });
     assert_eq!(

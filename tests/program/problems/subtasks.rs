@@ -90,8 +90,16 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
     assert_eq!(column(&own["runs"], "testcase"), json!(["sample/0"]));
     assert_eq!(
         staff["subtasks"][1],
-        json!({"name": "each", "score": 6.0, "maxScore": 10.0})
+        json!({"name": "each", "score": 6.0, "maxScore": 10.0,
+            "message": "an output earned only a part of its points"})
     );
+    assert_eq!(
+        staff["subtasks"][2]["message"],
+        "a subtask that it requires did not pass"
+    );
+    assert_eq!(staff["runs"][2]["message"], "partially correct");
+    assert_eq!(own["message"], "partial score: 26 / 100");
+    assert!(!own["subtasks"].to_string().contains("message"));
     let order = json!(["secret/1", "sample/0", "secret/2", "secret/3"]);
     assert_eq!(column(&staff["runs"], "testcase"), order);
     let total = || arena.get(&arena.guest, "contests/final/scoreboard")["rows"][0]["score"].take();

@@ -68,18 +68,33 @@ export interface Judged {
   status?: string;
   verdict?: string | null;
   score?: number | null;
+  maxScore?: number | null;
+  solved?: boolean | null;
+  samplesOnly?: boolean;
+  message?: string | null;
   cancelled?: object | null;
   ignored?: boolean;
 }
 
-export function verdictOf({ status, verdict, score, cancelled, ignored }: Judged) {
+/** Formats a score like "33.33 / 100". Rounding never makes it look full or zero. */
+export function scoreText(score: number, maxScore?: number | null) {
+  if (maxScore == null) return `score ${+score.toFixed(4)}`;
+  const digits = Math.min(score, maxScore - score) < 0.01 ? 6 : 2;
+  return `${+score.toFixed(digits)} / ${+maxScore.toFixed(digits)}`;
+}
+
+export function verdictOf(judged: Judged) {
+  const { status, verdict, score, solved, cancelled, ignored } = judged;
   if (cancelled) return { text: "Cancelled", tone: "warn" };
   if (!verdict) return { text: status === "judging" ? "Judging…" : "Waiting…", tone: "wait" };
   if (verdict === "OK") return { text: "✓ Finished", tone: "good" };
-  const name = (VERDICTS[verdict] ?? verdict) + (score == null ? "" : `, score ${+score.toFixed(4)}`);
+  if (verdict === "AC" && judged.samplesOnly) return { text: "✓ Samples passed", tone: "good" };
+  // A single testcase has no `solved`.
+  const isPartial = verdict === "AC" && (solved === false || judged.message?.startsWith("partially correct"));
+  const word = !isPartial ? (VERDICTS[verdict] ?? verdict) : score === 0 ? "No points" : "Partly correct";
+  const name = score == null ? word : `${word}, ${scoreText(score, judged.maxScore)}`;
   if (ignored) return { text: `Ignored (${name})`, tone: "warn" };
-  // Only submissions have a status. A single testcase can be right and worth nothing.
-  if (verdict === "AC" && score === 0 && status) return { text: "✗ No points", tone: "bad" };
+  if (isPartial) return score === 0 ? { text: `✗ ${name}`, tone: "bad" } : { text: `◐ ${name}`, tone: "warn" };
   return verdict === "AC"
     ? { text: `✓ ${name}`, tone: "good" }
     : { text: `✗ ${name}`, tone: ["CE", "JE"].includes(verdict) ? "warn" : "bad" };

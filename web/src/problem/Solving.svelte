@@ -6,7 +6,7 @@
   import Editor from "../editor/Editor.svelte";
   import Divider from "../parts/Divider.svelte";
   import Failure from "../parts/Failure.svelte";
-  import { verdictOf } from "../parts/format";
+  import { points, verdictOf } from "../parts/format";
   import Title from "../parts/Title.svelte";
   import Results from "../run/Results.svelte";
   import { Trials } from "../run/trials.svelte";
@@ -61,6 +61,7 @@
     ...(entry?.context.own.lines.all.filter((line) => line.problem === entry.problem) ?? []),
   ]);
   const last = $derived(fresh && !tries.some((line) => line.id === fresh) ? fresh : tries[0]?.id);
+  const total = $derived(entry?.context.own.cell(entry.problem)?.score);
   const shownId = $derived(chosen ?? last);
   const [followed, tested] = [new Followed(() => shownId), new Followed(() => sampleRun)];
   const view = $derived(shownId === fresh || followed.view?.status ? followed.view : undefined);
@@ -155,6 +156,7 @@
             </div>
             {#if view}{#key view.id}<Judgement {view} {samples} />{/key}{/if}
           </section>
+          {#if total != null}<p>Points for this problem over all tries: <b>{points(total)}</b></p>{/if}
           <Tries
             {tries}
             {contest}

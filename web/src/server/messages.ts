@@ -19,10 +19,11 @@ interface Payloads {
   judging_started: Of<{ testcaseCount: number }>;
   compiled: Of<Schemas["CompileView"]>;
   run_judged: Of<Schemas["RunView"]>;
-  verdict: Of<Pick<Schemas["SubmissionView"], "verdict" | "message" | "score">>;
-  rejudged: Of<Pick<Schemas["SubmissionView"], "generation" | "verdict" | "message" | "score" | "ignored">>;
+  verdict: Of<Pick<Schemas["SubmissionView"], Result>>;
+  rejudged: Of<Pick<Schemas["SubmissionView"], "generation" | Result | "ignored">>;
 }
 
+type Result = "verdict" | "message" | "score" | "maxScore" | "solved";
 type Of<T> = T & { submissionId: string };
 
 export type Message = {

@@ -1,6 +1,6 @@
 <!-- Live judging progress: a square per testcase, and the details of the first failure. -->
 <script lang="ts">
-  import { points, verdictOf } from "../parts/format";
+  import { scoreText, verdictOf } from "../parts/format";
   import Text from "../parts/Text.svelte";
   import type { Schemas } from "../server/api";
   import type { Progress } from "./followed.svelte";
@@ -14,22 +14,33 @@
   const isSample = (run: Schemas["RunView"]) => run.testcase.startsWith("sample/");
   /** The number of testcases that this user can see, once they have all run. */
   const total = $derived(view.feedback === "verdict" ? runs.length : (view.testcaseCount ?? runs.length));
-  const passed = $derived(runs.filter((one) => one.verdict === "AC").length);
+  const passed = $derived(runs.filter((one) => verdictOf(one).tone === "good").length);
   const kind = $derived(view.feedback === "verdict" || view.samplesOnly ? "samples" : "testcases");
+
+  function toneOf({ score, maxScore, message }: Schemas["SubtaskView"]) {
+    if (!score) return maxScore !== 0 && "bad";
+    return message || score < (maxScore ?? 0) ? "warn" : "good";
+  }
 </script>
 
 <div class="verdict {tone}">
-  <b>{view.samplesOnly && view.verdict === "AC" ? "✓ Samples passed" : text}</b>
+  <b>{text}</b>
   {#if view.queue && view.status === "queued"}<span>position {view.queue.position} in the queue</span>
   {:else if runs.length}<span>{passed} of {total} {kind} passed</span>
   {:else if view.verdict === "JE"}<span>{view.message}</span>{/if}
 </div>
-{#if view.subtasks?.length}<p class="row">
-    Subtasks {#each view.subtasks as { name, score, maxScore }, at (at)}
-      <span class={["badge", score ? score >= (maxScore ?? 0) && "good" : maxScore !== 0 && "bad"]}>
-        {name}: {points(score)}{maxScore ? ` of ${points(maxScore)}` : ""}
-      </span>{/each}
-  </p>{/if}
+{#if view.subtasks?.length}
+  <ul aria-label="Subtasks">
+    {#each view.subtasks as subtask, at (at)}
+      <li>
+        <span class={["badge", toneOf(subtask)]}>
+          Subtask {subtask.name}: {scoreText(subtask.score, subtask.maxScore)}
+        </span>
+        {#if subtask.message}<small>{subtask.message}</small>{/if}
+      </li>
+    {/each}
+  </ul>
+{/if}
 {#if view.verdict === "CE" && !view.compile?.message}<p>{view.message}</p>{/if}
 {#if view.compile?.message}<Text name="Compiler" text={view.compile.message} />{/if}
 {#if runs.length}
@@ -70,6 +81,14 @@
   b {
     font-size: 1.65rem;
     line-height: 1.3;
+  }
+  ul {
+    display: grid;
+    gap: 0.3rem;
+    margin: 0;
+    padding: 0;
+    list-style: none;
+    overflow-wrap: anywhere;
   }
   .squares {
     gap: 4px;

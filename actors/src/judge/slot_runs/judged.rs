@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
-use judging::grading::TestcaseResult;
+use judging::grading::{PARTIALLY_CORRECT, TestcaseResult};
 use judging::judgements::{Attachment, RunReport};
 use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict};
@@ -21,6 +21,7 @@ impl SlotRuns<'_> {
     /// The result of a testcase from its last pass and the evidence of those `before` it.
     pub(super) fn judged(&self, index: usize, pass: Pass, before: Vec<Evidence>) -> Judged {
         let testcase = &self.prepared.package.testcases[index];
+        let rule = ScoreRule::of(self.prepared.package, index);
         let Pass {
             evidence,
             ending,
@@ -40,7 +41,8 @@ impl SlotRuns<'_> {
                             let reason = self.blamed(testcase, &what);
                             (Decision::JudgeError(reason), Scores::default())
                         });
-                let (verdict, message, fault) = describe(decision, &feedback);
+                let (verdict, message, fault) =
+                    describe(decision, &feedback, rule.is_partial(scores));
                 (verdict, message, feedback, scores, fault)
             }
         };
@@ -62,7 +64,7 @@ impl SlotRuns<'_> {
                 verdict,
                 message,
                 judge_message: feedback.judge_message.or_else(|| fault.clone()),
-                score: ScoreRule::of(self.prepared.package, index).worth(scores),
+                score: rule.worth(scores),
                 evidence: before.iter().fold(evidence, largest),
                 attachments,
             },
@@ -155,8 +157,13 @@ pub(in crate::judge) fn never_executed(why: &str) -> (Evidence, RunVerdict) {
 
 /// The verdict, a sentence for the contestant, and the reason for staff when the validator is at
 /// fault.
-fn describe(decision: Decision, feedback: &Feedback) -> (Verdict, String, Option<String>) {
+fn describe(
+    decision: Decision,
+    feedback: &Feedback,
+    is_partial: bool,
+) -> (Verdict, String, Option<String>) {
     let (verdict, sentence, fault) = match decision {
+        Decision::Accept if is_partial => (Verdict::Ac, PARTIALLY_CORRECT, None),
         Decision::Accept => (Verdict::Ac, "accepted", None),
         Decision::Reject => (Verdict::Wa, "the output is wrong", None),
         Decision::JudgeError(reason) => (Verdict::Je, "the judges' program failed", Some(reason)),

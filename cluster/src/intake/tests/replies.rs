@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
+use judging::grading::Scale;
 use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
 use judging::submissions::{Extras, Priority, Submission};
@@ -85,7 +86,16 @@ pub(super) fn outcome() -> Outcome {
         idempotency_key: None,
         extras: Extras::default(),
     };
-    Outcome::of_submission(&submission, &report())
+    let scale = Scale {
+        max_score: Some(100.0),
+        ..Scale::default()
+    };
+    let report = report();
+    Outcome::of_submission(
+        &submission,
+        &report,
+        &scale.achieved(&submission, report.verdict, report.score),
+    )
 }
 
 /// Asserts that a value has all required fields of a schema and no undeclared ones.

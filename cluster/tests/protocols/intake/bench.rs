@@ -15,6 +15,7 @@ use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
 use futures_util::future::BoxFuture;
 use judging::drafts::Body;
+use judging::grading::Achieved;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::submissions::{Extras, Priority, Submission};
@@ -327,7 +328,7 @@ pub(crate) fn verdict(id: SubmissionId) -> Outcome {
         idempotency_key: None,
         extras: Extras::default(),
     };
-    Outcome::of_submission(&submission, &report(id))
+    Outcome::of_submission(&submission, &report(id), &Achieved::default())
 }
 
 fn report(submission: SubmissionId) -> VerdictReport {

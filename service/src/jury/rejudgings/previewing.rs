@@ -13,6 +13,7 @@ use store::{Fetch, State, Store, StoreError, SubmissionView as Stored, VerdictSu
 use crate::jury::views::rejudgings::{
     RankAndTotals, RankChange, RejudgingFailure, RejudgingPreview, VerdictAndScore, VerdictChange,
 };
+use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
 use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Scope, Service};
@@ -37,8 +38,8 @@ pub(super) enum Fate {
     },
     /// The results as they were measured, without any override.
     Judged {
-        before: VerdictAndScore,
-        after: VerdictAndScore,
+        before: Box<VerdictSummary>,
+        after: Box<VerdictSummary>,
     },
 }
 
@@ -80,7 +81,13 @@ impl Service {
                             .or_default()
                             .push(member.amendment);
                     }
-                    match before == after {
+                    let [before, after] = [before, after].map(|it| {
+                        VerdictAndScore::of(
+                            &it,
+                            &achieved::of_summary(&self.jury.library, &head, &it),
+                        )
+                    });
+                    match before.is_same_as(&after) {
                         true => preview.unchanged += 1,
                         false => preview
                             .changes
@@ -242,8 +249,8 @@ fn rejudged(
                 .and_then(|it| it.staff_message),
         },
         Some((before, after)) => Fate::Judged {
-            before: (&before).into(),
-            after: (&after).into(),
+            before: Box::new(before),
+            after: Box::new(after),
         },
     };
     Ok(Some(Rejudged {

@@ -1,6 +1,7 @@
 //! JSON representations of rejudgings, their previews, and the generations of a submission.
 
 use contests::scoreboards::Row;
+use judging::grading::Achieved;
 use serde::{Deserialize, Serialize};
 use store::VerdictSummary;
 use utoipa::ToSchema;
@@ -166,17 +167,29 @@ pub struct VerdictChange {
 }
 
 /// The result of a judging.
-#[derive(PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct VerdictAndScore {
     pub verdict: String,
     pub score: Option<f64>,
+    /// The full score, if the problem states one.
+    pub max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    pub solved: Option<bool>,
 }
 
-impl From<&VerdictSummary> for VerdictAndScore {
-    fn from(summary: &VerdictSummary) -> Self {
+impl VerdictAndScore {
+    /// A new full score alone changes no result.
+    pub(crate) fn is_same_as(&self, other: &Self) -> bool {
+        (&self.verdict, self.score, self.solved) == (&other.verdict, other.score, other.solved)
+    }
+
+    pub(crate) fn of(summary: &VerdictSummary, achieved: &Achieved) -> Self {
         Self {
             verdict: summary.verdict.to_string(),
             score: summary.score,
+            max_score: achieved.max_score,
+            solved: achieved.solved,
         }
     }
 }
@@ -230,12 +243,17 @@ pub struct Generations {
 
 /// One generation of a submission.
 #[derive(Default, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct GenerationView {
     pub generation: u32,
     /// Whether this is the judgement that counts.
     pub current: bool,
     pub verdict: &'static str,
     pub score: Option<f64>,
+    /// The full score, if the problem states one.
+    pub max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    pub solved: Option<bool>,
     pub ignored: bool,
     /// When the generation began. The public does not see it.
     #[serde(skip_serializing_if = "Option::is_none")]

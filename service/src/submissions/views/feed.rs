@@ -3,6 +3,7 @@
 
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
+use judging::grading::Achieved;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::snippets::Head;
@@ -67,11 +68,15 @@ pub struct Started<'a> {
 pub struct Verdict<'a> {
     verdict: &'static str,
     score: Option<f64>,
+    /// The full score, if the problem states one.
+    max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    solved: Option<bool>,
     /// The outcome of a run without a problem. `runs` then contains its output.
     #[serde(skip_serializing_if = "Option::is_none")]
     outcome: Option<&'static str>,
     #[schema(required = false)]
-    message: &'a str,
+    message: String,
     #[schema(required = false)]
     run_count: usize,
     #[schema(required = false)]
@@ -96,13 +101,17 @@ pub struct Verdict<'a> {
 /// runs.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Rejudged<'a> {
+pub struct Rejudged {
     verdict: &'static str,
     score: Option<f64>,
+    /// The full score, if the problem states one.
+    max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    solved: Option<bool>,
     previous_verdict: &'static str,
     ignored: bool,
     #[schema(required = false)]
-    message: &'a str,
+    message: String,
 }
 
 /// Serialises an amendment. `message` is what the audience's feedback level allows.
@@ -110,15 +119,18 @@ pub(crate) fn amended(
     one: &Sequenced,
     audience: Audience,
     amended: &Amended,
+    achieved: &Achieved,
     message: &str,
 ) -> String {
     let Amended { previous, summary } = amended;
     let what = Rejudged {
         verdict: summary.verdict.code(),
         score: summary.score,
+        max_score: achieved.max_score,
+        solved: achieved.solved,
         previous_verdict: previous.code(),
         ignored: summary.ignored,
-        message,
+        message: achieved.message(message),
     };
     let payload = of(summary.judgement, Seen::by(audience, what));
     envelope("rejudged", one.seq, one.at, payload)
@@ -131,6 +143,7 @@ pub(crate) fn event(
     audience: Audience,
     in_cluster: bool,
     snippet: Option<Head>,
+    achieved: &Achieved,
 ) -> Option<String> {
     let (seq, at) = (sequenced.seq, sequenced.at);
     Some(match &sequenced.event {
@@ -141,7 +154,7 @@ pub(crate) fn event(
             Seen::by(audience, queued(submission)),
         ),
         Event::Judged(report) => {
-            let what = Seen::by(audience, verdict(report, in_cluster, snippet));
+            let what = Seen::by(audience, verdict(report, in_cluster, snippet, achieved));
             envelope("verdict", seq, at, of(report.judgement, what))
         }
         Event::Amended(_) => return None,
@@ -217,7 +230,12 @@ fn queued(submission: &Submission) -> Queued<'_> {
     }
 }
 
-fn verdict(report: &VerdictReport, in_cluster: bool, snippet: Option<Head>) -> Verdict<'_> {
+fn verdict<'a>(
+    report: &'a VerdictReport,
+    in_cluster: bool,
+    snippet: Option<Head>,
+    achieved: &Achieved,
+) -> Verdict<'a> {
     let is_whole = in_cluster || snippet.is_some();
     let run = |run| match snippet {
         Some(_) => RunView::from(run),
@@ -227,9 +245,11 @@ fn verdict(report: &VerdictReport, in_cluster: bool, snippet: Option<Head>) -> V
     Verdict {
         verdict: report.verdict.code(),
         score: report.score,
+        max_score: achieved.max_score,
+        solved: achieved.solved,
         outcome: snippet.map(|head| head.outcome(report.verdict)),
         cancelled: report.cancellation().map(Into::into),
-        message: &report.message,
+        message: achieved.message(&report.message),
         run_count: report.runs.len(),
         testcase_count: report.testcase_count,
         time_limit_ms: times::millis(report.time_limit),

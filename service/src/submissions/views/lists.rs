@@ -1,12 +1,15 @@
 //! JSON representations of submission lists and sources.
 
+use actors::problems::ProblemLibrary;
 use contests::Feedback;
 use judging::audiences::Audience;
+use judging::grading::Achieved;
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::{State, Store, StoreError};
 use utoipa::ToSchema;
 
+use super::achieved;
 use super::shapes::{CancelledView, Status};
 use crate::access::rights::Visibility;
 use crate::views::{Seen, times};
@@ -49,6 +52,10 @@ pub struct SubmissionLine {
     received_at: String,
     verdict: Option<&'static str>,
     score: Option<f64>,
+    /// The full score, if the problem states one.
+    max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    solved: Option<bool>,
     /// Staff only: true if the jury has set the verdict.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     overridden: bool,
@@ -94,13 +101,14 @@ pub struct SourceView {
 /// Builds the line for an audience. For staff, this reads the runs from the store.
 pub(crate) fn line_for(
     store: &Store,
+    library: &ProblemLibrary,
     Visibility {
         audience, feedback, ..
     }: Visibility,
     view: store::SubmissionView,
 ) -> Result<Seen<SubmissionLine>, StoreError> {
     let (State::Judged(summary), true) = (&view.state, audience >= Audience::Staff) else {
-        return Ok(Seen::by(audience, line(view, feedback)));
+        return Ok(Seen::by(audience, line(library, view, feedback)));
     };
     let mut strip = vec!["-"; (summary.testcase_count as usize).min(STRIP_LENGTH)];
     for (ordinal, verdict) in store.run_verdicts(summary.judgement, STRIP_LENGTH)? {
@@ -112,12 +120,20 @@ pub(crate) fn line_for(
         testcase_verdicts: Some(strip.concat()),
         testcase_count: Some(summary.testcase_count),
         time_limit_ms: Some(times::millis(summary.time_limit)),
-        ..line(view, feedback)
+        ..line(library, view, feedback)
     };
     Ok(Seen::by(audience, whole))
 }
 
-fn line(view: store::SubmissionView, feedback: Feedback) -> SubmissionLine {
+fn line(
+    library: &ProblemLibrary,
+    view: store::SubmissionView,
+    feedback: Feedback,
+) -> SubmissionLine {
+    let achieved = match &view.state {
+        State::Judged(summary) => achieved::of_summary(library, &view.submission, summary),
+        State::Queued | State::Judging { .. } => Achieved::default(),
+    };
     let Submission {
         id,
         problem,
@@ -153,6 +169,8 @@ fn line(view: store::SubmissionView, feedback: Feedback) -> SubmissionLine {
         received_at: times::iso(received_at),
         verdict: summary.map(|summary| summary.verdict.code()),
         score: summary.and_then(|summary| summary.score),
+        max_score: achieved.max_score,
+        solved: achieved.solved,
         overridden: summary.is_some_and(|summary| summary.overridden),
         ignored: summary.is_some_and(|summary| summary.ignored),
         cpu_ms: measured.map(|summary| times::millis(summary.longest_cpu)),

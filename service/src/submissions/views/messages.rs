@@ -1,5 +1,6 @@
 //! The results that replies and feeds carry over RabbitMQ.
 
+use actors::problems::ProblemLibrary;
 use cluster::intake::Outcome;
 use cluster::outbound::Outputs;
 use judging::audiences::Audience;
@@ -7,6 +8,7 @@ use judging::judgements::VerdictReport;
 use serde_json::{Map, Value};
 use store::SubmissionView as Stored;
 
+use super::achieved;
 use crate::RunState;
 use crate::runs::views::snippets::SnippetView;
 
@@ -17,9 +19,15 @@ const MAX_OUTPUT_BYTES: usize = 1 << 20;
 const MAX_MESSAGE_BYTES: usize = 14 << 20;
 
 /// Describes a finished submission or run, without anything that only staff may see.
-pub fn outcome(found: Stored, report: VerdictReport, outputs: Outputs) -> Outcome {
+pub fn outcome(
+    library: &ProblemLibrary,
+    found: Stored,
+    report: VerdictReport,
+    outputs: Outputs,
+) -> Outcome {
     if !found.submission.is_snippet() {
-        return Outcome::of_submission(&found.submission, &report);
+        let achieved = achieved::of_report(library, &found.submission, &report);
+        return Outcome::of_submission(&found.submission, &report, &achieved);
     }
     let (run, judgement) = (found.submission.clone(), report.judgement);
     let mut view = SnippetView::from(&RunState::of(found, Some(report), Audience::Owner));

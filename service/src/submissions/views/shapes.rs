@@ -4,6 +4,7 @@
 use actors::admission::Place;
 use contests::Feedback;
 use judging::evidence::{Evidence, Exit, Stop};
+use judging::grading::Achieved;
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
@@ -67,6 +68,10 @@ pub struct SubmissionView {
     pub verdict: Option<String>,
     /// The score, for scoring problems.
     pub score: Option<f64>,
+    /// The full score, if the problem states one.
+    pub max_score: Option<f64>,
+    /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
+    pub solved: Option<bool>,
     /// Staff only: true if the jury has set the verdict.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub overridden: bool,
@@ -308,6 +313,8 @@ impl SubmissionView {
             generation: 1,
             verdict: None,
             score: None,
+            max_score: None,
+            solved: None,
             overridden: false,
             score_estimated: false,
             ignored: false,
@@ -330,13 +337,14 @@ impl SubmissionView {
     }
 
     /// Adds the verdict and its details.
-    pub(crate) fn with_verdict(mut self, report: &VerdictReport) -> Self {
+    pub(crate) fn with_verdict(mut self, report: &VerdictReport, achieved: &Achieved) -> Self {
         self.status = Status::Done;
         self.generation = report.judgement.generation;
         self.verdict = Some(report.verdict.to_string());
         self.score = report.score;
+        (self.max_score, self.solved) = (achieved.max_score, achieved.solved);
         self.cancelled = report.cancellation().map(Into::into);
-        self.message = Some(report.message.clone());
+        self.message = Some(achieved.message(&report.message));
         self.staff_message.clone_from(&report.staff_message);
         self.compile = report.compile.as_ref().map(CompileView::from);
         self.runs = report.runs.iter().map(RunView::from).collect();

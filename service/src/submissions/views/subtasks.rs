@@ -1,7 +1,9 @@
 //! The scores of a judgement's subtasks.
 
 use contests::Feedback;
-use judging::grading::PartScore;
+use contests::scoreboards::Outcome;
+use judging::grading::{Loss, PartScore, Scheme};
+use judging::judgements::VerdictReport;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -17,11 +19,21 @@ pub struct SubtaskView {
     pub score: f64,
     /// Its full score. Null if the package states none.
     pub max_score: Option<f64>,
+    /// Why it lost points. Absent if it did not, or if the contest shows only verdicts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
 }
 
 impl SubmissionView {
     /// Adds the scores of subtasks. Their names may describe secret testcases.
-    pub(crate) fn set_subtasks(&mut self, subtasks: &[PartScore], feedback: Feedback) {
+    pub(crate) fn set_subtasks(
+        &mut self,
+        report: &VerdictReport,
+        scheme: &Scheme,
+        feedback: Feedback,
+    ) {
+        let subtasks = Outcome::subtasks(report, scheme);
+        let losses = scheme.losses(&subtasks, &report.runs);
         let view = |(part, number): (&PartScore, usize)| SubtaskView {
             name: match part.path.split_once('/') {
                 Some((_, name)) if feedback == Feedback::Full => name.to_owned(),
@@ -29,8 +41,26 @@ impl SubmissionView {
             },
             score: part.score.unwrap_or(0.0),
             max_score: part.max_score,
+            message: losses[number - 1].and_then(|it| explain(it, feedback)),
         };
         self.subtasks = subtasks.iter().zip(1..).map(view).collect();
         self.subtask_scores = self.subtasks.iter().map(|it| it.score).collect();
     }
+}
+
+fn explain(loss: Loss<'_>, feedback: Feedback) -> Option<String> {
+    Some(match loss {
+        _ if feedback == Feedback::Verdict => return None,
+        Loss::Rejected(run) => {
+            let run = feedback.run(run.clone())?;
+            format!(
+                "{}: {}",
+                run.testcase,
+                run.message.lines().next().unwrap_or_default()
+            )
+        }
+        Loss::Requirement => "a subtask that it requires did not pass".to_owned(),
+        Loss::Skipped => "not judged after an earlier failure".to_owned(),
+        Loss::Partial => "an output earned only a part of its points".to_owned(),
+    })
 }

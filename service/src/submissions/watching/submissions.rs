@@ -8,13 +8,14 @@ use contests::Feedback;
 use futures_util::future::BoxFuture;
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
+use judging::grading::Achieved;
 use judging::ids::SubmissionId;
 use judging::outputs::Kept;
 use store::{Fetch, SubmissionView as Stored, block_start, progress_number};
 
 use super::Watch;
 use crate::access::rights::Visibility;
-use crate::submissions::views::{feed, lists};
+use crate::submissions::views::{achieved, feed, lists};
 use crate::views::times;
 use crate::{Refusal, Service};
 
@@ -112,16 +113,29 @@ impl Watch {
         }
         let (seq, audience) = (followed.number(one)?, visibility.audience);
         frame.encoded(audience, |_| {
+            let library = &service.submissions.library;
             if let Event::Amended(amendment) = &one.event {
                 let store = &service.submissions.store;
                 let amended = store.amended(amendment).ok()??;
                 let judgement = amended.summary.judgement;
                 let report = store.judgement_with(judgement, Fetch::Nothing).ok()??;
+                let achieved = achieved::of_report(library, head, &report);
                 let message = visibility.feedback.report(report).message;
-                return Some(feed::amended(one, audience, &amended, &message).into());
+                return Some(feed::amended(one, audience, &amended, &achieved, &message).into());
             }
-            let encode =
-                |one| feed::event(one, audience, service.is_replica(), head.extras.snippet);
+            let achieved = match &one.event {
+                Event::Judged(report) => achieved::of_report(library, head, report),
+                _ => Achieved::default(),
+            };
+            let encode = |one| {
+                feed::event(
+                    one,
+                    audience,
+                    service.is_replica(),
+                    head.extras.snippet,
+                    &achieved,
+                )
+            };
             let text = match seq == one.seq && visibility.feedback == Feedback::Full {
                 true => encode(one),
                 false => {
@@ -141,8 +155,9 @@ impl Watch {
         let visibility = self.service.visibility(&self.caller, &found.submission)?;
         let audience = Some(visibility.audience).filter(|it| *it != Audience::Public)?;
         frame.encoded(audience, |frame| {
+            let parts = &self.service.submissions;
             let line =
-                lists::line_for(&self.service.submissions.store, visibility, found.clone()).ok()?;
+                lists::line_for(&parts.store, &parts.library, visibility, found.clone()).ok()?;
             Some(feed::envelope("submission_changed", frame.seq, times::now(), line).into())
         })
     }
