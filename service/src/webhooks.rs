@@ -111,6 +111,9 @@ pub struct WebhookView {
     /// Why its events cannot be signed. They are retried, and then become dead letters.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    /// Names each entry of `fields` that is never sent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// The record of a tenant's webhook.
@@ -132,6 +135,7 @@ impl TenantWebhook {
         } = self.webhook;
         WebhookView {
             id: self.id,
+            warnings: sending::field_warnings(&fields),
             url,
             events,
             fields,

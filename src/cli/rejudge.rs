@@ -112,13 +112,15 @@ pub(crate) struct Start {
 /// When the server is unreachable or rejects a request.
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args {
-        Args::Start(args) => start(*args)?,
+        Args::Start(args) => return start(*args),
         Args::List { contest, common } => list(contest.as_deref(), &common)?,
-        Args::Show(one) => show(
-            &one.common.server.api()?,
-            &one.id.to_string(),
-            one.common.json,
-        )?,
+        Args::Show(one) => {
+            show(
+                &one.common.server.api()?,
+                &one.id.to_string(),
+                one.common.json,
+            )?;
+        }
         Args::Pause(one) => act(&one, "pause")?,
         Args::Resume(one) => act(&one, "resume")?,
         Args::Apply(one) => act(&one, "apply")?,
@@ -136,7 +138,7 @@ pub(super) fn escaped(text: &str) -> String {
     text.bytes().map(escape).collect()
 }
 
-fn start(args: Start) -> anyhow::Result<()> {
+fn start(args: Start) -> anyhow::Result<ExitCode> {
     let given = |all: Vec<String>| Some(all).filter(|it| !it.is_empty());
     let selection = json!(RejudgingSelection {
         submission: None,
@@ -157,7 +159,7 @@ fn start(args: Start) -> anyhow::Result<()> {
     let mut view: RejudgingView = api.ask("POST", PATH, Some(&selection), &[])?.read()?;
     if args.no_wait {
         print_status(&view, json);
-        return Ok(());
+        return Ok(ExitCode::SUCCESS);
     }
     let (id, progress) = (view.id.clone(), Progress::new(json));
     let mut shown = None;
@@ -169,7 +171,8 @@ fn start(args: Start) -> anyhow::Result<()> {
         view = read(&api, &id).with_context(|| format!("the rejudging {id} goes on"))?;
     }
     progress.finish();
-    show(&api, &id, json)
+    let failed = show(&api, &id, json)?;
+    Ok(ExitCode::from(u8::from(failed > 0)))
 }
 
 fn read(api: &Api, id: &str) -> anyhow::Result<RejudgingView> {
@@ -207,14 +210,15 @@ fn list(contest: Option<&str>, common: &Common) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<()> {
+/// Prints the preview, and returns the number of submissions that got a judge error.
+fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<usize> {
     let (view, path) = (read(api, id)?, format!("{PATH}/{id}/preview"));
     let preview: RejudgingPreview = api.ask("GET", &path, None, &[])?.read()?;
     if json {
         let mut both: Value = json!(view);
         both["preview"] = json!(preview);
         anstream::println!("{both}");
-        return Ok(());
+        return Ok(preview.failures.len());
     }
     print_status(&view, false);
     let (changed, failed) = (preview.changes.len(), preview.failures.len());
@@ -248,7 +252,7 @@ fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<()> {
     if view.status == RejudgingStatus::Ready {
         anstream::println!("nothing has changed yet; next: gavel rejudge apply {id}");
     }
-    Ok(())
+    Ok(failed)
 }
 
 fn print_status(view: &RejudgingView, json: bool) {

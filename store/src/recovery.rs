@@ -97,7 +97,17 @@ impl StoppedStore {
         damage::ensure_complete(&self.data)?;
         let dir = self.data.join("store");
         let database = OfflineDatabase::read(&dir, progress)?;
-        self.examine(&database, &mut |_, _| Ok(()), progress)
+        let report = self.examine(&database, &mut |_, _| Ok(()), progress)?;
+        // Without a checkpoint, an empty or foreign file reads like a database without rows.
+        if report.damage.is_empty()
+            && database.checkpoint.is_none()
+            && database.all().next().is_none()
+        {
+            return Err(StoreError::NoStore {
+                data: self.data.clone(),
+            });
+        }
+        Ok(report)
     }
 
     /// Returns the readable values of the records of a kind. That of a deleted one is empty.

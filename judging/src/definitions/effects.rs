@@ -3,7 +3,7 @@
 
 use super::body::{Comparison, ProblemBody};
 use super::editor::SourceName;
-use crate::packages::{ProblemPackage, TimeLimit, Validation};
+use crate::packages::{ProblemPackage, Validation};
 use crate::validation::{Flags, Tolerance};
 
 /// The settings of a request, without its testcases and programs.
@@ -52,16 +52,8 @@ impl Requested {
             let warning = |it| format!("{it}: has no effect, because this problem runs no program");
             return fields.iter().map(warning).collect();
         }
-        let is_in_force = |ms: u32| match new.time_limit {
-            TimeLimit::Given { limit, .. } => limit.as_millis().abs_diff(ms.into()) <= 1,
-            TimeLimit::Infer(_) => false,
-        };
         let (output, asked) = (new.limits.output_bytes, body.output_limit_bytes);
         applying([
-            (
-                body.time_limit_ms.is_some_and(|it| !is_in_force(it)),
-                "timeLimitMs: has no effect, because another file of the package sets the limit",
-            ),
             (
                 asked.is_some_and(|it| output.saturating_sub(it) >= 1 << 20),
                 "outputLimitBytes: was raised to twice the largest answer",

@@ -14,11 +14,14 @@ use serde_json::{Value, json};
 use store::{State, SubmissionView as Stored};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::DefaultConnector;
+use utoipa::PartialSchema;
 
 use super::Webhooks;
 use super::endpoints::requested_pause;
 use super::guard::Guarded;
-use crate::runs::views::snippets::SnippetView;
+use crate::runs::views::run_results::RunArtifacts;
+use crate::runs::views::snippets::{Outputs, SnippetView};
+use crate::submissions::views::shapes::SubmissionView;
 use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Service};
 
@@ -165,6 +168,25 @@ impl Service {
             json!({"type": format!("{kind}.{event}"), "timestamp": times::iso(at), "url": url, "data": data}),
         )
     }
+}
+
+/// Warns of the selected fields that neither a submission nor a run has.
+pub(super) fn field_warnings(fields: &[String]) -> Vec<String> {
+    let schemas = json!([
+        SubmissionView::schema(),
+        SnippetView::schema(),
+        Outputs::schema(),
+        RunArtifacts::schema()
+    ]);
+    let unknown = fields.iter().filter(|it| !has_property(&schemas, it));
+    unknown
+        .map(|it| format!("fields: no event has {it}"))
+        .collect()
+}
+
+fn has_property(schemas: &Value, name: &str) -> bool {
+    let mut all = schemas.as_array().into_iter().flatten();
+    all.any(|it| it["properties"].get(name).is_some() || has_property(&it["allOf"], name))
 }
 
 fn outcome(mut response: ureq::http::Response<ureq::Body>) -> Result<(), SendError> {

@@ -36,15 +36,20 @@ pub(super) fn list(list: &ContestList) {
 }
 
 pub(super) fn created(contest: &ContestView) {
+    warn(contest);
     eprintln!("{}", summary(contest));
     println!("{}", text(&contest.id));
 }
 
 pub(super) fn state(contest: &ContestView) {
-    for warning in &contest.warnings {
-        anstream::eprintln!("warning: {}", plain(warning));
-    }
+    warn(contest);
     println!("{}", summary(contest));
+}
+
+fn warn(contest: &ContestView) {
+    for warning in &contest.warnings {
+        eprintln!("warning: {}", plain(warning));
+    }
 }
 
 pub(super) fn contest(contest: &ContestView) {

@@ -175,4 +175,10 @@ fn a_directory_without_a_store_is_refused_and_left_alone() {
         );
     }
     assert_eq!(fs::read_dir(&dir).unwrap().count(), 0);
+    fs::create_dir(dir.path().join("store")).unwrap();
+    for content in ["", "not a database"] {
+        fs::write(dir.path().join("store/db"), content).unwrap();
+        let checked = gavel("admin check --data .").current_dir(&dir).output();
+        says(&checked.unwrap(), 2, "has no store");
+    }
 }
