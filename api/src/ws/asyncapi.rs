@@ -57,7 +57,7 @@ fn whole() -> Value {
     all.add::<CompileView>(Progress, "compiled", "Compilation finished.");
     all.add::<RunView>(Progress, "run_judged", "A testcase was judged.");
     all.add::<Verdict<'_>>(Progress, "verdict", "The judgement ended.");
-    all.add::<Rejudged<'_>>(Progress, "rejudged", "A new generation counts.");
+    all.add::<Rejudged>(Progress, "rejudged", "A new generation counts.");
     all.add::<ScoreboardMessage>(Notice, "scoreboard", "A scoreboard or its changes.");
     all.add::<SubmissionLine>(
         Notice,

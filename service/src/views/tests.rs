@@ -57,7 +57,7 @@ fn each_field_has_a_line_and_each_line_a_field() {
         paths_of::<Queued<'_>>(),
         paths_of::<Started<'_>>(),
         paths_of::<feed::Verdict<'_>>(),
-        paths_of::<feed::Rejudged<'_>>(),
+        paths_of::<feed::Rejudged>(),
     ];
     let fields: BTreeSet<&str> = all.iter().flatten().map(String::as_str).collect();
     let lines: BTreeSet<&str> = FIELDS.iter().map(|(path, _)| *path).collect();
