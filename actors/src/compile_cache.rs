@@ -4,6 +4,7 @@
 //! **Invariant**: any sources result in a [`Build`]. An error is always an internal failure.
 
 mod disk;
+mod erasure;
 
 use std::collections::{HashMap, VecDeque};
 use std::io;
@@ -22,6 +23,7 @@ use store::room;
 use tokio::task::JoinError;
 
 use self::disk::DiskCache;
+pub use self::erasure::ProgramErasure;
 use crate::pool::SlotLease;
 use crate::warm::{Finished, Warm, compile_plainly};
 
@@ -53,6 +55,11 @@ impl From<JoinError> for BuildError {
         Self::Thread
     }
 }
+
+/// The cache scope of validators and other programs of the jury. No tenant has this name.
+pub(crate) const JURY_SCOPE: &str = "~jury";
+/// The last character of the keys in that scope. Other keys end with a hexadecimal digit.
+const JURY_SUFFIX: char = 'j';
 
 /// The retry interval while the disk is full.
 const ROOM_AGAIN: Duration = Duration::from_secs(1);
@@ -147,6 +154,15 @@ impl CompileCache {
             }
         }
         Ok(built)
+    }
+
+    /// Deletes everything except the jury's programs. Blocks.
+    fn remove_submitted(&self) -> io::Result<()> {
+        self.refused.lock().clear();
+        if let Some(warm) = &self.warm {
+            warm.clear_preambles();
+        }
+        self.disk.remove_where(|key| !key.ends_with(JURY_SUFFIX))
     }
 
     fn forget_refused(&self) {
@@ -248,7 +264,12 @@ fn key(plan: &CompilePlan, origin: &str, scope: &str) -> String {
     if !scope.is_empty() {
         hasher.update(b"\0").update(scope.as_bytes());
     }
-    hasher.finalize().to_hex().to_string()
+    let mut key = hasher.finalize().to_hex().to_string();
+    if scope == JURY_SCOPE {
+        key.pop();
+        key.push(JURY_SUFFIX);
+    }
+    key
 }
 
 fn found(artifact: Artifact) -> Build {

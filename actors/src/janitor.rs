@@ -13,9 +13,9 @@ mod tests;
 use std::time::Duration;
 
 use actix::prelude::*;
-use store::Target;
 use store::event_log::LogError;
 use store::retention_policy::RetentionConfig;
+use store::{ErasureStage, Target};
 use supervision::impl_supervision_handlers;
 
 pub use self::cleaner::Cleaner;
@@ -79,7 +79,7 @@ impl Janitor {
         if self.erasing
             || cleaner
                 .store
-                .unfinished_erasures()
+                .erasures_at(ErasureStage::Submissions)
                 .unwrap_or_default()
                 .is_empty()
         {

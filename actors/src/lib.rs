@@ -23,6 +23,7 @@ pub mod sessions;
 #[cfg(test)]
 mod testing;
 pub mod toolchains;
+pub mod usage;
 pub mod warm;
 
 pub use sandboxes::sandbox::in_full;

@@ -77,6 +77,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         problem_imports::list,
         problem_imports::read,
         problem_imports::cancel,
+        versions::uses,
         versions::versions,
         versions::outdated,
         versions::download,

@@ -272,6 +272,7 @@ fn of_problems(all: &mut Routes) {
         statements::samples_zip,
     );
     all.add("DELETE /api/v1/problems/{id}", versions::delete);
+    all.add("GET /api/v1/problems/{id}/uses", versions::uses);
     all.add("GET /api/v1/problems/{id}/versions", versions::versions);
     all.add("GET /api/v1/problems/{id}/outdated", versions::outdated);
     all.add(

@@ -4,6 +4,7 @@
 //! secret, at least one of them stays ready.
 
 pub mod drains;
+pub mod erasures;
 mod probe;
 mod secrets;
 mod self_check;

@@ -15,6 +15,7 @@ mod feedback;
 mod files;
 mod final_entries;
 pub mod imports;
+pub mod kept;
 pub mod logos;
 mod reading;
 pub mod records;

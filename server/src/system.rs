@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
+use actors::compile_cache::ProgramErasure;
 use actors::judge::Environment;
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
@@ -129,6 +130,7 @@ pub struct System {
     pub since: Instant,
     /// The judging subsystem. A gateway has none.
     judging: Option<Judging>,
+    programs: Arc<ProgramErasure>,
     /// The storage subsystem. A judgehost has neither this nor `service`.
     storage: Option<Storage>,
     service: Option<Arc<Service>>,
@@ -195,6 +197,7 @@ impl System {
         let proxies = config.http.trusted_proxies.iter();
         let mut system = Self {
             workspace_host: None,
+            programs: judging::program_erasure(config, judging.as_ref()),
             tasks: tasks::Tasks::new(&supervision),
             service: storage.as_ref().map(service).transpose()?,
             http,

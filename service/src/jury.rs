@@ -3,6 +3,7 @@
 pub(crate) mod amending;
 pub(crate) mod decisions;
 pub(crate) mod evidence;
+mod kept;
 pub(crate) mod outdated;
 pub(crate) mod parts;
 pub(crate) mod rejudgings;

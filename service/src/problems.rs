@@ -21,6 +21,7 @@ pub(crate) mod statements;
 pub mod trial;
 mod upkeep;
 mod uploading;
+mod uses;
 mod versions;
 mod visibility;
 
@@ -38,4 +39,5 @@ pub(crate) use quota::Uploading;
 pub use sources::{ReceivedArchive, Source};
 pub use uploading::{PendingVersion, UploadedView};
 pub(crate) use uploading::{Turn, blocking};
+pub use uses::ProblemUses;
 pub use versions::VersionList;

@@ -109,7 +109,15 @@ enum Tenant {
     /// Replaces the list of RabbitMQ users that belong to a tenant
     Set(TenantView),
     /// Removes a tenant that has no accounts or keys; its name cannot be reused
-    Remove { name: String },
+    Remove {
+        name: String,
+        /// Also deletes its contests, problems and users' data; works for a removed tenant too
+        #[arg(long)]
+        delete_data: bool,
+        /// Deletes its problems even if other tenants are using them
+        #[arg(long, requires = "delete_data")]
+        force: bool,
+    },
     /// Assigns the data stored before the first account was created to a tenant
     Adopt { name: String },
 }
@@ -246,7 +254,12 @@ impl Tenant {
             Self::List => AdminRequest::Tenants,
             Self::Add(new) => AdminRequest::AddTenant(new),
             Self::Set(new) => AdminRequest::SetTenant(new),
-            Self::Remove { name } => AdminRequest::RemoveTenant(name),
+            Self::Remove {
+                name,
+                delete_data: true,
+                force,
+            } => AdminRequest::DeleteTenant { name, force },
+            Self::Remove { name, .. } => AdminRequest::RemoveTenant(name),
             Self::Adopt { name } => AdminRequest::Adopt(name),
         }
     }

@@ -246,6 +246,10 @@ fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<usize> {
         ["not changed", "judge error"],
         failures.map(|it| [it.submission, it.message]),
     );
+    print_table(
+        ["source deleted"],
+        preview.deleted.into_iter().map(|id| [id]),
+    );
     let ranks = preview.ranks.into_iter();
     let ranks = ranks.map(|it| [it.contest, it.team_name, rank(&it.before), rank(&it.after)]);
     print_table(["contest", "team", "before", "after"], ranks);
@@ -267,6 +271,12 @@ fn print_status(view: &RejudgingView, json: bool) {
         ..
     } = view;
     anstream::println!("rejudging {id} is {status}: {done} of {total} judged, {skipped} skipped");
+    if view.without_source > 0 {
+        anstream::println!(
+            "results that stay because their source is deleted: {}",
+            view.without_source
+        );
+    }
 }
 
 /// Prints a table of untrusted texts, unless it has no rows.

@@ -7,6 +7,7 @@
 //! **Invariants**: a file's name is the hash of its content. Content is deleted only after the
 //! transaction that drops the last reference. The store thread never waits for the object store.
 
+mod erased;
 mod files;
 mod queue;
 mod reading;

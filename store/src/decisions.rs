@@ -6,7 +6,7 @@ use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
 
 use super::error::in_full;
-use super::{CodecError, Store, StoreError};
+use super::{Store, StoreError};
 
 impl Store {
     /// Returns the penalties or the pauses of a contest, including those that were undone.
@@ -18,12 +18,8 @@ impl Store {
         which: RecordType<ContestDecision, 2>,
         contest: &ContestId,
     ) -> Result<Vec<ContestDecision>, StoreError> {
-        let mut decisions = Vec::new();
-        for (key, value) in self.record_values(DECISION, &which.below([contest]).text)? {
-            let decision = serde_json::from_str(&value?);
-            decisions.push(decision.map_err(|cause| CodecError::Value { key, cause })?);
-        }
-        Ok(decisions)
+        let all = self.parsed_records(DECISION, &which.below([contest]).text)?;
+        Ok(all.into_iter().map(|(_, decision)| decision).collect())
     }
 
     /// Whether the judging of a contest's problem is paused. It is `None` if that never happened.

@@ -18,6 +18,18 @@ use crate::{Store, StoreError, keys};
 /// The beginning of the keys of unfinished erasures in [`Table::Cursors`].
 const UNFINISHED: &[u8] = b"erasure/";
 
+/// The value of such a row once the submissions are deleted. It is empty before that.
+const WITHOUT_SUBMISSIONS: &[u8] = &[1];
+
+/// What an unfinished erasure has to delete next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErasureStage {
+    /// The submissions, which the janitor deletes.
+    Submissions,
+    /// What is outside the database: files, objects, workspaces and compiled programs.
+    Files,
+}
+
 fn unfinished(key: &str) -> Vec<u8> {
     [UNFINISHED, key.as_bytes()].concat()
 }
@@ -28,9 +40,19 @@ impl Batch<'_> {
         self.put_empty(Table::Cursors, unfinished(key));
     }
 
+    /// Notes that the submissions of an erasure are deleted, unless another one has replaced it.
+    pub(crate) fn note_erased(&mut self, key: &str, done: Erasure) -> Result<(), StoreError> {
+        if self.erasure(key)? == Some(done) {
+            let key = Table::Cursors.key(&unfinished(key));
+            self.writes.insert(key, Some(WITHOUT_SUBMISSIONS.to_vec()));
+        }
+        Ok(())
+    }
+
     /// Notes that an erasure is finished, unless another one has replaced it meanwhile.
     pub(crate) fn finish_erasure(&mut self, key: &str, done: Erasure) -> Result<(), StoreError> {
-        if self.erasure(key)? == Some(done) {
+        let stage = self.value(Table::Cursors, &unfinished(key))?;
+        if self.erasure(key)? == Some(done) && stage.as_deref() == Some(WITHOUT_SUBMISSIONS) {
             self.remove(Table::Cursors, unfinished(key));
         }
         Ok(())
@@ -116,10 +138,27 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn unfinished_erasures(&self) -> Result<Vec<String>, StoreError> {
+        self.erasures_where(|_| true)
+    }
+
+    /// Returns those of the unfinished erasures whose submissions are deleted, or the others.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn erasures_at(&self, stage: ErasureStage) -> Result<Vec<String>, StoreError> {
+        self.erasures_where(|value| value.is_empty() == (stage == ErasureStage::Submissions))
+    }
+
+    fn erasures_where(&self, wanted: impl Fn(&[u8]) -> bool) -> Result<Vec<String>, StoreError> {
         self.shared.with(|db| {
-            db.prefix(Table::Cursors, UNFINISHED)
-                .map(|row| Ok(String::from_utf8_lossy(&row?.0[UNFINISHED.len()..]).into_owned()))
-                .collect()
+            let mut keys = Vec::new();
+            for row in db.prefix(Table::Cursors, UNFINISHED) {
+                let (key, value) = row?;
+                if wanted(&value) {
+                    keys.push(String::from_utf8_lossy(&key[UNFINISHED.len()..]).into_owned());
+                }
+            }
+            Ok(keys)
         })
     }
 }

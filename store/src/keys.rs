@@ -25,6 +25,13 @@ pub(crate) fn lost(hash: &ContentHash) -> Vec<u8> {
     Table::Meta.key(&[b"lost/", &hash.0[..]].concat())
 }
 
+/// The beginning of the keys of artifacts that an erasure has yet to delete.
+pub(crate) const ERASED_FILES: &[u8] = b"erased-file/";
+
+pub(crate) fn erased_file(hash: &ContentHash) -> Vec<u8> {
+    [ERASED_FILES, &hash.0[..]].concat()
+}
+
 pub(crate) fn record(kind: &str, key: &str) -> Vec<u8> {
     [&text(kind), key.as_bytes()].concat()
 }

@@ -111,6 +111,7 @@ pub use codec::CodecError;
 pub use compaction::Compacted;
 pub use convert::content_of;
 pub use damage::ensure_complete;
+pub use erasures::ErasureStage;
 pub use error::StoreError;
 pub use expiry::IndexRange;
 pub use expiry_keys::{Kind, Target};

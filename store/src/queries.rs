@@ -344,6 +344,11 @@ impl Store {
         let kept =
             |found: &Found| matches!(found, Found::Artifact(hash) if self.shared.kept.has(hash));
         let names = names.into_iter().filter(|found| !kept(found)).collect();
+        self.sweep_unprotected(names).await
+    }
+
+    /// Like [`Store::sweep`], for artifacts to which no upcoming event refers.
+    pub(crate) async fn sweep_unprotected(&self, names: Vec<Found>) -> Result<usize, LogError> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Sweep { names, reply }, answer).await
     }

@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::ContentHash;
 use judging::records::{ERASURE, KINDS, Property, RecordSet};
+use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use crate::codec::{CodecError, decode, decode_among};
@@ -154,6 +155,25 @@ impl Store {
             }
             Ok(values)
         })
+    }
+
+    /// Returns the keys and values of the records of a kind whose keys start with `prefix`.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store or one of these records cannot be read.
+    pub fn parsed_records<T: DeserializeOwned>(
+        &self,
+        kind: &str,
+        prefix: &str,
+    ) -> Result<Vec<(String, T)>, StoreError> {
+        let mut all = Vec::new();
+        for (key, value) in self.record_values(kind, prefix)? {
+            match serde_json::from_str(&value?) {
+                Ok(value) => all.push((key, value)),
+                Err(cause) => return Err(CodecError::Value { key, cause }.into()),
+            }
+        }
+        Ok(all)
     }
 
     /// Returns up to `limit` of the [records](Store::records) that follow `after`, of one kind or

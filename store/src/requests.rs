@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use contests::scoreboards::Outcome;
 use judging::erasures::Erasure;
 use judging::events::Event;
-use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+use judging::ids::{ContentHash, SubmissionId, TenantId, Timestamp, UserId};
 use judging::records::{Commit, RecordSet};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
@@ -196,6 +196,10 @@ pub enum Cleanup {
     Advance(Target, u64),
     /// Remove the erased progress of a user.
     EraseTallies(TenantId, UserId),
+    /// Note that the submissions of the erasure with this record key are deleted.
+    NoteErased(String, Erasure),
+    /// Note that these artifacts of erased submissions need no deletion any more.
+    ForgetErasedFiles(Vec<ContentHash>),
     /// Note that the erasure with this record key is finished.
     FinishErasure(String, Erasure),
 }

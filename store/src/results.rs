@@ -1,9 +1,13 @@
 //! What remains of a deleted submission: its result for the scoreboard, and its share of its
 //! user's progress. Both are written in the commit that deletes it.
 
+use std::collections::BTreeMap;
+
+use contests::kept::{DECIDED_RESULTS, KeptResult};
 use contests::scoreboards::{Change, Outcome};
 use judging::identities::Incarnations;
-use judging::ids::{ContestId, JudgementId, TenantId, Timestamp, UserId};
+use judging::ids::{ContestId, JudgementId, SubmissionId, TenantId, Timestamp, UserId};
+use judging::records::DECIDED_RESULT;
 use judging::submissions::Submission;
 
 use crate::codec::decode_among;
@@ -82,40 +86,55 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn kept_results(&self, contest: &ContestId) -> Result<Vec<Change>, StoreError> {
-        let mut rows = Vec::new();
+        let all = self.results_without_source(contest, None)?;
+        Ok(all.iter().flat_map(KeptResult::changes).collect())
+    }
+
+    /// Returns the kept results of a contest with the jury's decisions, oldest first. `only`
+    /// selects one submission.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn results_without_source(
+        &self,
+        contest: &ContestId,
+        only: Option<SubmissionId>,
+    ) -> Result<Vec<KeptResult>, StoreError> {
+        let (mut all, mut prefix) = (BTreeMap::new(), keys::of_contest(contest.as_str()));
+        prefix.extend(only.into_iter().flat_map(keys::submission));
         self.shared.with(|db| {
-            for row in db.prefix(Table::Results, &keys::of_contest(contest.as_str())) {
+            for row in db.prefix(Table::Results, &prefix) {
                 let (key, value) = row?;
                 let record = decode_among::<ResultRecord>("results", &value);
-                rows.extend(keys::last_id(&key).zip(record));
+                if let Some((id, record)) = keys::last_id(&key).zip(record) {
+                    all.insert(id, kept_result(id, record)?);
+                }
             }
             Ok(())
         })?;
-        rows.sort_by_key(|(_, record)| record.received_at);
-        let mut changes = Vec::with_capacity(rows.len() * 2);
-        for (submission, mut record) in rows {
-            let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
-            changes.push(Change::Submitted {
-                submission,
-                team: record.team.as_str().into(),
-                problem: record.problem.as_str().into(),
-                at: Timestamp(record.received_at),
-            });
-            changes.push(Change::Judged {
-                judgement: JudgementId {
-                    submission,
-                    generation: record.generation,
-                },
-                outcome: Outcome {
-                    verdict: verdict_from(record.verdict)?,
-                    score: record.score,
-                    max_score: record.max_score,
-                    subtasks: record.subtasks,
-                    is_overridden,
-                },
-            });
+        for decided in self.decided_results(contest, only)? {
+            all.insert(decided.judgement.submission, decided);
         }
-        Ok(changes)
+        let mut all = Vec::from_iter(all.into_values());
+        all.sort_by_key(|it| it.received_at);
+        Ok(all)
+    }
+
+    /// Returns those kept results about which the jury has decided.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn decided_results(
+        &self,
+        contest: &ContestId,
+        only: Option<SubmissionId>,
+    ) -> Result<Vec<KeptResult>, StoreError> {
+        let prefix = match only {
+            Some(id) => DECIDED_RESULTS.key([contest, &id]).text,
+            None => DECIDED_RESULTS.below([contest]).text,
+        };
+        let all = self.parsed_records(DECIDED_RESULT, &prefix)?;
+        Ok(all.into_iter().map(|(_, result)| result).collect())
     }
 
     /// Returns the tallies of the deleted attempts of all users with this name.
@@ -148,5 +167,29 @@ fn incarnations_in(key: &[u8], tally: &Tally) -> Option<Incarnations> {
     Some(Incarnations {
         problem: u32::from_be_bytes(*problem),
         user: u32::from_be_bytes(user.try_into().ok()?),
+    })
+}
+
+fn kept_result(
+    submission: SubmissionId,
+    mut record: ResultRecord,
+) -> Result<KeptResult, StoreError> {
+    let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
+    Ok(KeptResult {
+        judgement: JudgementId {
+            submission,
+            generation: record.generation,
+        },
+        team: record.team.as_str().into(),
+        problem: record.problem.as_str().into(),
+        received_at: Timestamp(record.received_at),
+        outcome: Outcome {
+            verdict: verdict_from(record.verdict)?,
+            score: record.score,
+            max_score: record.max_score,
+            subtasks: record.subtasks,
+            is_overridden,
+        },
+        amendments: Vec::new(),
     })
 }

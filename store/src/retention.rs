@@ -34,6 +34,12 @@ pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize,
                 batch.put(Table::Meta, target.cursor(), &AppliedRecord { seq })?;
             }
             Cleanup::EraseTallies(tenant, user) => batch.erase_tallies(&tenant, &user)?,
+            Cleanup::NoteErased(key, erasure) => batch.note_erased(&key, erasure)?,
+            Cleanup::ForgetErasedFiles(hashes) => {
+                for hash in &hashes {
+                    batch.remove(Table::Cursors, keys::erased_file(hash));
+                }
+            }
             Cleanup::FinishErasure(key, erasure) => batch.finish_erasure(&key, erasure)?,
         }
     }
@@ -81,12 +87,20 @@ fn retire(batch: &mut Batch<'_>, deletion: Deletion) -> Result<bool, StoreError>
     if let Some(outcome) = outcome {
         batch.keep_result(&submission, generation, outcome)?;
     }
+    let is_erased =
+        batch.is_erased(&submission.tenant, &submission.user, submission.received_at)?;
     if let Some(attempt) = attempt
-        && !batch.is_erased(&submission.tenant, &submission.user, submission.received_at)?
+        && !is_erased
     {
         batch.keep_attempt(&submission, attempt)?;
     }
-    delete(batch, id, &record).map(|()| true)
+    delete(batch, id, &record)?;
+    if is_erased {
+        for hash in batch.orphans.clone() {
+            batch.put_empty(Table::Cursors, keys::erased_file(&hash));
+        }
+    }
+    Ok(true)
 }
 
 fn unindex(batch: &mut Batch<'_>, key: Vec<u8>) -> Result<(), StoreError> {

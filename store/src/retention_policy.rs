@@ -31,7 +31,7 @@ pub struct RetentionConfig {
     pub keep_days: u32,
     /// If not 0, replaces `keep_days` with this many seconds.
     pub keep_seconds: u32,
-    /// How many days the results of contest submissions are kept; 0 means forever.
+    /// How many days contest submissions are kept after the end of their contest; 0 means forever.
     pub keep_contest_days: u32,
     /// How many seconds outputs larger than 4 kB are kept; 0 means as long as their verdicts.
     pub keep_output_seconds: u32,
@@ -168,10 +168,11 @@ impl Policy {
         }
     }
 
-    /// Whether the retention period of a submission has ended.
-    pub fn has_expired(&self, target: Target, submission: &Submission, now: Timestamp) -> bool {
+    /// Returns the time before which the retention period of a submission must have started, if it
+    /// is to be over now.
+    pub fn cutoff(&self, target: Target, submission: &Submission, now: Timestamp) -> Timestamp {
         let period = self.period(self.tenant_of(submission), target.kind_of(submission));
-        submission.received_at < period.cutoff(now)
+        period.cutoff(now)
     }
 
     /// Returns the times of an owner's data that has expired.

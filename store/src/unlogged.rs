@@ -48,8 +48,12 @@ impl Kept {
 
     /// Whether this process has stored the artifact recently.
     pub(crate) fn was_noted(&self, hash: &ContentHash) -> bool {
+        self.was_noted_within(hash, KEPT_FOR)
+    }
+
+    pub(crate) fn was_noted_within(&self, hash: &ContentHash, span: Duration) -> bool {
         let lately = self.lately.lock();
-        lately.get(hash).is_some_and(|it| it.elapsed() < KEPT_FOR)
+        lately.get(hash).is_some_and(|it| it.elapsed() < span)
     }
 
     /// Whether the artifact is still protected.

@@ -5,6 +5,7 @@ pub(crate) mod body_memory;
 pub(crate) mod connections;
 pub(crate) mod crash;
 pub(crate) mod data;
+pub(crate) mod deleting;
 pub(crate) mod environments;
 pub(crate) mod every_backend;
 pub(crate) mod full_disk;

@@ -137,6 +137,24 @@ impl DiskCache {
         keys.iter().for_each(|key| self.remove(key));
     }
 
+    /// Removes the entries whose keys match. One that cannot be deleted stays in the index.
+    pub(crate) fn remove_where(&self, matches: impl Fn(&str) -> bool) -> io::Result<()> {
+        let keys: Vec<String> = self.index.lock().entries.keys().cloned().collect();
+        for key in keys.iter().filter(|key| matches(key)) {
+            let mut index = self.index.lock();
+            if index.entries.contains_key(key)
+                && let Err(error) = fs::remove_dir_all(self.entry_dir(key))
+                && error.kind() != io::ErrorKind::NotFound
+            {
+                return Err(error);
+            }
+            if let Some(entry) = index.entries.remove(key) {
+                index.total_bytes -= entry.bytes;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the number of entries and their total size in bytes.
     pub(crate) fn size(&self) -> (usize, u64) {
         let index = self.index.lock();

@@ -14,8 +14,10 @@ use super::Files;
 pub struct Contests {
     /// The contests that are served.
     pub by_id: BTreeMap<ContestId, Arc<Contest>>,
-    /// The contests that are not served, because their file is broken or was removed.
+    /// The contests that are not served: their file is broken or gone, or their tenant was removed.
     pub withheld: BTreeMap<ContestId, Arc<Contest>>,
+    /// The names of the tenants that were removed.
+    pub removed_tenants: Arc<BTreeSet<String>>,
     /// The contests that list or dropped a problem, by its name without the owner.
     by_problem: Arc<HashMap<String, Vec<ContestId>>>,
     /// For each file that is broken or waits for a reopening, the names that it hides.
@@ -23,6 +25,14 @@ pub struct Contests {
 }
 
 impl Contests {
+    /// Returns an empty set that withholds the contests of these tenants.
+    pub(super) fn without(removed_tenants: BTreeSet<String>) -> Self {
+        Self {
+            removed_tenants: Arc::new(removed_tenants),
+            ..Self::default()
+        }
+    }
+
     /// Returns a contest.
     #[must_use]
     pub fn get(&self, id: &ContestId) -> Option<&Arc<Contest>> {
@@ -64,7 +74,9 @@ impl Contests {
             .broken
             .iter()
             .filter(|it| it.contest.as_ref() == Some(id));
-        let is_withheld = is_removed || broken.any(|it| new.phase(it.since) == Phase::Before);
+        let is_withheld = is_removed
+            || self.removed_tenants.contains(&new.tenant)
+            || broken.any(|it| new.phase(it.since) == Phase::Before);
         let is_indexed =
             |old: &Arc<Contest>| (&old.problems, &old.file) == (&new.problems, &new.file);
         let is_stale = !old.as_ref().is_some_and(is_indexed);
@@ -78,7 +90,8 @@ impl Contests {
 
     pub(super) fn reindex(&mut self, files: &Files) {
         let mut by_problem = HashMap::<String, Vec<ContestId>>::new();
-        for contest in self.by_id.values().chain(self.withheld.values()) {
+        let all = self.by_id.values().chain(self.withheld.values());
+        for contest in all.filter(|it| !self.removed_tenants.contains(&it.tenant)) {
             let dropped = contest.file.iter().flat_map(|file| &file.dropped);
             let problems = contest.problems.iter().map(|it| &it.id).chain(dropped);
             for name in BTreeSet::from_iter(problems.map(bare_name)) {

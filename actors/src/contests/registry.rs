@@ -7,7 +7,7 @@ use std::sync::Arc;
 use contests::records::{Assembly, FILE_TEXTS, Write, split_key, writes};
 use contests::{Contest, ContestFile, FileState};
 use judging::ids::ContestId;
-use judging::records::{CONTEST, RecordSet};
+use judging::records::{CONTEST, RecordSet, TENANT};
 use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
 
@@ -113,7 +113,10 @@ impl Registry {
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
         let (since, mut contests) = self.current.read().clone();
         let (count, records) = self.store.records_since(CONTEST, since)?;
-        let Some(records) = records else {
+        let (_, keys) = self.store.journal_since(since);
+        let has_removal = keys.is_none_or(|keys| keys.iter().any(|it| it.0 == TENANT))
+            && self.removed_tenants()? != *contests.removed_tenants;
+        let Some(records) = records.filter(|_| !has_removal) else {
             let contests = Arc::new(self.load(state)?);
             *self.current.write() = (count, Arc::clone(&contests));
             return Ok(contests);
@@ -131,9 +134,19 @@ impl Registry {
         state.assemblies.clear();
         let mut ids = state.unstored.clone();
         ids.extend(records.iter().map(|record| state.set(record)));
-        let mut contests = self.assemble(state, Contests::default(), ids)?;
+        let empty = Contests::without(self.removed_tenants()?);
+        let mut contests = self.assemble(state, empty, ids)?;
         contests.reindex(&self.files);
         Ok(contests)
+    }
+
+    fn removed_tenants(&self) -> Result<BTreeSet<String>, StoreError> {
+        let is_removed = |set: &RecordSet| {
+            serde_json::from_str::<serde_json::Value>(&set.value)
+                .is_ok_and(|it| it["removed"] == true)
+        };
+        let all = self.store.records(Some((TENANT, "")))?.into_iter();
+        Ok(all.filter(is_removed).map(|it| it.key).collect())
     }
 
     fn assemble(

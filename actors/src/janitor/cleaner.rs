@@ -9,11 +9,13 @@ use judging::ids::{TenantId, UserId};
 use store::event_log::LogError;
 use store::retention_guard::Guard;
 use store::retention_policy::Policy;
-use store::{Cleanup, CurrentResult, Deletion, Head, Store, StoreError, Target};
+use store::{Cleanup, CurrentResult, Deletion, ErasureStage, Head, Store, StoreError, Target};
 
 use super::scan::{Chunk, Scan};
+use crate::contests::Registry;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Outcomes;
+use crate::usage::Usage;
 use crate::{in_full, progress};
 
 /// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
@@ -28,6 +30,8 @@ pub struct Cleaner {
     pub guard: Arc<Guard>,
     /// The problems, which are needed to keep scores.
     pub problems: ProblemLibrary,
+    /// The contests, whose ends start the retention periods of their submissions.
+    pub contests: Arc<Registry>,
     /// Whether the store has caught up with its cluster. Before that, it may lack a tenant's
     /// periods or a rejudging.
     pub is_current: Arc<dyn Fn() -> bool + Send + Sync>,
@@ -52,7 +56,9 @@ impl Cleaner {
                 let Some(chunk) = scan.next_chunk()? else {
                     return Ok(None);
                 };
-                let has_expired = |it: &Head| policy.has_expired(target, &it.submission, now);
+                let usage = Usage::read(&this.store, this.contests.current())?;
+                let has_expired =
+                    |it: &Head| usage.has_expired(&policy, target, &it.submission, now);
                 Ok(Some((this.plan(target, chunk, has_expired)?, scan)))
             });
             let Some((steps, rest)) = next.await? else {
@@ -125,11 +131,11 @@ impl Cleaner {
         })))
     }
 
-    /// Carries out the unfinished erasures. They do not depend on periods or the clock, so a hold
-    /// does not stop them.
+    /// Deletes the submissions of unfinished erasures. They do not depend on periods or the clock,
+    /// so a hold does not stop them.
     pub(super) async fn erase(&self) -> Result<(), LogError> {
         for key in self
-            .blocking(|this| this.store.unfinished_erasures())
+            .blocking(|this| this.store.erasures_at(ErasureStage::Submissions))
             .await?
         {
             let Some((owner, user)) = key.split_once('/') else {
@@ -157,8 +163,7 @@ impl Cleaner {
                 left += self.erase_list(tenant, &user, erasure).await?;
             }
             if left == 0 {
-                self.commit(vec![Cleanup::FinishErasure(key, erasure)])
-                    .await?;
+                self.commit(vec![Cleanup::NoteErased(key, erasure)]).await?;
             }
         }
         Ok(())

@@ -6,6 +6,9 @@ use judging::ids::Timestamp;
 use store::retention_policy::{Period, Policy};
 use store::{Head, IndexRange, Store, StoreError, Target};
 
+use crate::contests::{Files, Registry};
+use crate::usage::Usage;
+
 /// A submission that is further in the future was received with a wrong clock. It must not stop
 /// the cursor.
 const MAX_AHEAD_MS: i64 = 3_600_000;
@@ -92,6 +95,8 @@ pub struct DryRun {
 /// [`StoreError`] when the store cannot be read.
 pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
     let (mut found, now) = (DryRun::default(), store.clock().now());
+    // This also works without a running server, so it reads the stored contests.
+    let usage = Usage::read(store, Registry::open(store, Files::default())?.current())?;
     for target in [Target::Submissions, Target::Outputs] {
         let (mut scan, mut read) = (Scan::new(store, policy, target, now)?, 0);
         while let Some(chunk) = scan.next_chunk()? {
@@ -104,7 +109,7 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
                 submission, result, ..
             } in &chunk.heads
             {
-                let has_expired = |target| policy.has_expired(target, submission, now);
+                let has_expired = |target| usage.has_expired(policy, target, submission, now);
                 let is_internal = submission.tenant.name().is_some_and(|it| it.contains('~'));
                 let count = match target {
                     _ if result.is_none() || is_internal => 0,

@@ -15,6 +15,7 @@ use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
 use super::*;
+use crate::contests::{Files, Registry};
 use crate::problems::ProblemLibrary;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
@@ -24,6 +25,7 @@ fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> 
         store: store.clone(),
         guard: Guard::install(store, config, &[], clock).expect("it reads"),
         problems: ProblemLibrary::load(Vec::new(), store.directory()),
+        contests: Registry::open(store, Files::default()).expect("it reads"),
         is_current: Arc::new(|| true),
         followed: Arc::new(|| u64::MAX),
     }

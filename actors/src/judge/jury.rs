@@ -21,7 +21,7 @@ use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::validator_limits;
 use super::included::data_among;
 use super::program::Program;
-use crate::compile_cache::Build;
+use crate::compile_cache::{Build, JURY_SCOPE};
 use crate::pool::{Pools, SlotLease};
 use crate::toolchains::{NoToolchain, ToolchainState};
 
@@ -77,6 +77,7 @@ pub(super) async fn program(
             .min(bounds.max_compile_memory_bytes),
         ..CompileBounds::default()
     };
+    JURY_SCOPE.clone_into(&mut sources.cache_scope);
     let declared = source.settings.language.clone();
     sources.dialect = declared.filter(|it| toolchain.language().dialect(it).is_some());
     let mut built = build(env, &toolchain, &sources, &compile_bounds, lease).await?;

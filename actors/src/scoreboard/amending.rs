@@ -4,6 +4,7 @@
 use contests::decisions::{PENALTIES, penalty_minutes};
 use contests::scoreboards::Change;
 use judging::amendments::{Amendment, Current};
+use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId};
 use store::{Fetch, Store, StoreError};
 
@@ -28,6 +29,9 @@ pub(super) fn changes(
     else {
         return Ok(None);
     };
+    if let Some(decided) = store.decided_results(&contest, Some(submission))?.pop() {
+        return Ok(Some((contest, decided.changes().into())));
+    }
     if current.ignored {
         return Ok(Some((contest, vec![Change::Withdrawn { submission }])));
     }
@@ -47,6 +51,18 @@ pub(super) fn changes(
     let judgement = current.judgement;
     let judged = Change::Judged { judgement, outcome };
     Ok(Some((contest, vec![submitted, judged])))
+}
+
+/// Whether an event would bring back a submission about whose kept result the jury has decided.
+/// The boards of a gateway that replays its stream can get the decision first.
+pub(super) fn is_superseded(store: &Store, event: &Event) -> bool {
+    let Event::SubmissionAccepted(accepted) = event else {
+        return false;
+    };
+    accepted.contest.as_ref().is_some_and(|contest| {
+        let decided = store.decided_results(contest, Some(accepted.id));
+        decided.is_ok_and(|it| !it.is_empty())
+    })
 }
 
 /// Returns the changes that give a board its penalties.

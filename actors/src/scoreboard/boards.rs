@@ -14,7 +14,7 @@ use contests::scoreboards::{Change, Row, Scoreboard, View};
 use judging::amendments::Amendment;
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContestId, SubmissionId};
-use judging::records::DECISION;
+use judging::records::{DECIDED_RESULT, DECISION};
 use parking_lot::{Mutex, MutexGuard};
 use store::event_log::EventLog;
 use store::{Fetch, RecordKey, Store, StoreError};
@@ -165,7 +165,9 @@ impl Boards {
             }
             if matches!(event.event, Event::Amended(_)) {
                 self.amend(&mut state, event, &mut outcomes);
-            } else if let Some((board, change)) = state.change(&event.event, &mut outcomes) {
+            } else if !amending::is_superseded(&self.store, &event.event)
+                && let Some((board, change)) = state.change(&event.event, &mut outcomes)
+            {
                 board.missing.extend(outcomes.missing.drain(..));
                 board.apply(&change, Instant { now, seq });
             }
@@ -226,7 +228,7 @@ impl Boards {
         Some(contest)
     }
 
-    /// Applies the penalties that were added or undone since the last call.
+    /// Applies the penalties and the decisions on kept results since the last call.
     fn follow_penalties(&self, state: &mut State) {
         if self.store.journal_count() == state.decided {
             return;
@@ -236,13 +238,17 @@ impl Boards {
         state.decided = count;
         for (id, board) in &mut state.boards {
             let is_own = |(kind, key): &RecordKey| {
-                *kind == DECISION && key.split('/').nth(1) == Some(id.as_str())
+                [DECISION, DECIDED_RESULT].contains(kind)
+                    && key.split('/').nth(1) == Some(id.as_str())
             };
             if keys.as_ref().is_some_and(|keys| !keys.iter().any(is_own)) {
                 continue;
             }
-            if keys.is_none() {
-                // A snapshot or a repair may have brought results that have no events.
+            if keys
+                .as_ref()
+                .is_none_or(|keys| keys.iter().any(|it| it.0 == DECIDED_RESULT))
+            {
+                // A decision, a snapshot or a repair may have brought results that have no events.
                 match self.store.kept_results(id) {
                     Ok(changes) => changes.iter().for_each(|it| board.apply_silently(it, at)),
                     Err(error) => {

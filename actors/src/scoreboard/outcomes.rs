@@ -31,7 +31,8 @@ impl<'a> Outcomes<'a> {
         }
     }
 
-    pub(crate) fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
+    /// Returns the outcome of a judgement.
+    pub fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
         let rules = self.rules(problem, report.basis());
         if report.score.is_none() {
             return Outcome::of(report, rules.scale, None);

@@ -33,6 +33,9 @@ pub struct MemberStatus {
     /// The secret that it considers wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wrong_secret: Option<SecretKind>,
+    /// The number of the last deletion of compiled programs after an erasure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erasure_round: Option<i64>,
 }
 
 /// The results of this process's [`super::SelfCheck`].

@@ -5,11 +5,13 @@ use judging::grading::{PartScore, Scale, Scheme};
 use judging::judgements::VerdictReport;
 use judging::packages::Subtask;
 use judging::verdicts::Verdict;
+use serde::{Deserialize, Serialize};
 
 use super::attempts::to_points;
 
 /// The result of a judgement.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Outcome {
     /// The verdict.
     pub verdict: Verdict,

@@ -39,7 +39,7 @@ kinds! {
     /// Says that accounts are enabled, and since when.
     SITE = "site" [];
     /// A tenant.
-    TENANT = "tenant" [];
+    TENANT = "tenant" [Journaled];
     /// The tenant of a broker user.
     PRODUCER = "producer" [];
     /// An account.
@@ -84,7 +84,9 @@ kinds! {
     REJUDGING = "rejudging" [Expiring];
     /// A penalty or a pause of judging.
     DECISION = "decision" [Journaled];
-    /// A retention period of a tenant.
+    /// The result of a deleted submission, with the jury's decisions about it.
+    DECIDED_RESULT = "decided-result" [Journaled];
+    /// A retention period of a tenant, or a deletion that has steps left.
     RETENTION = "retention" [];
     /// The erasure of a user's data.
     ERASURE = "erasure" [];

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use actors::compile_cache::ProgramErasure;
 use actors::pool::Pools;
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
@@ -24,6 +25,7 @@ pub(super) struct Readiness {
     link: Option<Arc<ClusterLink>>,
     gateway: Option<Gateway>,
     problems: ProblemLibrary,
+    programs: Arc<ProgramErasure>,
     records: Option<Records>,
 }
 
@@ -42,6 +44,7 @@ impl System {
             link: self.link.clone(),
             gateway: self.gateway().cloned(),
             problems: self.problems.clone(),
+            programs: Arc::clone(&self.programs),
             records: self.storage.as_ref().map(|it| it.records.clone()),
         }
     }
@@ -56,6 +59,7 @@ impl Readiness {
         let role = announcement.role;
         let mut status = link.members.own_status().announced(role);
         status.not_ready = self.why_not_ready(role);
+        status.erasure_round = Some(self.programs.round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
             status.lag_ms = gateway

@@ -97,7 +97,7 @@ impl SubsystemBuilder<'_> {
         let scoreboard = ScoreboardActor::new(Arc::clone(&boards), Arc::clone(&log));
         let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
         let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
-        let janitor = self.janitor(&store, &boards, cluster.as_ref())?;
+        let janitor = self.janitor(&store, &boards, &contests, cluster.as_ref())?;
         Ok(Storage {
             records: match &cluster {
                 Some(gateway) => gateway.records(config),
@@ -123,6 +123,7 @@ impl SubsystemBuilder<'_> {
         &self,
         store: &Store,
         boards: &Arc<Boards>,
+        contests: &Arc<Registry>,
         gateway: Option<&Gateway>,
     ) -> anyhow::Result<Janitor> {
         let guard = install_guard(self.config, store, Arc::clone(self.clock));
@@ -136,6 +137,7 @@ impl SubsystemBuilder<'_> {
             store: store.clone(),
             guard: guard.context("failed to read the store")?,
             problems: self.problems.clone(),
+            contests: Arc::clone(contests),
             is_current: Arc::new(is_current),
             followed: Arc::new(move || boards.reached()),
         };

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use cluster::duty::Duty;
 use cluster::gateway::{Housekeeping, announce_and_listen, report_usage, roster};
-use cluster::operating::SelfCheck;
+use cluster::operating::{SelfCheck, erasures};
 use cluster::stream_log::{self, HistorySource};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
@@ -64,6 +64,7 @@ impl System {
             if let Some(storage) = &self.storage {
                 self.start_service_tasks(config, storage)?;
             }
+            self.start_erasure_tasks();
             self.start_workspace_tasks(config)?;
             self.start_import_tasks(config)?;
         }
@@ -154,6 +155,32 @@ impl System {
             )?;
         }
         Ok(())
+    }
+
+    fn start_erasure_tasks(&self) {
+        let (tasks, programs) = (&self.tasks.service, || Arc::clone(&self.programs));
+        if let Some(service) = &self.service {
+            let state = (Arc::clone(service), programs());
+            tasks.actor("erasures", state, |(service, programs)| async move {
+                service.finish_erasures(&programs).await;
+            });
+            let duty = self.gateway().map(|it| it.duty.clone()).unwrap_or_default();
+            let state = (Arc::clone(service), duty);
+            tasks.actor("tenant-data", state, |(service, duty)| async move {
+                duty.run("tenant-data", || service.delete_tenant_data())
+                    .await;
+            });
+        }
+        if let Some(link) = &self.link {
+            let state = (
+                programs(),
+                Arc::clone(&link.members),
+                Arc::clone(&link.speak),
+            );
+            tasks.actor("erased-programs", state, |(programs, members, announce)| {
+                erasures::follow(programs, members, announce)
+            });
+        }
     }
 
     fn start_workspace_tasks(&self, config: &Config) -> anyhow::Result<()> {

@@ -20,6 +20,11 @@ pub enum AdminRequest {
     AddTenant(TenantView),
     SetTenant(TenantView),
     RemoveTenant(String),
+    /// Removes a tenant and deletes its data.
+    DeleteTenant {
+        name: String,
+        force: bool,
+    },
     Adopt(String),
     Retention(RetentionRequest),
     Users,
@@ -43,6 +48,12 @@ pub enum AdminRequest {
 impl Service {
     /// Like [`Access::carry_out`], with the knowledge of a running server.
     pub async fn administer(&self, request: AdminRequest) -> Result<Value, Refusal> {
+        if let AdminRequest::DeleteTenant { name, force } = &request {
+            self.access().catch_up().await?;
+            self.delete_tenant(&Caller::command("admin"), name, *force)
+                .await?;
+            return Ok(Value::Null);
+        }
         let AdminRequest::UnknownTeams(mut teams) = request else {
             return self.access().carry_out(request).await;
         };
@@ -62,6 +73,10 @@ impl Access {
             AdminRequest::AddTenant(new) => json!(self.add_tenant(by, new).await?),
             AdminRequest::SetTenant(new) => json!(self.set_tenant(by, new).await?),
             AdminRequest::RemoveTenant(name) => json!(self.remove_tenant(by, &name).await?),
+            AdminRequest::DeleteTenant { .. } => {
+                let sentence = "only a running server deletes the data of a tenant; start it first";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
             AdminRequest::Adopt(name) => json!(self.adopt(by, &name).await?),
             AdminRequest::Retention(request) => self.administer_retention(by, request).await?,
             AdminRequest::Users => json!(self.users(by)?),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
+use cluster::gateway::Members;
 use store::Store;
 use store::records::Records;
 
@@ -14,6 +15,7 @@ pub(crate) struct UserParts {
     pub(super) library: ProblemLibrary,
     pub(super) registry: Arc<Registry>,
     pub(super) records: Records,
+    pub(super) members: Option<Arc<Members>>,
 }
 
 impl UserParts {
@@ -23,6 +25,7 @@ impl UserParts {
             library: parts.problems.clone(),
             registry: Arc::clone(&parts.contests),
             records: parts.records.clone(),
+            members: parts.availability.members.clone(),
         }
     }
 }

@@ -62,12 +62,15 @@ impl Access {
         self.managed(caller, Some(tenant), account.rights.role)?;
         tx.claim(sessions_of(&account.key()))?;
         tx.write_all(self.records.deletions(&SESSIONS.below([&account.key()]))?);
+        tx.delete(&SIGNED_IN_AT.key([&account.id]));
         self.write_removal(tx, caller, &account)?;
         Ok(Some(account.id))
     }
 
-    /// Deletes the time of an account's last sign-in, which belongs to no aggregate.
-    pub(super) async fn forget_sign_in(&self, id: &str) -> Result<(), Refusal> {
-        Ok(self.records.delete(&SIGNED_IN_AT.key([&id])).await?)
+    /// Returns the id of a user's account.
+    pub(super) fn account_id(&self, tenant: &str, name: &str) -> Result<Option<String>, Refusal> {
+        Ok(self
+            .account(&Account::key_of(tenant, name))?
+            .map(|it| it.id))
     }
 }

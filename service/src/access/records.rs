@@ -2,7 +2,8 @@
 
 use judging::ids::Timestamp;
 use judging::records::{
-    ACCOUNT, DISABLED, KEY, PASSWORD, PRODUCER, RIGHTS, RecordType, SESSION, SIGN_IN, SITE, TENANT,
+    ACCOUNT, DISABLED, KEY, PASSWORD, PRODUCER, RETENTION, RIGHTS, RecordType, SESSION, SIGN_IN,
+    SITE, TENANT,
 };
 
 use super::Site;
@@ -16,6 +17,9 @@ use crate::Rights;
 pub(super) const SITE_STATE: RecordType<Site, 0> = RecordType::new(SITE, "");
 /// Includes the tenants that were removed.
 pub(super) const TENANTS: RecordType<Tenant, 1> = RecordType::new(TENANT, "{name}");
+/// Exists while the data of a removed tenant is being deleted. It says whether that was forced.
+pub(super) const TENANT_DELETIONS: RecordType<bool, 1> =
+    RecordType::new(RETENTION, "~deleting/tenant/{name}");
 /// The name of the tenant that a broker user belongs to.
 pub(super) const PRODUCERS: RecordType<String, 1> = RecordType::new(PRODUCER, "{broker user}");
 /// Each account as it was created.

@@ -18,6 +18,7 @@ use supervision::clock::Clock;
 use utoipa::ToSchema;
 
 use super::Access;
+use super::records::TENANT_DELETIONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role, Scope};
@@ -34,7 +35,7 @@ pub struct RetentionPeriods {
     #[arg(long, value_name = "PERIOD")]
     #[schema(example = "30d")]
     pub practice: Option<String>,
-    /// How long contest submissions are kept
+    /// How long contest submissions are kept after the end of their contest
     #[arg(long, value_name = "PERIOD")]
     pub contests: Option<String>,
     /// How long outputs larger than 4 kB are kept
@@ -52,7 +53,8 @@ pub struct RetentionView {
     pub tenants: Vec<TenantRetention>,
     /// Why this server deletes nothing until an operator confirms. Empty if there is no hold.
     pub holds: Vec<String>,
-    /// The users, as `TENANT/USER`, whose submissions this server is still erasing.
+    /// The users, as `TENANT/USER`, whose data this server is still erasing. `TENANT/*` stands for
+    /// the data of a removed tenant.
     pub unfinished_erasures: Vec<String>,
 }
 
@@ -178,7 +180,12 @@ impl Access {
             tenant,
             periods: RetentionPeriods::of(own),
         });
-        let mut unfinished_erasures = self.records.store().unfinished_erasures()?;
+        let mut unfinished_erasures = Vec::new();
+        let deletions = TENANT_DELETIONS.all();
+        for (key, _) in self.records.all(&deletions)? {
+            unfinished_erasures.push(format!("{}/*", &key[deletions.text.len()..]));
+        }
+        unfinished_erasures.extend(self.records.store().unfinished_erasures()?);
         unfinished_erasures.retain(|key| key.split_once('/').is_some_and(|it| caller.is_of(it.0)));
         Ok(RetentionView {
             defaults: RetentionPeriods::of(policy.defaults.map(Some)),

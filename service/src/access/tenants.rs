@@ -135,31 +135,42 @@ impl Access {
                 .records
                 .begin([Aggregate::site(), credentials()])
                 .await?;
-            let name = self.managed(caller, Some(name), Role::Admin)?;
-            if name == OPERATOR
-                || self.users(caller)?.iter().any(|user| user.tenant == name)
-                || self.keys(caller)?.iter().any(|key| key.tenant == name)
-            {
-                return Err(Refusal::Conflict(format!(
-                    "tenant {name} has accounts or keys; remove them first"
-                )));
-            }
-            let bare = TenantView {
-                name,
-                broker_users: Vec::new(),
-            };
-            self.name_producers(&mut tx, &bare)?;
-            self.write_tenant(&mut tx, &bare.name, true)?;
-            audit::add(
-                &mut tx,
-                caller,
-                Subject::Tenant(OPERATOR),
-                "tenant.remove",
-                &bare.name,
-            );
+            self.write_tenant_removal(&mut tx, caller, name)?;
             Ok(tx.commit().await?)
         })
         .await
+    }
+
+    /// Adds the removal of a tenant to a transaction that has named the site and the credentials.
+    pub(super) fn write_tenant_removal(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        name: &str,
+    ) -> Result<(), Refusal> {
+        let name = self.managed(caller, Some(name), Role::Admin)?;
+        if name == OPERATOR
+            || self.users(caller)?.iter().any(|user| user.tenant == name)
+            || self.keys(caller)?.iter().any(|key| key.tenant == name)
+        {
+            return Err(Refusal::Conflict(format!(
+                "tenant {name} has accounts or keys; remove them first"
+            )));
+        }
+        let bare = TenantView {
+            name,
+            broker_users: Vec::new(),
+        };
+        self.name_producers(tx, &bare)?;
+        self.write_tenant(tx, &bare.name, true)?;
+        audit::add(
+            tx,
+            caller,
+            Subject::Tenant(OPERATOR),
+            "tenant.remove",
+            &bare.name,
+        );
+        Ok(())
     }
 
     /// Assigns the data stored before the first account to a tenant, replacing any previous owner.

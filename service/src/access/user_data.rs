@@ -3,6 +3,8 @@
 
 mod erasing;
 mod exporting;
+mod finishing;
+mod of_tenants;
 mod progress;
 
 use std::ops::Range;

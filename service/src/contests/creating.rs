@@ -5,7 +5,9 @@
 
 use std::sync::Arc;
 
+use actors::usage::Object;
 use contests::decisions::{PAUSES, PENALTIES};
+use contests::kept::DECIDED_RESULTS;
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
 use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
 use judging::ids::ContestId;
@@ -14,6 +16,7 @@ use judging::tenants::OPERATOR;
 use store::records::{RecordError, Records, Transaction};
 
 use super::aggregates::Part;
+use super::editing::Editing;
 use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES};
 use super::views::ContestView;
 use super::{Precondition, changes};
@@ -86,24 +89,59 @@ impl Service {
         expected: &Precondition,
     ) -> Result<(), Refusal> {
         retrying(|| async {
-            let mut edit = self.begin_edit(caller, id, expected, &Part::ALL).await?;
-            if edit.old.is_open(times::now()) {
+            let edit = self.begin_edit(caller, id, expected, &Part::ALL).await?;
+            let uses = self.uses(Object::Contest(id.clone())).await?;
+            if !uses.contests.is_empty() {
                 let sentence = "the contest is running; end it first".to_owned();
                 return Err(Refusal::Conflict(sentence));
             }
-            let name = &edit.old.settings.name;
-            audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
-            edit.tx.delete(&OWNERS.key([id]));
-            audit::close(&mut edit.tx, id);
-            self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
-            let (records, id) = (self.contests.records.clone(), id.clone());
-            let deletions = self
-                .blocking(move |_| Ok(deletions(&records, &id)))
-                .await??;
-            edit.tx.write_all(deletions);
-            Ok(edit.tx.commit().await?)
+            if uses.prevent_deletion() {
+                return Err(Refusal::Conflict(format!(
+                    "the contest is used by {}; apply or discard that first",
+                    self.describe_uses(caller, &uses)
+                )));
+            }
+            self.commit_deletion(caller, edit).await
         })
         .await
+    }
+
+    /// Deletes the contests of a removed tenant, whatever their state is.
+    pub(crate) async fn delete_contests_of(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+    ) -> Result<(), Refusal> {
+        let all = self.contests.registry.current();
+        for (id, contest) in &all.withheld {
+            if contest.tenant != tenant {
+                continue;
+            }
+            self.store_file(id).await?;
+            let mut tx = self.begin_in(id, &Part::ALL).await?;
+            tx.claim(Aggregate::contest(id))?;
+            // Another gateway may have deleted it, and the id may have been given out again.
+            let current = self.contests.registry.current().withheld.get(id).cloned();
+            if let Some(old) = current.filter(|it| it.tenant == tenant) {
+                self.commit_deletion(caller, Editing::new(old, tx)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn commit_deletion(&self, caller: &Caller, mut edit: Editing) -> Result<(), Refusal> {
+        let id = &edit.old.id;
+        let name = &edit.old.settings.name;
+        audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
+        edit.tx.delete(&OWNERS.key([id]));
+        audit::close(&mut edit.tx, id);
+        self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
+        let (records, id) = (self.contests.records.clone(), id.clone());
+        let deletions = self
+            .blocking(move |_| Ok(deletions(&records, &id)))
+            .await??;
+        edit.tx.write_all(deletions);
+        Ok(edit.tx.commit().await?)
     }
 
     /// Returns the contest of a tenant that was created with this requested id.
@@ -299,5 +337,6 @@ fn deletions(records: &Records, id: &ContestId) -> Result<Vec<Write>, RecordErro
     // A pause that stayed would hold its submissions forever.
     all.extend(records.deletions(&PAUSES.below([id]))?);
     all.extend(records.deletions(&PENALTIES.below([id]))?);
+    all.extend(records.deletions(&DECIDED_RESULTS.below([id]))?);
     Ok(all)
 }

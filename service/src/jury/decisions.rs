@@ -4,6 +4,7 @@
 //! **Invariant**: a decision is never deleted. Undoing it adds who did so and why.
 
 mod of_contests;
+mod of_results;
 mod of_submissions;
 
 use contests::decisions::Signature;
@@ -76,14 +77,23 @@ impl Service {
         self.may_amend(caller, Scope::Read)?;
         let mut decisions = match (contest, submission) {
             (Some(id), None) => {
-                self.staffed(caller, id, Scope::Read)?;
+                let contest = self.staffed(caller, id, Scope::Read)?;
                 let mut all = self.decisions_about_contest(id).await?;
                 all.extend(self.decisions_about_submissions_of(caller, id).await?);
+                for result in self.jury.store.decided_results(id, None)? {
+                    all.extend(of_results::views(&contest, &result));
+                }
                 all
             }
             (None, Some(id)) => {
-                let found = self.amendable(caller, submission_id(id)?)?;
-                of_submissions::views(&self.jury.store, &found.submission)?
+                let id = submission_id(id)?;
+                if let Some((contest, result)) = self.kept_result(caller, id).await? {
+                    let contest = self.staffed(caller, &contest, Scope::Read)?;
+                    of_results::views(&contest, &result)
+                } else {
+                    let found = self.amendable(caller, id)?;
+                    of_submissions::views(&self.jury.store, &found.submission)?
+                }
             }
             _ => return Err(Refusal::invalid("give either contest or submission")),
         };

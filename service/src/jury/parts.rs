@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actors::admission::Reception;
+use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
 use sandboxes::languages::Catalogue;
@@ -21,6 +22,7 @@ pub(crate) struct JuryParts {
     pub(super) catalogue: Catalogue,
     pub(super) availability: Arc<LanguageAvailability>,
     pub(super) records: Records,
+    pub(super) registry: Arc<Registry>,
 }
 
 impl JuryParts {
@@ -34,6 +36,7 @@ impl JuryParts {
             catalogue: parts.catalogue.clone(),
             availability: Arc::clone(&parts.availability),
             records: parts.records.clone(),
+            registry: Arc::clone(&parts.contests),
         }
     }
 }

@@ -7,6 +7,7 @@
 //! **Invariants**: applying is one commit with all [amendments](judging::amendments), which count
 //! once. It conflicts with discarding, and with finalising one of the contests.
 
+mod deleted;
 mod feeding;
 mod previewing;
 mod selecting;

@@ -8,7 +8,7 @@ use cluster::duty::Duty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::{Aggregate, Property};
-use store::{Filter, Phase, Store, StoreError};
+use store::{Store, StoreError};
 
 use crate::commands::retrying;
 use crate::views::times;
@@ -64,7 +64,6 @@ impl Service {
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
         let inventory = self.operations.library.marks(Clone::clone);
         let replaced_before = ago(settings.keep_versions.0);
-        let rejudged = self.versions_of_open_rejudgings().await?;
         for problem in inventory.problems() {
             for pair in inventory
                 .versions(problem)
@@ -72,9 +71,7 @@ impl Service {
                 .skip(NEWEST_VERSIONS - 1)
             {
                 let (successor, version) = (inventory.mark(problem, pair[0]), pair[1]);
-                if successor.is_some_and(|it| it.at < replaced_before)
-                    && !rejudged.contains(&version)
-                {
+                if successor.is_some_and(|it| it.at < replaced_before) {
                     retrying(|| self.prune_version(problem, version)).await?;
                 }
             }
@@ -101,31 +98,15 @@ impl Service {
         {
             return Ok(());
         }
-        let id = problem.clone();
-        if !self
-            .blocking(move |store| is_needed(store, &id, version))
-            .await?
-        {
+        let uses = self
+            .uses_before_deletion(&mut tx, problem, Some(version))
+            .await?;
+        if !uses.prevent_deletion() && !uses.is_referenced {
             tracing::info!(%problem, %version, "deleting an old version that nothing uses");
             self.write_deletions(&mut tx, problem, &[version])?;
         }
         Ok(tx.commit().await?)
     }
-}
-
-/// A submission names its version, so any unjudged one may need an old one.
-fn is_needed(store: &Store, problem: &ProblemId, version: ContentHash) -> Result<bool, StoreError> {
-    for phase in [Phase::Queued, Phase::Judging] {
-        let filter = Filter {
-            problem: Some(problem.clone()),
-            phase: Some(phase),
-            ..Filter::default()
-        };
-        if !store.list(&filter, None, 1)?.items.is_empty() {
-            return Ok(true);
-        }
-    }
-    store.uses_version(version)
 }
 
 fn compact_if_worthwhile(store: &Store) -> Result<(), StoreError> {

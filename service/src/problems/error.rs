@@ -23,12 +23,13 @@ pub enum ProblemError {
         "this problem is stored in a configured directory; only uploaded problems can be deleted"
     )]
     NotUploaded,
-    #[error("the contest {0} has this problem; add ?force=true to delete it anyway")]
-    InContest(String),
-    #[error(
-        "{0} submissions to this problem wait for their verdict; add ?force=true to delete it anyway"
-    )]
-    Awaited(usize),
+    /// `is_temporary` says that only unjudged submissions use it.
+    #[error("this {what} is used by {users}; add ?force=true to delete it anyway")]
+    InUse {
+        what: &'static str,
+        users: String,
+        is_temporary: bool,
+    },
     #[error(
         "this version needs {needed} bytes, and the tenant's problems already use {used} of \
          {quota}; delete problems or old versions, or ask for a higher access.problem_quota"
@@ -65,7 +66,7 @@ impl ProblemError {
             Self::Package { code, .. } => return (*code, INVALID_PACKAGE_STATUS),
             Self::NoVersion => Code::VersionNotFound,
             Self::NotUploaded => Code::ProblemNotUploaded,
-            Self::InContest(_) | Self::Awaited(_) => Code::ProblemInUse,
+            Self::InUse { .. } => Code::ProblemInUse,
             Self::OverQuota { .. } => Code::QuotaDisk,
             Self::Changed => Code::ProblemChanged,
             Self::Lost => Code::ProblemUnavailable,
@@ -82,7 +83,11 @@ impl ProblemError {
 
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
-            Self::Awaited(_) | Self::Busy | Self::Exporting => Some(Duration::from_secs(5)),
+            Self::InUse {
+                is_temporary: true, ..
+            }
+            | Self::Busy
+            | Self::Exporting => Some(Duration::from_secs(5)),
             Self::Arriving | Self::Outdated => Some(Duration::from_secs(1)),
             Self::TooManyImports | Self::Lost => Some(Duration::from_secs(30)),
             _ => None,

@@ -6,7 +6,6 @@ use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use judging::snippets::MaxLimits;
 use sandboxes::languages::Catalogue;
-use store::Store;
 use store::records::Records;
 
 use super::statements::Conversions;
@@ -18,7 +17,6 @@ pub(crate) struct ProblemParts {
     pub(super) problem_quota: u64,
     pub(super) imports: Arc<Imports>,
     pub(super) copies: Option<cluster::gateway::Copies>,
-    pub(super) store: Store,
     pub(super) library: ProblemLibrary,
     pub(super) catalogue: Catalogue,
     pub(super) registry: Arc<Registry>,
@@ -36,7 +34,6 @@ impl ProblemParts {
             problem_quota: parts.problem_quota,
             imports: Arc::clone(&parts.imports),
             copies: parts.copies.clone(),
-            store: parts.store.clone(),
             library: parts.problems.clone(),
             catalogue: parts.catalogue.clone(),
             registry: Arc::clone(&parts.contests),

@@ -153,14 +153,25 @@ impl Service {
                     false => ProblemError::NoVersion,
                 }));
             }
-            let (service, by, problem) = (Arc::clone(self), caller.clone(), id.clone());
+            if !force {
+                let version = only.filter(|_| !kept.is_empty());
+                let uses = self.uses_before_deletion(&mut tx, &id, version).await?;
+                if uses.prevent_deletion() {
+                    return Err(Refusal::Problem(ProblemError::InUse {
+                        what: version.map_or("problem", |_| "version"),
+                        users: self.describe_uses(caller, &uses),
+                        is_temporary: uses.contests.is_empty() && uses.rejudgings.is_empty(),
+                    }));
+                }
+            }
+            let (library, problem) = (library.clone(), id.clone());
             // The version that comes into use is loaded first, so that no request waits for it.
-            let _next = blocking(move || match kept.first() {
-                Some(hash) => Ok(service.problems.library.version(&problem, *hash).ok()),
-                None if force => Ok(None),
-                None => service.check_unused(&by, &problem).map(|()| None),
-            })
-            .await?;
+            let load = move || {
+                Ok(kept
+                    .first()
+                    .and_then(|it| library.version(&problem, *it).ok()))
+            };
+            let _next = blocking(load).await?;
             self.write_deletions(&mut tx, &id, &gone)?;
             let which = only.map_or_else(|| "all versions".to_owned(), |hash| hash.to_string());
             self.audit_problem(&mut tx, caller, &id, "problem.delete", &which);
@@ -188,26 +199,5 @@ impl Service {
             tx.write_all([VersionRecord::from(entry).write()]);
         }
         Ok(())
-    }
-
-    /// Fails if the problem is in use, because submissions to a deleted problem end as JE. Blocks.
-    fn check_unused(&self, caller: &Caller, id: &ProblemId) -> Result<(), Refusal> {
-        if let Some(contest) = self.contests_with(id).first() {
-            let shown = if caller.watches(contest) {
-                contest.id.as_str()
-            } else {
-                "of another tenant"
-            };
-            return Err(ProblemError::InContest(shown.to_owned()).into());
-        }
-        let mut waiting = 0;
-        for pending in self.problems.store.pending()? {
-            let found = self.problems.store.view(pending.judgement.submission)?;
-            waiting += usize::from(found.is_some_and(|view| view.submission.problem == *id));
-        }
-        match waiting {
-            0 => Ok(()),
-            _ => Err(ProblemError::Awaited(waiting).into()),
-        }
     }
 }

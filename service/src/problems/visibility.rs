@@ -251,7 +251,13 @@ impl Service {
         if is_undecided && caller.is_stray() {
             return true;
         }
-        if self.is_hidden_by_mistake(id, now) {
+        let is_of_removed = self
+            .problems
+            .registry
+            .current()
+            .removed_tenants
+            .contains(owner);
+        if is_of_removed || self.is_hidden_by_mistake(id, now) {
             return false;
         }
         let contests = self.contests_with(id);

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::managed_tenant;
-use super::records::DEAD_LETTERS;
+use super::records::{DEAD_LETTERS, TENANT_WEBHOOKS, webhooks_of};
 use super::sending::Letter;
+use crate::commands::retrying;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -44,6 +45,18 @@ fn key(tenant: &str, id: u64) -> TypedKey<DeadLetter> {
 }
 
 impl Service {
+    /// Deletes the dead letters of a removed tenant, together with its webhooks.
+    pub(crate) async fn delete_webhooks_of(&self, tenant: &str) -> Result<(), Refusal> {
+        let records = &self.webhooks.records;
+        retrying(|| async {
+            let mut tx = records.begin([webhooks_of(tenant)]).await?;
+            tx.write_all(records.deletions(&TENANT_WEBHOOKS.below([&tenant]))?);
+            tx.write_all(records.deletions(&DEAD_LETTERS.below([&tenant]))?);
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+
     /// Lists the dead letters of the caller's tenant, oldest first.
     pub fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
         self.dead_of(managed_tenant(caller, Scope::Read)?)

@@ -52,7 +52,14 @@ pub(super) fn answer(
         AdminRequest::Adopt(name) => {
             println!("data stored before the first account now belongs to {name}")
         }
-        AdminRequest::RemoveTenant(name) | AdminRequest::RemoveUser(name) => {
+        AdminRequest::RemoveTenant(name) => {
+            println!("{name} is removed");
+            eprintln!("Its data is kept. To delete it, repeat this command with --delete-data.");
+        }
+        AdminRequest::DeleteTenant { name, .. } => {
+            println!("{name} is removed, and the server is deleting its data");
+        }
+        AdminRequest::RemoveUser(name) => {
             println!("{name} is removed")
         }
         AdminRequest::Retention(request) => super::retention::show(request, answer)?,

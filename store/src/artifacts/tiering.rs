@@ -93,6 +93,7 @@ impl Tiering {
         if moved.is_ok() {
             self.advance(due.cursor);
         }
+        self.store.delete_erased_objects()?;
         let has_more_deletions = self.delete_objects()?;
         moved?;
         self.sweep_if_due()?;

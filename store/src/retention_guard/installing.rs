@@ -69,7 +69,8 @@ fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, St
             after = head.seq;
             if head.result.is_some()
                 && !head.submission.tenant.is_for_reruns()
-                && policy.has_expired(Target::Submissions, &head.submission, earlier)
+                && head.submission.received_at
+                    < policy.cutoff(Target::Submissions, &head.submission, earlier)
             {
                 let key = KEYS[Target::Submissions.kind_of(&head.submission) as usize];
                 periods.insert(key.to_owned(), Period::Forever);

@@ -120,6 +120,7 @@ GET /api/v1/problems/{id}/attachments/{file}         404  404  404  404  404  40
 GET /api/v1/problems/{id}/samples/{file}             404  404  404  404  404  404  404  404  404
 GET /api/v1/problems/{id}/samples.zip                404  404  404  404  404  404  404  404  404
 DELETE /api/v1/problems/{id}                         401  403  403  403  403  403  404  403  409
+GET /api/v1/problems/{id}/uses                       401  403  403  403  403  403  404  200  200
 GET /api/v1/problems/{id}/versions                   401  403  403  403  403  403  404  200  200
 GET /api/v1/problems/{id}/outdated                   401  403  403  403  403  403  404  200  200
 DELETE /api/v1/problems/{id}/versions/{hash}         401  403  403  403  403  403  404  403  409

@@ -40,19 +40,14 @@ fn progress_hides_frozen_results_and_upcoming_contests() {
         assert_eq!(json!([users[0]["solved"], users[1]]), json!([0, null]));
     };
     check();
+    post(&site, &admin, "contests/frozen/end", &Value::Null);
     site.admin("retention set a --contests 1s");
-    until("all are deleted", || {
-        admin.get(site.url(), "submissions").json()["submissions"] == json!([])
+    until("only the upcoming contest has its submission", || {
+        let left = admin.get(site.url(), "submissions").json()["submissions"].take();
+        left[0]["problem"] == "unseen" && left[1].is_null()
     });
     check();
-    for action in ["end", "thaw"] {
-        post(
-            &site,
-            &admin,
-            &format!("contests/frozen/{action}"),
-            &Value::Null,
-        );
-    }
+    post(&site, &admin, "contests/frozen/thaw", &Value::Null);
     assert_eq!(counts(&site, &admin, "ada"), [1, 0, 1]);
     assert_eq!(
         counts(&site, &site.who("key add --tenant b"), "ada"),
@@ -111,7 +106,7 @@ fn a_user_is_exported_and_erased_and_their_team_keeps_its_rank() {
     let has_source = || {
         let grep = std::process::Command::new("grep")
             .args(["-rq", "PRIVATE"])
-            .arg(site.server.data().join("artifacts"))
+            .args(["artifacts", "compiled"].map(|it| site.server.data().join(it)))
             .status();
         grep.unwrap().success()
     };

@@ -53,6 +53,7 @@ fn probe(caller: &Caller, url: &str, problem: &str) -> Vec<(u16, Value)> {
     let requests = [
         "GET ",
         "GET /statement",
+        "GET /uses",
         "GET /versions",
         "GET /definition",
         "GET /testcases/2",

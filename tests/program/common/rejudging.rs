@@ -45,6 +45,14 @@ impl Jury {
         upload(&self.who, url, "42\n");
     }
 
+    /// Ends the contest.
+    pub(crate) fn end(&self, url: &str) {
+        expect(
+            200,
+            self.act(url, &format!("contests/{}", self.contest), "end"),
+        );
+    }
+
     /// Submits for a team, as a user of its own.
     pub(crate) fn submit(&self, url: &str, team: &str, source: &str) -> String {
         let who = self

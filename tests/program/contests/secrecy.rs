@@ -123,6 +123,7 @@ GET /api/v1/problems/{id}/attachments/{file}
 GET /api/v1/problems/{id}/samples/{file}
 GET /api/v1/problems/{id}/samples.zip
 DELETE /api/v1/problems/{id}
+GET /api/v1/problems/{id}/uses
 GET /api/v1/problems/{id}/versions
 GET /api/v1/problems/{id}/outdated
 DELETE /api/v1/problems/{id}/versions/{hash}

@@ -400,7 +400,8 @@ fn a_paused_rejudging_waits_and_a_judge_error_is_not_applied() {
         "DELETE /api/v1/problems/own/versions/{}",
         jury.wrong_version
     );
-    assert!(jury.who.send(url, &version, &Value::Null).status < 300);
+    let forced = format!("{version}?force=true");
+    assert!(jury.who.send(url, &forced, &Value::Null).status < 300);
     // The deleted version stays in memory until a restart.
     site.server.kill();
     site.server.start_again();

@@ -143,6 +143,7 @@ fn scoreboard_and_progress_follow_a_rejudging_and_outlive_the_submissions() {
     };
     let before = state(&site);
 
+    jury.end(site.url());
     site.admin("retention set a --contests 1s --practice 1s");
     until("all are deleted", || {
         jury.get(site.url(), "submissions")["submissions"] == json!([])
@@ -173,6 +174,7 @@ fn the_scores_of_subtasks_outlive_the_submissions() {
             &json!({"problem": "own", "source": source, "contest": jury.contest, "team": "otters"}),
         );
     }
+    jury.end(site.url());
     site.admin("retention set a --contests 1s");
     until("all are deleted", || {
         jury.get(site.url(), "submissions")["submissions"] == json!([])

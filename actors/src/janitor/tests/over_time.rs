@@ -1,11 +1,12 @@
 //! Holds, periods of tenants, replays and erasures, with a manual clock.
 
+use contests::{Schedule, Settings};
 use judging::amendments::Original;
 use judging::erasures::Erasure;
 use judging::ids::{ContentHash, TenantId};
 use judging::judgements::Attachment;
 use judging::outputs::Kept;
-use judging::records::{ERASURE, RETENTION, RecordType};
+use judging::records::{CONTEST, ERASURE, RETENTION, RecordType};
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::records::Records;
@@ -152,6 +153,42 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
 }
 
 #[actix::test]
+async fn the_period_of_a_contest_starts_at_its_end() {
+    let dir = tempfile::tempdir().unwrap();
+    let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
+    cleaner.set(RETENTION, "a/contests", "2d").await;
+    for (n, id, paused_at) in [(1, "course", None), (2, "paused", Some(Timestamp(DAY_MS)))] {
+        let schedule = Schedule {
+            end: Timestamp(5 * DAY_MS),
+            paused_at,
+            ..Schedule::default()
+        };
+        cleaner
+            .set(CONTEST, &format!("{id}/schedule"), schedule)
+            .await;
+        cleaner
+            .set(CONTEST, &format!("{id}/settings"), Settings::default())
+            .await;
+        cleaner
+            .set(CONTEST, id, serde_json::json!({"tenant": "a"}))
+            .await;
+        cleaner
+            .append(solved(n, |it| it.contest = Some(id.into())))
+            .await;
+    }
+    for (day, expired) in [(4, 0), (6, 0), (8, 1)] {
+        clock.advance(days(2));
+        let policy = Policy::read(&cleaner.store, cleaner.guard.periods()).unwrap();
+        let found = dry_run(&cleaner.store, &policy).unwrap();
+        assert_eq!(
+            [found.tenants.len(), cleaner.deletes().await],
+            [expired; 2],
+            "day {day}"
+        );
+    }
+}
+
+#[actix::test]
 async fn a_tenant_keeps_large_outputs_longer() {
     let dir = tempfile::tempdir().unwrap();
     let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
@@ -214,10 +251,13 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     cleaner.set(ERASURE, "a/ada", erasure).await;
     assert_eq!(cleaner.attempts(), 0);
     cleaner.erase().await.unwrap();
-    assert_eq!(store.unfinished_erasures().unwrap(), ["a/ada"]);
+    assert_eq!(
+        store.erasures_at(ErasureStage::Submissions).unwrap(),
+        ["a/ada"]
+    );
     cleaner.append(verdict).await;
     cleaner.erase().await.unwrap();
-    assert!(store.unfinished_erasures().unwrap().is_empty());
+    assert_eq!(store.erasures_at(ErasureStage::Files).unwrap(), ["a/ada"]);
     assert!(
         store
             .users(&[TenantId::named("a")], "", 9)

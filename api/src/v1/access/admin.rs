@@ -1,13 +1,18 @@
 //! `/api/v1/admin`: tenants, accounts and API keys. An admin manages their own tenant, and an
 //! operator manages all tenants.
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
 
 use actix_web::{HttpResponse, web};
+use gavel_service::Service;
 use gavel_service::access::accounts::{NewRights, NewUser, UserView};
 use gavel_service::access::keys::{KeyView, NewKey};
 use gavel_service::access::tenants::TenantView;
 use gavel_service::access::{Access, Secret};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::bodies::Json;
@@ -94,15 +99,35 @@ pub(crate) async fn set_tenant(
     Ok(HttpResponse::Ok().json(response))
 }
 
-/// Deletes a tenant. It must have no accounts and no API keys.
-#[utoipa::path(delete, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path)),
-    responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+/// The query of a tenant's removal.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase")]
+#[into_params(parameter_in = Query)]
+pub(crate) struct RemovalQuery {
+    /// Also deletes its contests, problems and users' data. The tenant may be removed already.
+    #[serde(default)]
+    delete_data: bool,
+    /// With `deleteData`, deletes its problems even if other tenants are using them.
+    #[serde(default)]
+    force: bool,
+}
+
+/// Removes a tenant, which must have no accounts and no API keys. Its contests and problems are no
+/// longer served.
+#[utoipa::path(delete, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path), RemovalQuery),
+    responses((status = 204), (status = 202, description = "the server is deleting the data"),
+        (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn remove_tenant(
-    access: web::Data<Access>,
+    service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     path: web::Path<String>,
+    query: web::Query<RemovalQuery>,
 ) -> ApiResult {
-    access.remove_tenant(&caller, &path).await?;
+    if query.delete_data {
+        service.delete_tenant(&caller, &path, query.force).await?;
+        return Ok(HttpResponse::Accepted().finish());
+    }
+    service.access().remove_tenant(&caller, &path).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -11,7 +11,7 @@ use actix_web::http::header::{CACHE_CONTROL, ContentDisposition};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
 use gavel_service::jury::views::rejudgings::OutdatedVerdicts;
-use gavel_service::problems::{ProblemError, VersionList};
+use gavel_service::problems::{ProblemError, ProblemUses, VersionList};
 use gavel_service::{Refusal, Service};
 use judging::ids::{ContentHash, ProblemId};
 use serde::Deserialize;
@@ -30,8 +30,8 @@ const PIECE_BYTES: u64 = 256 << 10;
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct DeleteQuery {
-    /// Deletes the problem even if a contest uses it or submissions are queued for it. Those
-    /// submissions end as JE.
+    /// Deletes it even if a contest, an open rejudging or a queued submission needs it. Judging
+    /// without it ends as JE.
     #[serde(default)]
     force: bool,
 }
@@ -67,6 +67,19 @@ pub(crate) async fn outdated(
 ) -> Result<web::Json<OutdatedVerdicts>, ApiError> {
     let id = ProblemId(id.into_inner());
     Ok(web::Json(service.outdated_verdicts(&caller, &id).await?))
+}
+
+/// Says which contests, open rejudgings and unjudged submissions use a problem, in all tenants.
+#[utoipa::path(get, path = "/api/v1/problems/{id}/uses", operation_id = "problem_uses", tag = "problems",
+    params(("id" = String, Path, description = "a problem's id")),
+    responses((status = 200, body = ProblemUses), (status = 404, body = ErrorBody)))]
+pub(crate) async fn uses(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<ProblemUses>, ApiError> {
+    let id = ProblemId(id.into_inner());
+    Ok(web::Json(service.problem_uses(&caller, &id).await?))
 }
 
 /// Downloads a version of a problem as a zip archive, which can be uploaded again.

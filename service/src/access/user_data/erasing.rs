@@ -1,17 +1,18 @@
-//! Erases a user's data. This gateway commits the decision, and then the janitor of every gateway
-//! deletes the submissions.
+//! Decides to erase a user's data. The janitor of every gateway then deletes the submissions, and
+//! `finishing.rs` the rest.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
-use judging::records::Aggregate;
+use judging::records::{Aggregate, RETENTION, RecordType};
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
-use super::{Person, TenantQuery};
+use super::{Owner, Person, TenantQuery};
 use crate::access::aggregates::{credentials, erasures};
 use crate::commands::retrying;
 use crate::operations::audit;
@@ -22,6 +23,21 @@ use crate::{Caller, Refusal, Scope, Service};
 /// How long a request waits for the deletions.
 const WAIT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The longest time from the decision to erase an account to its commit.
+pub(super) const COMMIT_MS: i64 = 10_000;
+
+/// The erasures that lack their second commit, by the keys of their records.
+pub(super) const FOLLOW_UPS: RecordType<FollowUp, 1> = RecordType::new(RETENTION, "~erasing/{key}");
+
+/// What the second commit of an erasure needs to know.
+#[derive(Serialize, Deserialize)]
+pub(super) struct FollowUp {
+    pub(super) at: Timestamp,
+    /// The id of the account.
+    account: Option<String>,
+    unnamed: Range<Timestamp>,
+}
 
 /// What an erasure covers.
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -35,7 +51,7 @@ pub struct ErasureView {
     /// The number of questions to a jury.
     pub questions: usize,
     pub workspaces: usize,
-    /// Whether this server has deleted everything. If not, it continues by itself.
+    /// Whether this server and the live judgehosts have deleted everything. If not, they continue.
     pub finished: bool,
 }
 
@@ -55,32 +71,29 @@ impl Service {
             .len();
         let workspaces = self.workspaces_of(&person).len();
         let records = &self.users.records;
+        let key = Erasure::key(&TenantId::named(tenant), &person.user);
         let (keys, account, questions) = retrying(|| async {
             let all = [Aggregate::accounts_of(tenant), credentials(), erasures()];
             let mut tx = records.begin(all).await?;
             audit::add(&mut tx, caller, Subject::Tenant(tenant), "user.erase", user);
-            // This comes first, because a cluster with an older gateway refuses it.
-            let keys = self.write_erasures(&mut tx, &person)?;
+            let follow_up = FollowUp {
+                at: times::now(),
+                account: self.access().account_id(tenant, user)?,
+                unnamed: person.owner.unnamed.clone(),
+            };
+            // These come first, because beside an older gateway the writes are separate steps.
+            tx.set(&FOLLOW_UPS.key([&key]), &follow_up);
+            let keys = self.write_erasures(&mut tx, &person, follow_up.at)?;
             let account = self.access().erase_account(&mut tx, caller, tenant, user)?;
-            let questions = self.erase_questions(&mut tx, tenant, user).await?;
+            let questions = self
+                .erase_questions(&mut tx, tenant, user, Timestamp(i64::MAX))
+                .await?;
             tx.commit().await?;
             Ok((keys, account, questions))
         })
         .await?;
-        if let Some(id) = &account {
-            // The account could submit until that commit, so the erasure is extended.
-            retrying(|| async {
-                let mut tx = records.begin([erasures()]).await?;
-                self.write_erasures(&mut tx, &person)?;
-                Ok(tx.commit().await?)
-            })
-            .await?;
-            self.access().forget_sign_in(id).await?;
-        }
-        let deadline = Instant::now() + WAIT;
-        let forgotten = tokio::time::timeout_at(deadline, self.directory().forget_erased()).await;
-        forgotten.unwrap_or(Ok(()))?;
-        let is_deleted = self.await_erasures(&keys, deadline).await?;
+        retrying(|| self.follow_up_erasure(&key)).await?;
+        let finished = self.await_erasures(&keys).await?;
         Ok(ErasureView {
             tenant: tenant.clone(),
             user: user.to_owned(),
@@ -88,15 +101,53 @@ impl Service {
             submissions,
             questions,
             workspaces,
-            finished: is_deleted && self.workspaces_of(&person).is_empty(),
+            finished,
         })
     }
 
+    /// Makes the second commit of an erasure, unless that has happened. It covers what the account
+    /// sent before the first one took effect.
+    pub(super) async fn follow_up_erasure(&self, key: &str) -> Result<(), Refusal> {
+        let (records, mark) = (&self.users.records, FOLLOW_UPS.key([&key]));
+        let (tenant, user) = key.split_once('/').unwrap_or_default();
+        let all = [Aggregate::accounts_of(tenant), credentials(), erasures()];
+        let mut tx = records.begin(all).await?;
+        let Some(FollowUp {
+            at,
+            account,
+            unnamed,
+        }) = records.get(&mark)?
+        else {
+            return Ok(());
+        };
+        let until = match account {
+            Some(_) => times::now().clamp(at, Timestamp(at.0.saturating_add(COMMIT_MS))),
+            None => at,
+        };
+        let person = Person {
+            owner: Owner {
+                name: tenant.to_owned(),
+                unnamed,
+            },
+            user: user.into(),
+        };
+        self.write_erasures(&mut tx, &person, until)?;
+        // Beside an older gateway, a crash may have interrupted the first commit.
+        if self.access().account_id(tenant, user)? == account {
+            self.access()
+                .erase_account(&mut tx, &Caller::command("server"), tenant, user)?;
+        }
+        self.erase_questions(&mut tx, tenant, user, until).await?;
+        tx.delete(&mark);
+        Ok(tx.commit().await?)
+    }
+
     /// Writes one record for the tenant's data, and one for tenantless data. Returns the keys.
-    fn write_erasures(
+    pub(super) fn write_erasures(
         &self,
         tx: &mut Transaction,
         Person { owner, user }: &Person,
+        now: Timestamp,
     ) -> Result<Vec<String>, Refusal> {
         let always = Timestamp(i64::MIN)..Timestamp(i64::MAX);
         let parts = [
@@ -107,7 +158,7 @@ impl Service {
         for (tenant, within) in parts {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
-                let erasure = Erasure::new(within, times::now(), self.users.store.erasure(&key)?);
+                let erasure = Erasure::new(within, now, self.users.store.erasure(&key)?);
                 tx.set(&ERASURES.stored_key(&key), &erasure);
                 keys.push(key);
             }
@@ -115,8 +166,9 @@ impl Service {
         Ok(keys)
     }
 
-    /// Returns whether the janitor has finished these erasures in time.
-    async fn await_erasures(&self, keys: &[String], deadline: Instant) -> Result<bool, Refusal> {
+    /// Returns whether these erasures have finished in time.
+    async fn await_erasures(&self, keys: &[String]) -> Result<bool, Refusal> {
+        let deadline = Instant::now() + WAIT;
         while self
             .users
             .store

@@ -1,6 +1,6 @@
 //! Exports and erases the questions that one user has asked.
 
-use judging::ids::ContestId;
+use judging::ids::{ContestId, Timestamp};
 use serde_json::{Value, json};
 use store::records::Transaction;
 
@@ -34,14 +34,16 @@ impl Service {
             .collect())
     }
 
-    /// Removes the text and the author of those questions. Returns their number.
+    /// Removes the text and the author of those that were asked up to a time. Returns their number.
     pub(crate) async fn erase_questions(
         &self,
         tx: &mut Transaction,
         tenant: &str,
         user: &str,
+        until: Timestamp,
     ) -> Result<usize, Refusal> {
-        let all = self.asked_by(tenant, user).await?;
+        let mut all = self.asked_by(tenant, user).await?;
+        all.retain(|(_, it)| it.first.at <= until);
         for (contest, asked) in &all {
             tx.claim(Part::Questions.of(contest))?;
             let Some(question) = self.clarification(contest, &asked.id)? else {

@@ -13,7 +13,7 @@ use contests::contest_api::state;
 use contests::{Contest, JURY_TEAM};
 use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId, Timestamp};
-use judging::records::CLARIFICATION;
+use judging::records::{CLARIFICATION, DECIDED_RESULT};
 use store::RecordKey;
 
 use super::history::{Entry, History};
@@ -97,9 +97,14 @@ impl Updater {
             *kind == CLARIFICATION && key.split('/').next() == Some(id.as_str())
         };
         let has_arrived = |it: &VersionKey| service.contests.library.has_rules(&it.0, it.1);
+        let is_decision = |(kind, key): &RecordKey| {
+            *kind == DECIDED_RESULT && key.split('/').nth(1) == Some(id.as_str())
+        };
         Ok(Inputs {
             // Without a list of records, a snapshot or a repair may have changed anything.
-            is_continuous: records.is_some()
+            is_continuous: records
+                .as_ref()
+                .is_some_and(|it| !it.iter().any(is_decision))
                 && !self.missing.iter().any(has_arrived)
                 && last.is_some_and(|it| it.rules == rules && it.seq <= seq),
             has_edits: is_new_contest || records.is_none_or(|it| it.iter().any(is_message)),
@@ -263,6 +268,9 @@ fn read_all_entries(
 ) -> Result<Vec<Entry>, Refusal> {
     let (store, id) = (&service.contests.store, &inputs.contest.id);
     let mut entries = read_entries(service, inputs, outcomes, store.contest_submission_ids(id)?)?;
+    let decided = store.decided_results(id, None)?;
+    let decided: HashSet<_> = decided.iter().map(|it| it.judgement.submission).collect();
+    entries.retain(|it| !decided.contains(&it.head.id));
     let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
     let kept = store.kept_results(id)?;
     let kept = kept

@@ -2,7 +2,7 @@
 
 use contests::decisions::Signature;
 use judging::amendments::{Action, Amendment, MAX_GENERATIONS};
-use judging::ids::{ContestId, SubmissionId};
+use judging::ids::{ContestId, SubmissionId, TeamId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::records::Transaction;
@@ -29,11 +29,14 @@ impl Service {
     ) -> Result<DecisionView, Refusal> {
         let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
         let action = action_of(body)?;
+        let id = format!("{submission}.{token}");
+        if let Some((contest, _)) = self.kept_result(caller, submission).await? {
+            return self
+                .amend_result(caller, (&contest, submission), (id, action, made))
+                .await;
+        }
         let (tx, found) = self.begin_amendment(caller, submission).await?;
-        let (id, known) = (
-            format!("{submission}.{token}"),
-            self.jury.store.amendments(submission)?,
-        );
+        let known = self.jury.store.amendments(submission)?;
         match known.iter().find(|it| it.id == id) {
             Some(earlier) if earlier.action != action => return Err(key_reused()),
             Some(_) => {}
@@ -65,6 +68,16 @@ impl Service {
         id: &str,
         undone: Signature,
     ) -> Result<DecisionView, Refusal> {
+        let amendment = (
+            format!("{id}.undo"),
+            Action::Undo { of: id.to_owned() },
+            undone,
+        );
+        if let Some((contest, _)) = self.kept_result(caller, submission).await? {
+            return self
+                .amend_result(caller, (&contest, submission), amendment)
+                .await;
+        }
         let (tx, found) = self.begin_amendment(caller, submission).await?;
         let head = found.submission;
         let view = self
@@ -73,9 +86,7 @@ impl Service {
         if view.undone.is_some() {
             return Ok(view);
         }
-        let action = Action::Undo { of: id.to_owned() };
-        self.commit_amendment(tx, caller, &head, (format!("{id}.undo"), action, undone))
-            .await?;
+        self.commit_amendment(tx, caller, &head, amendment).await?;
         self.decision_view(&head, id)?.ok_or(Refusal::Unconfirmed)
     }
 
@@ -141,26 +152,17 @@ impl Service {
             Some(contest) => Subject::Contest(&contest.id),
             None => Subject::Tenant(head.tenant.owner()),
         };
-        let what = match &action {
-            Action::Override { verdict, score } => {
-                let score = score.map(|it| format!(" with {it} points"));
-                format!("{id}: {verdict}{}", score.unwrap_or_default())
-            }
-            Action::Undo { of } => of.clone(),
-            Action::Ignore | Action::Rejudging => id.clone(),
-        };
-        let name = format!("decision.{}", action.name());
-        let detail = format!("{what}: {}", signature.reason);
-        audit::add(&mut tx, caller, subject, &name, &detail);
         let known = self.jury.store.amendments(head.id)?;
-        tx.amend(vec![Amendment {
+        let amendment = Amendment {
             id,
             submission: head.id,
             action,
             at: Amendment::time_after(&known, signature.at),
             by: signature.by,
             reason: Some(signature.reason),
-        }]);
+        };
+        audit_amendment(&mut tx, caller, subject, &amendment);
+        tx.amend(vec![amendment]);
         Ok(tx.commit().await?)
     }
 
@@ -168,6 +170,29 @@ impl Service {
         let mut all = views(&self.jury.store, head)?.into_iter();
         Ok(all.find(|it| it.id == id))
     }
+}
+
+/// Adds the audit entry of a decision or of its undoing.
+pub(super) fn audit_amendment(
+    tx: &mut Transaction,
+    caller: &Caller,
+    subject: Subject<'_>,
+    amendment: &Amendment,
+) {
+    let Amendment {
+        id, action, reason, ..
+    } = amendment;
+    let what = match action {
+        Action::Override { verdict, score } => {
+            let score = score.map(|it| format!(" with {it} points"));
+            format!("{id}: {verdict}{}", score.unwrap_or_default())
+        }
+        Action::Undo { of } => of.clone(),
+        Action::Ignore | Action::Rejudging => id.clone(),
+    };
+    let name = format!("decision.{}", action.name());
+    let detail = format!("{what}: {}", reason.as_deref().unwrap_or_default());
+    audit::add(tx, caller, subject, &name, &detail);
 }
 
 fn action_of(body: &DecisionBody) -> Result<Action, Refusal> {
@@ -205,6 +230,21 @@ fn check_decidable(found: &Stored, action: &Action) -> Result<(), Refusal> {
 /// Returns the decisions about a submission.
 pub(super) fn views(store: &Store, head: &Submission) -> Result<Vec<DecisionView>, StoreError> {
     let all = store.amendments(head.id)?;
+    Ok(views_of(
+        &all,
+        head.contest.as_ref(),
+        head.team.as_ref(),
+        head.problem_name(),
+    ))
+}
+
+/// Returns the decisions among the amendments of one submission.
+pub(super) fn views_of(
+    all: &[Amendment],
+    contest: Option<&ContestId>,
+    team: Option<&TeamId>,
+    problem: &str,
+) -> Vec<DecisionView> {
     let signature = |it: &Amendment| Signature {
         by: it.by.clone(),
         at: it.at,
@@ -216,16 +256,16 @@ pub(super) fn views(store: &Store, head: &Submission) -> Result<Vec<DecisionView
             Action::Ignore => (DecisionType::Ignore, None, None),
             Action::Rejudging | Action::Undo { .. } => return None,
         };
-        let undone = it.undoing(&all).map(signature);
+        let undone = it.undoing(all).map(signature);
         Some(DecisionView {
-            contest: head.contest.as_ref().map(ToString::to_string),
-            team: head.team.as_ref().map(ToString::to_string),
-            problem: Some(head.problem_name().to_owned()),
-            submission: Some(head.id.to_string()),
+            contest: contest.map(ToString::to_string),
+            team: team.map(ToString::to_string),
+            problem: Some(problem.to_owned()),
+            submission: Some(it.submission.to_string()),
             verdict: verdict.map(|it| it.to_string()),
             score,
             ..DecisionView::new(it.id.clone(), kind, signature(it), undone)
         })
     };
-    Ok(all.iter().filter_map(view).collect())
+    all.iter().filter_map(view).collect()
 }

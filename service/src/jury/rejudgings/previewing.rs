@@ -50,13 +50,17 @@ impl Service {
         caller: &Caller,
         id: &str,
     ) -> Result<RejudgingPreview, Refusal> {
-        let status = self.find_rejudging(caller, id, Scope::Read).await?.status;
+        let found = self.find_rejudging(caller, id, Scope::Read).await?;
+        let status = found.status;
         let mut preview = RejudgingPreview {
             id: id.to_owned(),
             status,
             unchanged: 0,
             changes: Vec::new(),
             failures: Vec::new(),
+            deleted: self
+                .with_reader(move |reader| reader.deleted(found))
+                .await?,
             ranks: Vec::new(),
         };
         let mut by_contest = BTreeMap::<ContestId, Vec<Amendment>>::new();

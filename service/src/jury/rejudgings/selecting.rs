@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use actors::problems::VersionState;
 use judging::amendments::MAX_GENERATIONS;
 use judging::audiences::Audience;
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, TeamId, Timestamp};
+use judging::records::Aggregate;
 use judging::times::parse_time;
 use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
@@ -24,7 +26,7 @@ use crate::{Caller, Refusal, Scope, Service, submission_id};
 /// The amendments of this many submissions fit into one message of the broker.
 const MAX_SUBMISSIONS: usize = 10_000;
 /// The most submissions that a request names, and the most contests. The head holds both.
-const MAX_NAMED: usize = 200;
+pub(super) const MAX_NAMED: usize = 200;
 /// The most open rejudgings of one tenant.
 const MAX_OPEN: usize = 16;
 /// The longest name of a problem, team, language or judgehost, and the longest time.
@@ -35,12 +37,12 @@ const PER_RECORD: usize = 80;
 const PAGE: usize = 200;
 
 /// A selection that has been checked.
-struct Criteria {
-    filter: Filter,
+pub(super) struct Criteria {
+    pub(super) filter: Filter,
     named: Option<BTreeSet<SubmissionId>>,
-    verdicts: Option<Vec<Verdict>>,
+    pub(super) verdicts: Option<Vec<Verdict>>,
     judgehost: Option<String>,
-    received: std::ops::Range<Timestamp>,
+    pub(super) received: std::ops::Range<Timestamp>,
     version: Option<ContentHash>,
 }
 
@@ -57,6 +59,8 @@ struct Selected {
     has_others: bool,
     total: usize,
     skipped: usize,
+    /// The matching contest submissions whose source is gone.
+    deleted: BTreeSet<SubmissionId>,
 }
 
 impl Service {
@@ -102,7 +106,9 @@ impl Service {
             contests: selected.contests.iter().cloned().collect(),
             has_others: selected.has_others,
             total: selected.total,
-            skipped: selected.skipped,
+            skipped: selected.skipped + selected.deleted.len(),
+            without_source: selected.deleted.len(),
+            deleted: selected.deleted.iter().take(MAX_NAMED).copied().collect(),
             at: times::now(),
             by: caller.user.clone(),
         };
@@ -139,6 +145,15 @@ impl Service {
         let mut values = Vec::new();
         for (problem, (version, mut submissions)) in selected.by_problem {
             let Some(version) = version else { continue };
+            tx.claim(Aggregate::use_of(&problem, caller.tenant.owner()))?;
+            tx.rely_on(Aggregate::problem(&problem))?;
+            // The version may have been deleted since the selection.
+            let mark = self.jury.library.marks(|it| it.mark(&problem, version));
+            if mark.is_some_and(|it| it.fate == VersionState::Deleted)
+                && !self.jury.library.has_directory(&problem)
+            {
+                return Err(ProblemError::NoVersion.into());
+            }
             submissions.sort_unstable();
             for part in submissions.chunks(PER_RECORD) {
                 let members = Members {
@@ -263,24 +278,43 @@ impl Service {
         let mut selected = Selected::default();
         if let Some(named) = &criteria.named {
             for id in named {
+                if let Some((contest, result)) = self.kept_result(caller, *id).await? {
+                    let is_wanted = criteria.filter.contest.iter().all(|it| *it == contest);
+                    selected
+                        .deleted
+                        .extend((is_wanted && criteria.may_match(&result)).then_some(*id));
+                    continue;
+                }
                 let found = self.amendable(caller, *id)?;
                 self.consider(caller, criteria, &found, &mut selected)?;
             }
             return Ok(selected);
         }
-        let mut before = None;
+        let (mut before, deletions) = (None, self.deletions().await?);
         loop {
             let filter = criteria.filter.clone();
             let page = self.blocking(move |store| store.list(&filter, before, PAGE));
             let page = page.await?;
             for found in &page.items {
-                let visibility = self.visibility(caller, &found.submission);
-                if visibility.is_some_and(|it| it.audience >= Audience::Staff) {
+                let head = &found.submission;
+                if deletions.cover(head)? {
+                    let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+                    if contest.is_some_and(|it| caller.is_staff_of(&it)) && criteria.matches(found)
+                    {
+                        selected.deleted.insert(head.id);
+                    }
+                } else if self
+                    .visibility(caller, head)
+                    .is_some_and(|it| it.audience >= Audience::Staff)
+                {
                     self.consider(caller, criteria, found, &mut selected)?;
                 }
             }
             before = page.next;
             if before.is_none() {
+                selected
+                    .deleted
+                    .extend(self.select_deleted(caller, criteria).await?);
                 return Ok(selected);
             }
         }

@@ -1,8 +1,6 @@
 //! Reads, pauses, resumes, applies and discards rejudgings.
 
-use std::collections::HashSet;
-
-use judging::ids::{ContentHash, ContestId};
+use judging::ids::ContestId;
 use store::records::Transaction;
 
 use super::previewing::Fate;
@@ -160,18 +158,23 @@ impl Service {
             .await
     }
 
-    /// Returns the versions of problems that open rejudgings judge with.
-    pub(crate) async fn versions_of_open_rejudgings(
+    /// Discards the open rejudgings of a removed tenant.
+    pub(crate) async fn discard_rejudgings_of(
         &self,
-    ) -> Result<HashSet<ContentHash>, Refusal> {
-        let versions = self.with_reader(|reader| {
-            let mut versions = HashSet::new();
-            for id in reader.open(|_| true)? {
-                versions.extend(reader.members(&id)?.iter().map(|it| it.version));
-            }
-            Ok(versions)
-        });
-        versions.await
+        caller: &Caller,
+        tenant: &str,
+    ) -> Result<(), Refusal> {
+        let tenant = Some(tenant.to_owned());
+        let open = self.with_reader(move |reader| reader.open(|head| head.tenant == tenant));
+        for id in open.await? {
+            self.discard_rejudging(caller, &id).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the caller may read a rejudging.
+    pub(crate) fn shows_rejudging(&self, caller: &Caller, id: &str) -> bool {
+        self.visible_head(caller, id, Scope::Read).is_ok()
     }
 
     /// Begins to change a rejudging, and returns it.
@@ -244,5 +247,6 @@ fn ended(caller: &Caller, rejudging: &Rejudging) -> End {
         at: times::now(),
         by: caller.user.clone(),
         done: rejudging.done,
+        lost: rejudging.lost,
     }
 }

@@ -42,6 +42,11 @@ pub(super) struct Head {
     pub(super) has_others: bool,
     pub(super) total: usize,
     pub(super) skipped: usize,
+    /// How many of the skipped submissions had no source, and the first of them.
+    #[serde(default)]
+    pub(super) without_source: usize,
+    #[serde(default)]
+    pub(super) deleted: Vec<SubmissionId>,
     pub(super) at: Timestamp,
     pub(super) by: UserId,
 }
@@ -60,6 +65,8 @@ pub(super) struct End {
     pub(super) at: Timestamp,
     pub(super) by: UserId,
     pub(super) done: usize,
+    #[serde(default)]
+    pub(super) lost: usize,
 }
 
 /// A rejudging as it is now.
@@ -69,6 +76,8 @@ pub(super) struct Rejudging {
     pub(super) head: Head,
     pub(super) status: RejudgingStatus,
     pub(super) done: usize,
+    /// The number of its submissions that were erased while it was open.
+    pub(super) lost: usize,
     pub(super) end: Option<End>,
 }
 
@@ -159,11 +168,14 @@ impl Reader {
     pub(super) fn load(&self, id: String, head: Head) -> Result<Rejudging, Refusal> {
         let (mut status, end) = self.state(&id)?;
         let mut done = end.as_ref().map_or(head.total, |end| end.done);
+        let mut lost = end.as_ref().map_or(0, |end| end.lost);
         if status.is_open() {
             done = 0;
             for submission in self.members(&id)?.into_iter().flat_map(|it| it.submissions) {
-                let has_first = self.store.has_verdict(JudgementId::first(submission))?
-                    || !self.store.has_submission(submission)?;
+                let is_lost = !self.store.has_submission(submission)?;
+                lost += usize::from(is_lost);
+                let has_first =
+                    is_lost || self.store.has_verdict(JudgementId::first(submission))?;
                 done += usize::from(has_first && self.is_done(&id, submission)?);
             }
             if done == head.total {
@@ -175,11 +187,12 @@ impl Reader {
             head,
             status,
             done,
+            lost,
             end,
         })
     }
 
-    /// Whether the copy of a submission has its verdict, or retention has deleted the submission.
+    /// Whether the copy of a submission has its verdict, or the submission was erased.
     pub(super) fn is_done(&self, id: &str, submission: SubmissionId) -> Result<bool, Refusal> {
         let copy = JudgementId::first(copy_id(id, submission));
         Ok(self.store.has_verdict(copy)? || !self.store.has_submission(submission)?)
@@ -196,7 +209,12 @@ impl Reader {
             }
         }
         let done = head.total;
-        Ok(End { at, by, done })
+        Ok(End {
+            at,
+            by,
+            done,
+            lost: 0,
+        })
     }
 }
 
@@ -210,7 +228,8 @@ impl From<Rejudging> for RejudgingView {
             contests: head.contests.into_iter().map(|it| it.0).collect(),
             total: head.total,
             done: rejudging.done,
-            skipped: head.skipped,
+            skipped: head.skipped + rejudging.lost,
+            without_source: head.without_source + rejudging.lost,
             created_at: times::iso(head.at),
             created_by: head.by.0,
             ended_at: end.as_ref().map(|it| times::iso(it.at)),

@@ -113,8 +113,11 @@ pub struct RejudgingView {
     pub total: usize,
     /// How many of them have been judged again.
     pub done: usize,
-    /// The number of submissions that match but could not be selected.
+    /// The number of submissions that match but cannot be rejudged.
     pub skipped: usize,
+    /// How many of those were deleted or erased. Their results stay as they are.
+    #[serde(default)]
+    pub without_source: usize,
     pub created_at: String,
     pub created_by: String,
     /// When it was applied or discarded.
@@ -141,6 +144,9 @@ pub struct RejudgingPreview {
     pub changes: Vec<VerdictChange>,
     /// The submissions whose new judging is a judge error. They keep their judgements.
     pub failures: Vec<RejudgingFailure>,
+    /// The ids of up to 200 submissions that were skipped because their source is gone.
+    #[serde(default)]
+    pub deleted: Vec<String>,
     /// The rows of the jury's scoreboards that change. Empty once the rejudging has ended.
     pub ranks: Vec<RankChange>,
 }

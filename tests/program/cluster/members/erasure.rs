@@ -8,12 +8,14 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin};
 use crate::common::rejudging::{Jury, LUCKY, expect};
 use crate::common::waiting::within;
+use crate::operations::deleting::has_text;
 
 #[test]
 fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
     let fixture = Fixture::new();
     let (first, mut away) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let _host = fixture.judgehost("j1");
+    let mut host = fixture.judgehost("j1");
+    let mut ids = Vec::new();
     let jury = Jury::new(Caller::default(), first.url());
     for (user, team) in [("ada", "otters"), ("bob", "newts")] {
         let who = jury.who.with("x-gavel-user", user);
@@ -23,16 +25,35 @@ fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
         within("the other gateway has the verdict", WAIT_TIMEOUT, || {
             jury.verdicts(away.url(), std::slice::from_ref(&id)) == ["AC.1"]
         });
+        ids.push(id);
     }
+    let compiled = host.start.data.join("compiled");
+    assert!(has_text(&compiled, LUCKY));
+    assert!(host.terminate(WAIT_TIMEOUT).success());
     away.kill();
     expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
+    host.start_again();
+    within(
+        "the returning judgehost deletes the program",
+        WAIT_TIMEOUT,
+        || !has_text(&compiled, LUCKY),
+    );
+    jury.decide(
+        first.url(),
+        json!({"type": "override", "submission": ids[0], "verdict": "WA"}),
+    );
     // Erased submissions are hidden at once, so only the stopped store shows that they are gone.
     let has_only_bob = |mut gateway: Member| {
         within("the erasure is finished", WAIT_TIMEOUT, || {
             jury.get(gateway.url(), "progress")["users"][0]["user"] == "bob"
                 && jury.get(gateway.url(), "admin/retention")["unfinishedErasures"] == json!([])
         });
-        assert_eq!(jury.row(gateway.url(), "otters")["numSolved"], 1);
+        let row = jury.row(gateway.url(), "otters");
+        assert_eq!(
+            [&row["numSolved"], &row["problems"][0]["numJudged"]],
+            [0, 1],
+            "{row}"
+        );
         assert!(gateway.terminate(WAIT_TIMEOUT).success());
         assert_eq!(admin(&gateway.start.data, "check")["submissions"], 1);
     };

@@ -321,16 +321,20 @@ fn an_export_reads_the_bucket_and_an_erasure_during_an_outage_empties_it_later()
     let refused = Server::start(same_data.with("object_store.access_key_id=x"));
     ada.get(refused.url(), "users/ada/export")
         .refused(503, OUTAGE);
-    expect(
+    let erased = expect(
         200,
         post(refused.url(), "/api/v1/users/ada/erase", &json!({}), &[]),
     );
+    assert_eq!(erased["finished"], false);
     drop(refused);
     assert_eq!(s3.keys("site").len(), 2);
+    // A crash can lose this queue.
+    std::fs::remove_dir_all(server.data().join("artifact-queues")).unwrap();
     server.start_again();
-    within("the objects are deleted", WAIT_TIMEOUT, || {
-        s3.keys("site").is_empty()
+    within("the erasure is finished", WAIT_TIMEOUT, || {
+        ada.get(server.url(), "admin/retention").json()["unfinishedErasures"] == json!([])
     });
+    assert!(s3.keys("site").is_empty());
 }
 
 #[test]

@@ -1,0 +1,64 @@
+//! Deletes compiled programs after the erasure of a user. The cache does not know who wrote a
+//! program, so all submitted ones go.
+//!
+//! Each deletion has a growing number, its *round*. Gateways announce theirs and every member
+//! follows the highest, so a judgehost that was down catches up when it returns.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use super::CompileCache;
+
+/// The file in the data directory that has the round.
+const ROUND_FILE: &str = "erasure-round";
+
+/// The last round that this process has completed.
+pub struct ProgramErasure {
+    file: PathBuf,
+    /// `None` if this process does not judge.
+    cache: Option<CompileCache>,
+    round: AtomicI64,
+}
+
+impl ProgramErasure {
+    /// Reads the round from a data directory. If it is missing, the next one is done again.
+    #[must_use]
+    pub fn open(data: &Path, cache: Option<CompileCache>) -> Arc<Self> {
+        let file = data.join(ROUND_FILE);
+        let saved = fs::read_to_string(&file).unwrap_or_default();
+        let round = AtomicI64::new(saved.parse().unwrap_or(0));
+        Arc::new(Self { file, cache, round })
+    }
+
+    /// Returns the last completed round, or 0.
+    #[must_use]
+    pub fn round(&self) -> i64 {
+        self.round.load(Ordering::Acquire)
+    }
+
+    /// Deletes the submitted programs, unless this round is complete already.
+    ///
+    /// # Errors
+    /// Fails if a program cannot be deleted or the round cannot be saved.
+    pub async fn advance(self: &Arc<Self>, round: i64) -> io::Result<()> {
+        if round <= self.round() {
+            return Ok(());
+        }
+        let this = Arc::clone(self);
+        let done = supervision::blocking(move || {
+            if let Some(cache) = &this.cache {
+                cache.remove_submitted()?;
+            }
+            let partial = this.file.with_extension("partial");
+            fs::write(&partial, round.to_string())?;
+            fs::File::open(&partial)?.sync_all()?;
+            fs::rename(&partial, &this.file)
+        });
+        done.await.map_err(io::Error::other)??;
+        self.round.fetch_max(round, Ordering::Release);
+        Ok(())
+    }
+}

@@ -1,0 +1,193 @@
+//! Says what still uses a problem, a version, a submission, a contest or a tenant. Deletions,
+//! pruning and retention all ask here.
+//!
+//! **Invariant**: the answers cover all tenants. The service decides what a caller may be told.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use contests::{Contest, Phase};
+use judging::amendments::{HEAD, OPEN, members_prefix};
+use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
+use judging::records::REJUDGING;
+use judging::submissions::Submission;
+use serde::Deserialize;
+use store::retention_policy::Policy;
+use store::{Store, StoreError, Target};
+
+use crate::contests::Contests;
+use crate::problems::ProblemLibrary;
+
+/// Something that can be deleted on request.
+#[derive(Clone, Debug)]
+pub enum Object {
+    /// A problem with all its versions.
+    Problem(ProblemId),
+    /// One version of a problem.
+    Version(ProblemId, ContentHash),
+    /// A contest.
+    Contest(ContestId),
+    /// The problems of a tenant. Only the unfinished work of other tenants counts as a use.
+    Tenant(String),
+}
+
+/// What uses an [`Object`].
+#[derive(Debug, Default)]
+pub struct Uses {
+    /// The contests that list the problem, or the contest itself while it is running.
+    pub contests: Vec<Arc<Contest>>,
+    /// The ids of the open rejudgings.
+    pub rejudgings: Vec<String>,
+    /// The number of submissions that cannot be judged without it.
+    pub unjudged: usize,
+    /// Whether a stored submission was or may be judged with the version. That prevents pruning,
+    /// but no deletion: results stay, and a queued submission takes the version in use.
+    pub is_referenced: bool,
+}
+
+impl Uses {
+    /// Whether deleting the object would break something.
+    #[must_use]
+    pub fn prevent_deletion(&self) -> bool {
+        !self.contests.is_empty() || !self.rejudgings.is_empty() || self.unjudged > 0
+    }
+}
+
+/// The contests and the open rejudgings at one moment.
+pub struct Usage {
+    store: Store,
+    contests: Arc<Contests>,
+    rejudgings: Vec<Rejudging>,
+    /// The submissions of those rejudgings.
+    rejudged: HashSet<SubmissionId>,
+}
+
+/// The part of a rejudging's records that says what it uses.
+#[derive(Deserialize)]
+struct Rejudging {
+    tenant: Option<String>,
+    contests: Vec<ContestId>,
+    #[serde(skip)]
+    id: String,
+    #[serde(skip)]
+    versions: HashSet<(ProblemId, ContentHash)>,
+}
+
+#[derive(Deserialize)]
+struct Members {
+    problem: ProblemId,
+    version: ContentHash,
+    submissions: Vec<SubmissionId>,
+}
+
+impl Usage {
+    /// Reads the open rejudgings. Blocks.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store or a rejudging cannot be read.
+    pub fn read(store: &Store, contests: Arc<Contests>) -> Result<Self, StoreError> {
+        let (mut rejudgings, mut rejudged) = (Vec::new(), HashSet::new());
+        for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN)? {
+            let id = &key[OPEN.len()..];
+            let mut heads = store.parsed_records::<Rejudging>(REJUDGING, &[HEAD, id].concat())?;
+            let Some((_, mut one)) = heads.pop() else {
+                continue;
+            };
+            id.clone_into(&mut one.id);
+            for (_, part) in store.parsed_records::<Members>(REJUDGING, &members_prefix(id))? {
+                one.versions.insert((part.problem, part.version));
+                rejudged.extend(part.submissions);
+            }
+            rejudgings.push(one);
+        }
+        Ok(Self {
+            store: store.clone(),
+            contests,
+            rejudgings,
+            rejudged,
+        })
+    }
+
+    /// Returns what uses an object. Blocks.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn of(&self, library: &ProblemLibrary, object: &Object) -> Result<Uses, StoreError> {
+        let (mut uses, now) = (Uses::default(), self.store.clock().now());
+        match object {
+            Object::Problem(id) => {
+                uses.contests
+                    .extend(library.contests_listing(&self.contests, id));
+                uses.rejudgings = self.rejudgings(|it| it.versions.iter().any(|it| it.0 == *id));
+                uses.unjudged = self.unjudged(|it| it.problem == *id)?;
+            }
+            Object::Version(id, hash) => {
+                uses.rejudgings = self.rejudgings(|it| it.versions.contains(&(id.clone(), *hash)));
+                uses.is_referenced =
+                    self.store.uses_version(*hash)? || self.unjudged(|it| it.problem == *id)? > 0;
+            }
+            Object::Contest(id) => {
+                let running = self.contests.get(id).filter(|it| it.is_open(now));
+                uses.contests.extend(running.cloned());
+                uses.rejudgings = self.rejudgings(|it| it.contests.contains(id));
+            }
+            Object::Tenant(name) => {
+                let is_own = |id: &ProblemId| id.split().is_some_and(|it| it.0 == name);
+                let borrows = |contest: &&Arc<Contest>| {
+                    let names = contest.problems.iter();
+                    let mut ids = names.filter_map(|it| library.listed(contest, &it.id));
+                    contest.tenant != *name
+                        && contest.phase(now) != Phase::Over
+                        && ids.any(|id| is_own(&id))
+                };
+                uses.contests
+                    .extend(self.contests.by_id.values().filter(borrows).cloned());
+                uses.rejudgings = self.rejudgings(|it| {
+                    it.tenant.as_ref() != Some(name) && it.versions.iter().any(|it| is_own(&it.0))
+                });
+                uses.unjudged =
+                    self.unjudged(|it| it.tenant.data_owner() != name && is_own(&it.problem))?;
+            }
+        }
+        Ok(uses)
+    }
+
+    /// Whether retention may delete a judged submission, or its large outputs. An open rejudging
+    /// keeps a submission, and the period of a contest's submissions starts at the contest's end.
+    #[must_use]
+    pub fn has_expired(
+        &self,
+        policy: &Policy,
+        target: Target,
+        submission: &Submission,
+        now: Timestamp,
+    ) -> bool {
+        let cutoff = policy.cutoff(target, submission, now);
+        let is_used = || {
+            let id = submission.contest.as_ref();
+            let contest =
+                id.and_then(|id| self.contests.get(id).or(self.contests.withheld.get(id)));
+            self.rejudged.contains(&submission.id)
+                || contest.is_some_and(|it| {
+                    // Nobody can resume a paused contest that is not served.
+                    let is_served = self.contests.get(&it.id).is_some();
+                    it.schedule.end >= cutoff || is_served && it.phase(now) != Phase::Over
+                })
+        };
+        submission.received_at < cutoff && (target == Target::Outputs || !is_used())
+    }
+
+    fn rejudgings(&self, wanted: impl Fn(&Rejudging) -> bool) -> Vec<String> {
+        let all = self.rejudgings.iter().filter(|it| wanted(it));
+        all.map(|it| it.id.clone()).collect()
+    }
+
+    fn unjudged(&self, wanted: impl Fn(&Submission) -> bool) -> Result<usize, StoreError> {
+        let mut count = 0;
+        for pending in self.store.pending()? {
+            let found = self.store.head(pending.judgement.submission)?;
+            count += usize::from(found.is_some_and(|it| wanted(&it.submission)));
+        }
+        Ok(count)
+    }
+}

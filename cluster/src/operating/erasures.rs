@@ -1,0 +1,42 @@
+//! Spreads the [deletion of compiled programs](ProgramErasure) through announcements, because
+//! judgehosts cannot read the stream.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::compile_cache::ProgramErasure;
+use tokio::sync::Notify;
+
+use crate::gateway::Members;
+use crate::rules::presence::Role;
+
+/// Interval between looks at the announcements.
+const INTERVAL: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_secs(10);
+
+/// Returns the rounds that the live members with a role announce. Older versions have none.
+#[must_use]
+pub fn rounds(members: &Members, role: Role) -> Vec<i64> {
+    let mut all = Vec::new();
+    members.each(|member| {
+        let status = member.state.status.as_ref().filter(|_| member.role == role);
+        all.extend(status.and_then(|it| it.erasure_round));
+    });
+    all
+}
+
+/// Follows the highest round of the gateways, and announces each change. Runs forever.
+pub async fn follow(programs: Arc<ProgramErasure>, members: Arc<Members>, announce: Arc<Notify>) {
+    let mut announced = programs.round();
+    loop {
+        let highest = rounds(&members, Role::Gateway).into_iter().max();
+        if let Err(error) = programs.advance(highest.unwrap_or(0)).await {
+            tracing::warn!(%error, "failed to delete compiled programs after an erasure; retrying");
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+        if std::mem::replace(&mut announced, programs.round()) != announced {
+            announce.notify_one();
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}

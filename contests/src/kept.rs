@@ -1,0 +1,75 @@
+//! The result that stays when a contest submission is deleted, and the jury's decisions about it.
+//!
+//! **Invariant**: the record of a decided result is complete, and replaces whatever else a gateway
+//! has. Gateways therefore agree on it, although each deletes submissions at its own time.
+
+use judging::amendments::{Amendment, Current};
+use judging::ids::{JudgementId, ProblemId, TeamId, Timestamp};
+use judging::packages::Subtask;
+use judging::records::{DECIDED_RESULT, RecordType};
+use serde::{Deserialize, Serialize};
+
+use crate::scoreboards::{Change, Outcome};
+
+/// The kept results about which the jury has decided.
+pub const DECIDED_RESULTS: RecordType<KeptResult, 2> =
+    RecordType::new(DECIDED_RESULT, "result/{contest}/{submission}");
+
+/// The result of a deleted submission.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KeptResult {
+    /// The judgement that counted at the deletion.
+    pub judgement: JudgementId,
+    /// The team that submitted.
+    pub team: TeamId,
+    /// The problem, as submissions name it.
+    pub problem: ProblemId,
+    /// When the submission arrived.
+    pub received_at: Timestamp,
+    /// The outcome of that judgement.
+    pub outcome: Outcome,
+    /// The decisions since the deletion.
+    pub amendments: Vec<Amendment>,
+}
+
+impl KeptResult {
+    /// Returns the outcome that counts, or `None` if the submission is ignored.
+    #[must_use]
+    pub fn current(&self) -> Option<Outcome> {
+        let current = Current::of(self.judgement.submission, &self.amendments);
+        let mut outcome = self.outcome.clone();
+        if let Some((verdict, score)) = current.overridden {
+            // As for a stored submission, subtasks count only while their sum is the score.
+            if score != outcome.score {
+                outcome.subtasks.retain_mut(|(path, points)| {
+                    *points = 0.0;
+                    score.is_some() && path.starts_with(Subtask::PREFIX)
+                });
+            }
+            (outcome.verdict, outcome.score, outcome.is_overridden) = (verdict, score, true);
+        }
+        (!current.ignored).then_some(outcome)
+    }
+
+    /// Returns the changes that give a scoreboard this result, whatever it had before.
+    #[must_use]
+    pub fn changes(&self) -> [Change; 2] {
+        let submission = self.judgement.submission;
+        let decisions = u32::try_from(self.amendments.len()).unwrap_or(u32::MAX);
+        let judgement = JudgementId {
+            submission,
+            generation: self.judgement.generation.saturating_add(decisions),
+        };
+        let submitted = Change::Submitted {
+            submission,
+            team: self.team.clone(),
+            problem: self.problem.clone(),
+            at: self.received_at,
+        };
+        match self.current() {
+            Some(outcome) => [submitted, Change::Judged { judgement, outcome }],
+            None => [submitted, Change::Withdrawn { submission }],
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! The task that finishes erasures, also after a crash or an outage. Every gateway runs it.
+//!
+//! **Invariant**: an erasure counts as finished only when its records, submissions, files, objects,
+//! workspaces and compiled programs are all deleted.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::compile_cache::ProgramErasure;
+use cluster::operating::erasures::rounds;
+use cluster::rules::presence::Role;
+use judging::erasures::Erasure;
+use store::{Cleanup, ErasureStage};
+use tokio::time::Instant;
+
+use super::erasing::{COMMIT_MS, FOLLOW_UPS};
+use crate::commands::retrying;
+use crate::views::times;
+use crate::{Refusal, Service};
+
+const INTERVAL: Duration = Duration::from_millis(250);
+/// The delay after an error, and between two requests to the hosts of workspaces.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+
+/// The erasures whose submissions are gone, each with the round that deletes its programs.
+type Rounds = HashMap<String, (Erasure, i64)>;
+
+impl Service {
+    /// Runs forever.
+    pub async fn finish_erasures(&self, programs: &Arc<ProgramErasure>) {
+        let (mut begun, mut asked) = (Rounds::new(), None);
+        loop {
+            if let Err(error) = self
+                .advance_erasures(programs, &mut begun, &mut asked)
+                .await
+            {
+                tracing::debug!(%error, "an erasure has to wait");
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// `asked` is when the hosts of workspaces were last told to delete.
+    async fn advance_erasures(
+        &self,
+        programs: &Arc<ProgramErasure>,
+        begun: &mut Rounds,
+        asked: &mut Option<Instant>,
+    ) -> Result<(), Refusal> {
+        let (store, records) = (&self.users.store, &self.users.records);
+        let unfinished = store.unfinished_erasures()?;
+        if unfinished.is_empty() {
+            return Ok(());
+        }
+        self.access().catch_up().await?;
+        for key in &unfinished {
+            // In a cluster, the gateway that has the request goes first.
+            if let Some(due) = records.get(&FOLLOW_UPS.key([key]))?
+                && (!self.is_replica() || times::now().0 - due.at.0 > COMMIT_MS)
+            {
+                retrying(|| self.follow_up_erasure(key)).await?;
+            }
+        }
+        if asked.is_none_or(|it| it.elapsed() >= RETRY_DELAY) {
+            self.directory().forget_erased().await?;
+            *asked = Some(Instant::now());
+        }
+        *begun = self.begin_rounds(programs, begun).await?;
+        if !store.remove_erased_files().await? {
+            return Ok(());
+        }
+        let (reached, mut steps) = (self.round_of_judgehosts(), Vec::new());
+        for (key, (erasure, round)) in &*begun {
+            if *round <= reached
+                && !self.has_workspaces(key, *erasure)
+                && records.get(&FOLLOW_UPS.key([key]))?.is_none()
+            {
+                steps.push(Cleanup::FinishErasure(key.clone(), *erasure));
+            }
+        }
+        store.clean(steps).await?;
+        Ok(())
+    }
+
+    /// Starts one round for all erasures that have lost their last submission since the last call.
+    async fn begin_rounds(
+        &self,
+        programs: &Arc<ProgramErasure>,
+        begun: &Rounds,
+    ) -> Result<Rounds, Refusal> {
+        let store = &self.users.store;
+        // A record is read before its stage, so that a later erasure never takes an earlier stage.
+        let mut erasures = HashMap::new();
+        for key in store.unfinished_erasures()? {
+            erasures.extend(store.erasure(&key)?.map(|it| (key, it)));
+        }
+        let ready = store.erasures_at(ErasureStage::Files)?;
+        let members = self.users.members.iter();
+        let highest = members
+            .flat_map(|it| rounds(it, Role::Gateway))
+            .fold(programs.round(), i64::max);
+        let next = times::now().0.max(highest.saturating_add(1));
+        let mut all = Rounds::new();
+        for (key, erasure) in ready.iter().filter_map(|key| erasures.remove_entry(key)) {
+            let known = begun.get(&key).filter(|it| it.0 == erasure);
+            all.insert(key, (erasure, known.map_or(next, |it| it.1)));
+        }
+        let due = all.values().map(|it| it.1).max().unwrap_or(0);
+        let deleted = programs.advance(due).await;
+        deleted.map_err(|error| Refusal::failed("delete compiled programs", &error))?;
+        Ok(all)
+    }
+
+    /// Returns the round that all live judgehosts have completed.
+    fn round_of_judgehosts(&self) -> i64 {
+        match &self.users.members {
+            Some(members) if !members.are_known() => 0,
+            Some(members) => rounds(members, Role::Judgehost)
+                .into_iter()
+                .fold(i64::MAX, i64::min),
+            None => i64::MAX,
+        }
+    }
+
+    fn has_workspaces(&self, key: &str, erasure: Erasure) -> bool {
+        let left = self.directory().select(|it| {
+            let head = &it.head;
+            let is_own = Erasure::key(&head.tenant, &head.user) == key;
+            (is_own && erasure.covers(&head.tenant, head.created_at)).then_some(head.id)
+        });
+        !left.is_empty()
+    }
+}

@@ -1,0 +1,145 @@
+//! Deletes the data of a removed tenant. One commit records the decision, and a task then deletes
+//! each object in the usual way.
+//!
+//! **Invariant**: every step can be repeated, and the decision is deleted last.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::usage::Object;
+use judging::ids::{ProblemId, TenantId, UserId};
+use judging::records::Aggregate;
+use judging::tenants::OPERATOR;
+
+use super::{Owner, Person};
+use crate::access::aggregates::{credentials, erasures};
+use crate::access::records::TENANT_DELETIONS;
+use crate::commands::retrying;
+use crate::operations::audit::{self, Subject};
+use crate::problems::Expected;
+use crate::views::times;
+use crate::{Caller, Refusal, Scope, Service};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Users per commit.
+const BATCH: usize = 200;
+
+impl Service {
+    /// Removes a tenant unless that has happened, and has its data deleted in the background.
+    pub async fn delete_tenant(
+        &self,
+        caller: &Caller,
+        name: &str,
+        force: bool,
+    ) -> Result<(), Refusal> {
+        caller.operates(Scope::Admin)?;
+        let (access, records) = (self.access(), &self.users.records);
+        retrying(|| async {
+            let mut tx = records.begin([Aggregate::site(), credentials()]).await?;
+            if access.has_tenant(name)? || !access.had_tenant(name)? {
+                access.write_tenant_removal(&mut tx, caller, name)?;
+            }
+            let uses = self.uses(Object::Tenant(name.to_owned())).await?;
+            if uses.prevent_deletion() && !force {
+                return Err(Refusal::Conflict(format!(
+                    "the problems of {name} are used by {}; wait, or force the deletion",
+                    self.describe_uses(caller, &uses)
+                )));
+            }
+            tx.set(&TENANT_DELETIONS.key([&name]), &force);
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Tenant(OPERATOR),
+                "tenant.delete",
+                name,
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+
+    /// Carries out those deletions. After an error, the next call resumes from the records.
+    pub async fn delete_tenant_data(self: &Arc<Self>) -> Result<Infallible, Refusal> {
+        loop {
+            for (name, force) in self.records_below(TENANT_DELETIONS.all()).await? {
+                self.access().catch_up().await?;
+                self.delete_data_of(&name, force).await?;
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    async fn delete_data_of(self: &Arc<Self>, name: &str, force: bool) -> Result<(), Refusal> {
+        // Another tenant may have begun to use a problem while the deletion was decided.
+        if !force
+            && self
+                .uses(Object::Tenant(name.to_owned()))
+                .await?
+                .prevent_deletion()
+        {
+            return Ok(());
+        }
+        let server = &Caller::command("server");
+        self.discard_rejudgings_of(server, name).await?;
+        self.delete_webhooks_of(name).await?;
+        self.delete_contests_of(server, name).await?;
+        self.erase_users_of(&self.data_owner(server, Some(name))?)
+            .await?;
+        let mut problems: Vec<ProblemId> = self
+            .users
+            .library
+            .marks(|it| it.problems().cloned().collect());
+        problems.retain(|id| self.owner_of(id) == name && self.users.library.is_uploaded(id));
+        for id in &problems {
+            self.delete_problem(server, id, None, true, Expected::Anything)
+                .await?;
+        }
+        retrying(|| async {
+            let mut tx = self.users.records.begin([Aggregate::site()]).await?;
+            tx.delete(&TENANT_DELETIONS.key([&name]));
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+
+    async fn erase_users_of(&self, owner: &Owner) -> Result<(), Refusal> {
+        let with_workspaces = self.directory().select(|it| {
+            let head = &it.head;
+            owner
+                .owns(&head.tenant, head.created_at)
+                .then(|| head.user.clone())
+        });
+        for users in with_workspaces.chunks(BATCH) {
+            self.erase_all(owner, users).await?;
+        }
+        let mut after = String::new();
+        loop {
+            let own = owner.clone();
+            let page = self.blocking(move |store| {
+                let mut tenants = own.tenants(store)?;
+                tenants.push(TenantId::named(&own.name).for_reruns());
+                store.users(&tenants, &after, BATCH)
+            });
+            let users = Vec::from_iter(page.await?.into_keys());
+            let Some(last) = users.last() else {
+                return Ok(());
+            };
+            after = last.to_string();
+            self.erase_all(owner, &users).await?;
+        }
+    }
+
+    async fn erase_all(&self, owner: &Owner, users: &[UserId]) -> Result<(), Refusal> {
+        retrying(|| async {
+            let mut tx = self.users.records.begin([erasures()]).await?;
+            for user in users {
+                let (owner, user) = (owner.clone(), user.clone());
+                self.write_erasures(&mut tx, &Person { owner, user }, times::now())?;
+            }
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+}

@@ -1,0 +1,106 @@
+//! Overrides and ignores the [results of deleted submissions](contests::kept).
+
+use contests::Contest;
+use contests::decisions::Signature;
+use contests::kept::{DECIDED_RESULTS, KeptResult};
+use judging::amendments::{Action, Amendment};
+use judging::ids::{ContestId, SubmissionId};
+
+use super::key_reused;
+use super::of_submissions::{audit_amendment, views_of};
+use crate::contests::{Part, check_provisional};
+use crate::jury::views::decisions::DecisionView;
+use crate::operations::audit::Subject;
+use crate::{Caller, Refusal, Service};
+
+/// With their reasons and their undoing, this many decisions fit into one record.
+const MAX_DECISIONS: usize = 8;
+
+impl Service {
+    /// Makes or undoes a decision, given the id, the action and the signature of its amendment.
+    pub(super) async fn amend_result(
+        &self,
+        caller: &Caller,
+        (contest, submission): (&ContestId, SubmissionId),
+        (id, action, signature): (String, Action, Signature),
+    ) -> Result<DecisionView, Refusal> {
+        let (mut tx, contest) = self
+            .begin_as_staff(caller, contest, &[Part::Decisions])
+            .await?;
+        let (_, mut result) = self
+            .kept_result(caller, submission)
+            .await?
+            .ok_or(Refusal::Contended)?;
+        let decision = match &action {
+            Action::Undo { of } => of.clone(),
+            _ => id.clone(),
+        };
+        let view = |result: &KeptResult| {
+            let found = views(&contest, result)
+                .into_iter()
+                .find(|it| it.id == decision);
+            found.ok_or(Refusal::NoSuch("decision"))
+        };
+        match result.amendments.iter().find(|it| it.id == id) {
+            Some(earlier) if earlier.action != action => return Err(key_reused()),
+            Some(_) => return view(&result),
+            None => self.check_result_decidable(&contest, &result, &action)?,
+        }
+        let amendment = Amendment {
+            id,
+            submission,
+            action,
+            at: Amendment::time_after(&result.amendments, signature.at),
+            by: signature.by,
+            reason: Some(signature.reason),
+        };
+        audit_amendment(&mut tx, caller, Subject::Contest(&contest.id), &amendment);
+        result.amendments.push(amendment);
+        let decided = view(&result)?;
+        let key = DECIDED_RESULTS.key([&contest.id, &submission]);
+        tx.set(&key, &result);
+        tx.commit().await?;
+        Ok(decided)
+    }
+
+    fn check_result_decidable(
+        &self,
+        contest: &Contest,
+        result: &KeptResult,
+        action: &Action,
+    ) -> Result<(), Refusal> {
+        check_provisional(contest)?;
+        let package = self.jury.library.get(&result.problem);
+        let sentence = match *action {
+            Action::Undo { .. } => return Ok(()),
+            _ if views(contest, result).len() >= MAX_DECISIONS => {
+                "this submission has been changed too often"
+            }
+            Action::Ignore if result.current().is_none() => "this submission is ignored already",
+            Action::Override { score: Some(_), .. }
+                if package.is_some_and(|it| it.scale().minimises) =>
+            {
+                "the scores of this problem do not count on the scoreboard; omit score"
+            }
+            Action::Override {
+                score: Some(score), ..
+            } => {
+                let most = result.outcome.max_score;
+                return self.check_override_score(Some(contest), &result.problem, most, score);
+            }
+            _ => return Ok(()),
+        };
+        Err(Refusal::Conflict(sentence.to_owned()))
+    }
+}
+
+/// Returns the decisions that were made since a submission was deleted.
+pub(super) fn views(contest: &Contest, result: &KeptResult) -> Vec<DecisionView> {
+    let problem = result.problem.name_for(&contest.tenant);
+    views_of(
+        &result.amendments,
+        Some(&contest.id),
+        Some(&result.team),
+        problem,
+    )
+}

@@ -1,0 +1,125 @@
+//! Finds the results of contest submissions whose source is gone.
+//!
+//! **Invariant**: a submission that another gateway may have deleted counts as deleted here too.
+//! That gateway would ignore an amendment of it.
+
+use std::sync::Arc;
+
+use actors::scoreboard::Outcomes;
+use actors::usage::Usage;
+use contests::Contest;
+use contests::kept::KeptResult;
+use judging::ids::{ContestId, SubmissionId};
+use judging::submissions::Submission;
+use store::retention_policy::Policy;
+use store::{Head, Store, StoreError, Target};
+
+use crate::views::times;
+use crate::{Caller, Refusal, Service};
+
+/// Tells which stored submissions count as deleted.
+pub(super) struct Deletions {
+    store: Store,
+    /// `None` on a single server, and while deletion is on hold.
+    retention: Option<(Usage, Policy)>,
+}
+
+impl Deletions {
+    /// Whether a contest submission is erased, has expired in a cluster, or has a decided result.
+    pub(super) fn cover(&self, head: &Submission) -> Result<bool, StoreError> {
+        let Some(contest) = &head.contest else {
+            return Ok(false);
+        };
+        let has_expired = self.retention.as_ref().is_some_and(|(usage, policy)| {
+            usage.has_expired(policy, Target::Submissions, head, times::now())
+        });
+        Ok(has_expired
+            || self
+                .store
+                .is_erased(&head.tenant, &head.user, head.received_at)?
+            || !self
+                .store
+                .decided_results(contest, Some(head.id))?
+                .is_empty())
+    }
+}
+
+impl Service {
+    pub(super) async fn deletions(&self) -> Result<Deletions, Refusal> {
+        let (contests, is_replica) = (self.jury.registry.current(), self.is_replica());
+        self.blocking(move |store| {
+            let guard = store.retention_guard();
+            let retention = match guard.filter(|it| is_replica && it.holds().is_empty()) {
+                Some(it) => Some((
+                    Usage::read(store, contests)?,
+                    Policy::read(store, it.periods())?,
+                )),
+                None => None,
+            };
+            let store = store.clone();
+            Ok(Deletions { store, retention })
+        })
+        .await
+    }
+
+    /// Returns the contests of which the caller is staff.
+    pub(super) fn staffed_contests(&self, caller: &Caller) -> Vec<Arc<Contest>> {
+        let all = self.jury.registry.current();
+        let staffed = all.by_id.values().filter(|it| caller.is_staff_of(it));
+        staffed.cloned().collect()
+    }
+
+    /// Returns the contest and the result of a deleted submission, if the caller is its staff.
+    pub(super) async fn kept_result(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Option<(ContestId, KeptResult)>, Refusal> {
+        let (deletions, library) = (self.deletions().await?, self.jury.library.clone());
+        let mut contests = self.staffed_contests(caller);
+        self.blocking(move |store| {
+            // The submission is read first, because the janitor may turn it into a kept result.
+            let mut stored = None;
+            if let Some(head) = store.head(id)? {
+                if !deletions.cover(&head.submission)? {
+                    return Ok(None);
+                }
+                contests.retain(|it| head.submission.contest.as_ref() == Some(&it.id));
+                stored = as_kept(store, &mut Outcomes::new(&library), head)?;
+            }
+            for contest in contests {
+                let kept = store.results_without_source(&contest.id, Some(id))?.pop();
+                if let Some(result) = kept.or_else(|| stored.take()) {
+                    return Ok(Some((contest.id.clone(), result)));
+                }
+            }
+            Ok(None)
+        })
+        .await
+    }
+}
+
+/// Returns the result that will stay of a submission.
+fn as_kept(
+    store: &Store,
+    outcomes: &mut Outcomes<'_>,
+    head: Head,
+) -> Result<Option<KeptResult>, StoreError> {
+    let Submission {
+        team,
+        problem,
+        received_at,
+        ..
+    } = head.submission;
+    let (Some(team), Some(result)) = (team, head.result.filter(|it| it.counts)) else {
+        return Ok(None);
+    };
+    Ok(store.scores_of(result.judgement)?.map(|report| KeptResult {
+        judgement: result.judgement,
+        outcome: outcomes.of(&problem, &report),
+        team,
+        problem,
+        received_at,
+        amendments: Vec::new(),
+    }))
+}
