@@ -234,3 +234,40 @@ test("the tests of an uploaded problem are built with progress, and the job can 
   await upload(0);
   await expect(named(page, "Warnings")).toContainText("has no time limit");
 });
+
+test("a contest's new problems are private and return to it, and edits name the contest", async ({ page, server }) => {
+  await server.start();
+  server.close();
+  await server.ask("/api/v1/contests", { id: "exam", name: NAME, startTime: "2099-01-09T09:00:00Z", duration: "5h" });
+  server.write("second.json", JSON.stringify({ id: "second", testcases }));
+  server.write("plain/1.in", "1 2\n");
+  server.write("plain/1.out", "3\n");
+  execFileSync("python3", ["-m", "zipfile", "-c", "third.zip", "plain"], { cwd: server.dir });
+  await page.goto(`${server.url}/contests/exam/manage/problems`);
+  await signIn(page, "admin");
+  await link(page, "Upload a new problem").click();
+  await expect(page.getByText("The problem will be added to")).toContainText(NAME);
+  await look(page, "problem-for-contest");
+  await link(page, "Fill in a form").click();
+  await field(page, "Id").fill("first");
+  await field(page, "Input", "Testcase 1").fill("1 2\n");
+  await field(page, "Expected output", "Testcase 1").fill("3\n");
+  await button(page, "Create problem").click();
+  for (const name of ["second.json", "third.zip"]) {
+    await link(page, "Upload a new problem").click();
+    await page.getByLabel("Archive").setInputFiles(join(server.dir, name));
+    await button(page, "Upload").click();
+  }
+  await expect(named(page, "Problems of this contest").locator("tbody tr")).toHaveText([/first/, /second/, /third/]);
+  await expect(named(page, "Warnings")).toContainText("time limit");
+  for (const id of ["first", "second", "third"])
+    expect(await server.ask(`/api/v1/problems/${id}`)).toMatchObject({ visibility: "private" });
+
+  await link(page, "first").click();
+  await expect(named(page, "Affected contests")).toContainText(`${NAME} (upcoming)`);
+  await link(page, "Versions").click();
+  const [question] = await Promise.all([page.waitForEvent("dialog"), button(page, "Delete problem").click()]);
+  expect(question.message()).toContain(`used by: ${NAME} (upcoming)`);
+  await expect(page.getByRole("alert")).toContainText("used by the contest exam");
+  await look(page, "problem-uses");
+});

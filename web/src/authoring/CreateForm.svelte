@@ -9,10 +9,11 @@
   import FormFailure from "./FormFailure.svelte";
   import IdField from "./IdField.svelte";
   import LimitFields from "./LimitFields.svelte";
-  import { mayUseId, remember, save } from "./managed.svelte";
+  import { claimId, remember, save } from "./managed.svelte";
   import { changedFields, hasChanges, LABELS, settingsOf, type Settings } from "./settings";
   import SolutionFields from "./SolutionFields.svelte";
   import TextField from "./TextField.svelte";
+  import VisibilityField from "./VisibilityField.svelte";
 
   const { onsaved }: { onsaved: (problem: Schemas["UploadedView"]) => Promise<void> } = $props();
   const initial = (): Settings => ({ ...settingsOf(), comparison: "tokens" });
@@ -21,6 +22,7 @@
   const testcases = $state([emptyTestcase(true), emptyTestcase(false)]);
   const filled = $derived(testcases.filter(({ input, output }) => input || output));
   let id = $state("");
+  let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(initial());
   let addButton: HTMLElement;
 
@@ -32,8 +34,14 @@
   }
 
   async function create() {
-    const body = { ...changedFields(settings), id: id.trim(), testcases: filled };
-    if (!(await mayUseId(absoluteId(body.id, me.identity?.tenant)))) return;
+    const claim = await claimId(absoluteId(id.trim(), me.identity?.tenant));
+    if (claim === "declined") return;
+    const body = {
+      ...changedFields(settings),
+      id: id.trim(),
+      testcases: filled,
+      visibility: claim === "new" ? visibility : undefined,
+    };
     const saved = await save(api.POST("/api/v1/problems", { body }));
     if ("hash" in saved) await onsaved(remember(saved));
   }
@@ -42,6 +50,7 @@
 <form class="stack" aria-label="Problem form" onsubmit={(event) => creating.run(create, event)}>
   <div class="card stack">
     <IdField bind:value={id} />
+    <VisibilityField bind:value={visibility} />
     <LimitFields bind:settings />
     <TextField
       label={LABELS.statement}

@@ -13,6 +13,7 @@
   import Publish from "./Publish.svelte";
   import SettingsForm from "./SettingsForm.svelte";
   import Testcases from "./Testcases.svelte";
+  import Uses from "./Uses.svelte";
   import Verify from "./Verify.svelte";
   import Versions from "./Versions.svelte";
   import "./forms.css";
@@ -49,7 +50,7 @@
         {#each problem.warnings as warning, at (at)}<p>{warning}</p>{/each}
       </section>
     {/if}
-    {#if tab !== "Preview"}<Outdated {id} hash={definition.hash} />{/if}
+    {#if tab !== "Preview"}<Uses {id} /><Outdated {id} hash={definition.hash} />{/if}
     <div hidden={tab !== "Settings"}><SettingsForm {problem} {view} {definition} /></div>
     <div hidden={tab !== "Testcases"}><Testcases {problem} {definition} /></div>
     <div hidden={tab !== "Verify"}>

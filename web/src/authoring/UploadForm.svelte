@@ -12,21 +12,25 @@
   import ImportProgress from "./ImportProgress.svelte";
   import { FollowedImport } from "./imports.svelte";
   import LimitFields from "./LimitFields.svelte";
-  import { mayUseId, remember, save } from "./managed.svelte";
+  import { claimId, remember, save } from "./managed.svelte";
   import { changedFields, settingsOf } from "./settings";
+  import VisibilityField from "./VisibilityField.svelte";
 
   interface Props {
     /** The id of the problem that gets a new version. */
     existingId?: string;
     onsaved: (problem: Schemas["UploadedView"]) => Promise<void>;
+    /** Called in place of `onsaved` for an archive with several problems. */
+    oncollection?: (collection: Schemas["ProblemCollection"]) => Promise<void>;
   }
 
-  const { existingId, onsaved }: Props = $props();
+  const { existingId, onsaved, oncollection }: Props = $props();
   const uploading = new Action();
   const building = new FollowedImport();
   let collection = $state.raw<Schemas["ProblemCollection"] | null>();
   let file = $state.raw<File>();
   let id = $state("");
+  let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(settingsOf());
   const isJson = $derived(!existingId && /\.json$/i.test(file?.name ?? ""));
   // Polygon calls its archives NAME-REVISION$linux.zip.
@@ -40,13 +44,19 @@
   }
 
   /** Returns nothing for invalid JSON, which the server then reports. */
-  async function idInJson(file: File) {
+  async function readJson(file: File) {
     try {
-      const { id } = JSON.parse(await file.text());
-      return typeof id === "string" ? id : undefined;
+      const { id, visibility } = JSON.parse(await file.text());
+      return { id: typeof id === "string" ? id : undefined, hasVisibility: Boolean(visibility) };
     } catch {
       return undefined;
     }
+  }
+
+  /** Adds the visibility to a JSON object, and leaves all its other bytes as they are. */
+  async function withVisibility(file: File) {
+    const end = new Uint8Array(await file.arrayBuffer()).lastIndexOf("}".charCodeAt(0));
+    return new Blob([file.slice(0, end), `,"visibility":"${visibility}"}`]);
   }
 
   async function upload() {
@@ -60,19 +70,25 @@
       .catch(() => {
         throw new Error("the file has changed or cannot be read; choose it again");
       });
-    const target = existingId ?? (isJson ? await idInJson(content) : id.trim());
-    if (!existingId && target && !(await mayUseId(absoluteId(target, me.identity?.tenant)))) return;
-    const query = isJson ? undefined : { ...changedFields(settings), id: target };
+    const json = isJson ? await readJson(content) : undefined;
+    const target = existingId ?? (isJson ? json?.id : id.trim());
+    const claim = !existingId && target ? await claimId(absoluteId(target, me.identity?.tenant)) : "new";
+    if (claim === "declined") return;
+    const isNew = !existingId && claim === "new";
+    const sent = isNew && json?.id && !json.hasVisibility ? await withVisibility(content) : content;
+    const query = isJson
+      ? undefined
+      : { ...changedFields(settings), id: target, visibility: isNew ? visibility : undefined };
     const request = api.POST("/api/v1/problems", {
       params: { query, header: { Prefer: "respond-async" } },
       headers: { "Content-Type": isJson ? "application/json" : "application/zip" },
       body: {},
-      // The file is sent unchanged, because JavaScript would round the 64-bit integers in JSON.
-      bodySerializer: () => content,
+      // The file is not encoded again, because JavaScript would round the 64-bit integers in JSON.
+      bodySerializer: () => sent,
     });
     const saved = await save(request);
     collection = saved.collection;
-    if (collection) return;
+    if (collection) return oncollection?.(collection);
     if ("hash" in saved) return onsaved(remember(saved));
     const job = await building.follow(saved);
     if (job?.error) throw new Error(`not saved: ${job.error.message}`);
@@ -95,8 +111,11 @@
     A zip archive contains a problem package, a plain folder of testcases such as 1.in and 1.out, or a Polygon, CMS,
     TPS, DMOJ or Hydro problem. If it has several of those, each is saved as ID-FOLDER and replaces any problem with
     that id.
-    {existingId ? "Otherwise it replaces this problem." : "A JSON file contains the whole problem, including its id."}
+    {existingId
+      ? "Otherwise it replaces this problem."
+      : "A JSON file contains the whole problem, including its id. A visibility in it takes precedence."}
   </small>
+  {#if !existingId}<VisibilityField bind:value={visibility} />{/if}
   {#if file && !isJson}
     {#if !existingId}<IdField bind:value={id} />{/if}
     <p>

@@ -10,6 +10,7 @@
   import { news } from "../state/news.svelte";
   import type { ManagedProblem } from "./managed.svelte";
   import UploadForm from "./UploadForm.svelte";
+  import { confirmWithUses } from "./uses";
 
   const { problem, view }: { problem: ManagedProblem; view: Schemas["ProblemView"] } = $props();
   const id = $derived(problem.id);
@@ -26,8 +27,8 @@
   }
 
   async function deleteVersion({ hash, active }: Schemas["VersionView"]) {
-    const effect = active ? " The previous version will be used for judging." : "";
-    if (!confirm(`Delete the version ${hash.slice(0, 12)}?${effect}`)) return;
+    const effect = active ? " The previous version will be used for judging." : " No result changes.";
+    if (!(await confirmWithUses(id, `Delete the version ${hash.slice(0, 12)}?${effect}`))) return;
     await unwrap(api.DELETE("/api/v1/problems/{id}/versions/{hash}", { params: { path: { id, hash } } }));
     heading.focus();
     await reload("Deleted the version");
@@ -37,7 +38,7 @@
     const effect = force
       ? "Its contests will lose it, and queued submissions will get a judge error."
       : "This cannot be undone.";
-    if (!confirm(`Delete the problem ${view.id} with all its versions? ${effect}`)) return;
+    if (!(await confirmWithUses(id, `Delete the problem ${view.id} with all its versions? ${effect}`))) return;
     try {
       await unwrap(api.DELETE("/api/v1/problems/{id}", { params: { path: { id }, query: { force } } }));
     } catch (error) {

@@ -2,6 +2,7 @@
 import { api, ApiError, byId, sentence, unwrap, type Schemas } from "../server/api";
 import { Action } from "../server/requests.svelte";
 import { news } from "../state/news.svelte";
+import { confirmWithUses } from "./uses";
 
 type Uploaded = Schemas["UploadedView"];
 type Reply<T = Uploaded> = Parameters<typeof unwrap<T>>[0];
@@ -9,6 +10,8 @@ type EditParameters = { path: { id: string }; header: { "If-Match": string } };
 
 /** The last upload, whose warnings are shown on the page that opens after it. */
 let lastUpload: Uploaded | undefined;
+
+export const lastWarnings = () => lastUpload?.warnings ?? [];
 
 /** Outdated verdicts have a notice of their own, which offers the rejudging. */
 export function remember(version: Uploaded) {
@@ -27,12 +30,13 @@ export async function save<T>(request: Reply<T>): Promise<T> {
 }
 
 /** Asks before a new problem replaces one with the same id. */
-export async function mayUseId(absoluteId: string): Promise<boolean> {
+export async function claimId(absoluteId: string): Promise<"new" | "replaced" | "declined"> {
   try {
     const { id, name } = await unwrap(api.GET("/api/v1/problems/{id}", byId(absoluteId)));
-    return confirm(`The problem ${id} (${name}) exists. Replace it with a new version?`);
+    const question = `The problem ${id} (${name}) exists. Replace it with a new version? It keeps its visibility.`;
+    return (await confirmWithUses(absoluteId, question)) ? "replaced" : "declined";
   } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return true;
+    if (error instanceof ApiError && error.status === 404) return "new";
     throw error;
   }
 }

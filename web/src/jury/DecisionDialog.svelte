@@ -14,12 +14,12 @@
   interface Props {
     jury: JuryContext;
     type: Schemas["DecisionType"];
-    /** The submission to override or ignore. */
+    /** The submission to override or ignore. Without it, the dialog asks for an id. */
     submission?: string;
     onclose: () => void;
   }
 
-  const { jury, type, submission, onclose }: Props = $props();
+  const { jury, type, submission: given, onclose }: Props = $props();
   const TEXTS = {
     override: ["Override the verdict", "The team sees the new verdict at once. It stays after a rejudging."],
     ignore: ["Ignore the submission", "It stops counting on the scoreboards, and the team sees that it is ignored."],
@@ -28,7 +28,7 @@
   } as const;
   const [title, effect] = $derived(TEXTS[type]);
   const verdicts = Object.entries(VERDICTS).filter(([code]) => code !== "JE");
-  const values = $state({ verdict: "AC", team: "", problem: "", minutes: 20, reason: "" });
+  const values = $state({ id: "", verdict: "AC", team: "", problem: "", minutes: 20, reason: "" });
   let score = $state<number | null>(null);
   const saving = new Action();
   /** Sending the same decision again after a lost response must not add a second penalty. */
@@ -37,6 +37,7 @@
   async function decide() {
     const { verdict, team, problem, minutes, reason } = values;
     const contest = jury.context.id;
+    const submission = given ?? values.id.trim();
     const fields = {
       override: { submission, verdict, score: verdict === "AC" ? (score ?? undefined) : undefined },
       ignore: { submission },
@@ -58,6 +59,9 @@
 <Dialog {title} {onclose}>
   <form class="stack" onsubmit={(event) => saving.run(decide, event)}>
     <p class="muted">{effect}</p>
+    {#if !given && (type === "override" || type === "ignore")}
+      <Input label="Submission id" required bind:value={values.id} />
+    {/if}
     {#if type === "override"}
       <div class="columns">
         <Choice label="Verdict" options={verdicts} bind:value={values.verdict} />

@@ -9,7 +9,7 @@
   import type { JuryContext } from "./jury.svelte";
 
   const { jury }: { jury: JuryContext } = $props();
-  let deciding = $state<"penalty" | "pause">();
+  let deciding = $state<"penalty" | "pause" | "override" | "ignore">();
 
   onMount(() => jury.decisions.again());
 </script>
@@ -33,4 +33,11 @@
   {:else}<p class="muted">Loading…</p>{/if}
 </div>
 <small>To override a verdict or to ignore a submission, open that submission.</small>
+{#if jury.mayChange}
+  <div class="row">
+    <small>If it was deleted or erased:</small>
+    <button class="small" onclick={() => (deciding = "override")}>Override by id…</button>
+    <button class="small" onclick={() => (deciding = "ignore")}>Ignore by id…</button>
+  </div>
+{/if}
 {#if deciding}<DecisionDialog {jury} type={deciding} onclose={() => (deciding = undefined)} />{/if}

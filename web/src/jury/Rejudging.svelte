@@ -104,10 +104,19 @@
         </div>{/if}
     </dl>
     {#if !view.total}<p class="note warn">No submission with a verdict matches this selection.</p>{/if}
-    {#if view.skipped}
+    {#if view.withoutSource}
+      <div class="note warn">
+        <p>
+          {count(view.withoutSource, "result")} cannot be rejudged, because the source was deleted. You can override or ignore
+          such a result under “Decisions”.
+        </p>
+        {#each preview.deleted ?? [] as id (id)}<p><code>{id}</code></p>{/each}
+      </div>
+    {/if}
+    {#if view.skipped > (view.withoutSource ?? 0)}
       <p class="note warn">
-        {count(view.skipped, "matching submission was", "matching submissions were")} skipped, usually because the problem
-        is paused.
+        {count(view.skipped - (view.withoutSource ?? 0), "matching submission was", "matching submissions were")} skipped,
+        usually because the problem is paused.
       </p>
     {/if}
     {#if view.contests.some((other) => other !== jury.context.id)}

@@ -1,13 +1,15 @@
 <!-- Chooses the problems of a contest, with their order, labels and colours. -->
 <script lang="ts">
+  import { lastWarnings } from "../authoring/managed.svelte";
   import { colourOf } from "../contest/colours";
   import type { TabProps } from "../contest/tabs";
   import Failure from "../parts/Failure.svelte";
   import { collate } from "../parts/format";
   import Table from "../parts/Table.svelte";
-  import { absoluteId, editPath, NEW_PROBLEM } from "../problem/ids";
+  import { absoluteId, editPath, newProblemPath } from "../problem/ids";
   import { api, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
+  import { address } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
   import { ContestForm } from "./form.svelte";
   import { listedOf, newRow } from "./problems";
@@ -15,6 +17,7 @@
 
   const { contest, context }: TabProps = $props();
   const MAX_FOUND = 12;
+  const warnings = $derived(address.searchParams.has("added") ? lastWarnings() : []);
   // The router creates this component again for another contest.
   // svelte-ignore state_referenced_locally
   const form = new ContestForm(context, listedOf);
@@ -57,6 +60,12 @@
   }
 </script>
 
+{#if warnings.length}
+  <section class="note warn" aria-label="Warnings">
+    <p><b>The new problem has warnings:</b></p>
+    {#each warnings as warning, at (at)}<p>{warning}</p>{/each}
+  </section>
+{/if}
 <form class="card stack" onsubmit={(event) => form.saving.run(save, event)}>
   <h2>Problems of this contest</h2>
   {#if rows.length}
@@ -113,7 +122,7 @@
       placeholder="Id, name or keyword"
       bind:value={search}
     />
-    {#if me.mayCreateProblems}<a href="{NEW_PROBLEM}?upload">Upload a new problem</a>{/if}
+    {#if me.mayCreateProblems}<a href={newProblemPath("upload", contest.id)}>Upload a new problem</a>{/if}
   </div>
   <Failure of={found} />
   {#if candidates.length}

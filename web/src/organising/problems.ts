@@ -1,6 +1,6 @@
 /** The rows of the form that lists a contest's problems. */
 import { colourOf } from "../contest/colours";
-import type { Schemas } from "../server/api";
+import { api, byId, unwrap, type Schemas } from "../server/api";
 
 export interface Listed {
   label: string;
@@ -48,4 +48,14 @@ export function newRow(id: string, rows: Listed[]): Listed {
   const isFree = ([name, rgb]: [string, string]) => !rows.some((row) => row.color === name || colourOf(row) === rgb);
   const [color, rgb] = PALETTE.find(isFree) ?? ["", ""];
   return { label: letters(index), id, rgb, color, points: null };
+}
+
+/** Appends problems, given their absolute ids, unless the contest has them. */
+export async function addToContest(id: string, added: string[]) {
+  const request = api.GET("/api/v1/contests/{id}", byId(id));
+  const contest = await unwrap(request);
+  const header = { "If-Match": (await request).response.headers.get("ETag") ?? "" };
+  const { problems } = listedOf(contest);
+  for (const one of added) if (!Object.values(contest.problemIds).includes(one)) problems.push(newRow(one, problems));
+  await unwrap(api.PATCH("/api/v1/contests/{id}", { params: { path: { id }, header }, body: { problems } }));
 }

@@ -5,6 +5,12 @@ import { path } from "../state/address.svelte";
 export const PROBLEM_LIST = "/problems/@all";
 export const NEW_PROBLEM = "/problems/@new";
 
+/** Returns the page for a new problem, which is then added to `contest`. */
+export function newProblemPath(source: "form" | "upload", contest?: string | null) {
+  const query = [source === "upload" && "upload", contest && `contest=${encodeURIComponent(contest)}`].filter(Boolean);
+  return query.length ? `${NEW_PROBLEM}?${query.join("&")}` : NEW_PROBLEM;
+}
+
 export const editPath = (id: string, tab = "settings") => `${path("problems", id)}?edit=${tab}`;
 
 /** Returns the id that means the same problem to every tenant. */

@@ -34,9 +34,12 @@
     tenants.again();
   }
 
-  async function remove(name: string) {
-    if (!confirm(`Remove the tenant ${name}? Its name cannot be reused.`)) return;
-    await unwrap(api.DELETE("/api/v1/admin/tenants/{name}", { params: { path: { name } } }));
+  async function remove(name: string, deleteData: boolean) {
+    const effect = deleteData
+      ? "Its contests, problems and submissions are deleted for good."
+      : "Its contests and problems are kept, but no longer served.";
+    if (!confirm(`Remove the tenant ${name}? ${effect} Its name cannot be reused.`)) return;
+    await unwrap(api.DELETE("/api/v1/admin/tenants/{name}", { params: { path: { name }, query: { deleteData } } }));
     tenants.again();
   }
 </script>
@@ -78,9 +81,12 @@
           <td>{one.name}</td><td>{one.brokerUsers?.join(", ") || "–"}</td><td>
             {#if one.name !== me.identity?.tenant}<button
                 class="small"
-                onclick={() => onTenants.run(() => remove(one.name))}
+                onclick={() => onTenants.run(() => remove(one.name, false))}
               >
                 Remove
+              </button>
+              <button class="small" onclick={() => onTenants.run(() => remove(one.name, true))}>
+                Delete with data
               </button>{/if}
           </td>
         </tr>{/each}
