@@ -12,7 +12,6 @@ use cluster::operating::erasures::rounds;
 use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
 use store::{Cleanup, ErasureStage};
-use tokio::time::Instant;
 
 use super::erasing::{COMMIT_MS, FOLLOW_UPS};
 use crate::commands::retrying;
@@ -20,7 +19,6 @@ use crate::views::times;
 use crate::{Refusal, Service};
 
 const INTERVAL: Duration = Duration::from_millis(250);
-/// The delay after an error, and between two requests to the hosts of workspaces.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// The erasures whose submissions are gone, each with the round that deletes its programs.
@@ -29,7 +27,7 @@ type Rounds = HashMap<String, (Erasure, i64)>;
 impl Service {
     /// Runs forever.
     pub async fn finish_erasures(&self, programs: &Arc<ProgramErasure>) {
-        let (mut begun, mut asked) = (Rounds::new(), None);
+        let (mut begun, mut asked) = (Rounds::new(), Vec::new());
         loop {
             if let Err(error) = self
                 .advance_erasures(programs, &mut begun, &mut asked)
@@ -42,16 +40,18 @@ impl Service {
         }
     }
 
-    /// `asked` is when the hosts of workspaces were last told to delete.
+    /// `asked` has the erasures of which the hosts of workspaces were told. The directory of
+    /// workspaces repeats an order that has failed.
     async fn advance_erasures(
         &self,
         programs: &Arc<ProgramErasure>,
         begun: &mut Rounds,
-        asked: &mut Option<Instant>,
+        asked: &mut Vec<String>,
     ) -> Result<(), Refusal> {
         let (store, records) = (&self.users.store, &self.users.records);
         let unfinished = store.unfinished_erasures()?;
         if unfinished.is_empty() {
+            asked.clear();
             return Ok(());
         }
         self.access().catch_up().await?;
@@ -63,9 +63,9 @@ impl Service {
                 retrying(|| self.follow_up_erasure(key)).await?;
             }
         }
-        if asked.is_none_or(|it| it.elapsed() >= RETRY_DELAY) {
+        if *asked != unfinished {
             self.directory().forget_erased().await?;
-            *asked = Some(Instant::now());
+            *asked = unfinished;
         }
         *begun = self.begin_rounds(programs, begun).await?;
         if !store.remove_erased_files().await? {
