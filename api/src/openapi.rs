@@ -11,6 +11,7 @@ use super::{health, metrics};
 use crate::v1::access::{admin, signing_in, users};
 use crate::v1::contests::{
     balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
+    team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
 use crate::v1::operations::{audit, identities, members, retention, system};
@@ -117,6 +118,10 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contest_imports::teams,
         contest_imports::check,
         contest_imports::past_submission,
+        contest_imports::columns,
+        team_members::list,
+        team_members::add,
+        team_members::remove,
         logos::read,
         logos::set,
         logos::remove,

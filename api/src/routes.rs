@@ -9,6 +9,7 @@ use super::{health, metrics, openapi};
 use crate::v1::access::{admin, signing_in, users};
 use crate::v1::contests::{
     balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
+    team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
 use crate::v1::operations::{audit, identities, members, retention, system};
@@ -195,6 +196,22 @@ fn of_contest_setup(all: &mut Routes) {
     all.add(
         "POST /api/v1/contests/{id}/past-submissions",
         contest_imports::past_submission,
+    );
+    all.add(
+        "POST /api/v1/contests/{id}/import-columns",
+        contest_imports::columns,
+    );
+    all.add(
+        "GET /api/v1/contests/{id}/teams/{team}/members",
+        team_members::list,
+    );
+    all.add(
+        "POST /api/v1/contests/{id}/teams/{team}/members/{name}",
+        team_members::add,
+    );
+    all.add(
+        "DELETE /api/v1/contests/{id}/teams/{team}/members/{name}",
+        team_members::remove,
     );
     all.add("GET /api/v1/contests/{id}/teams/{team}/logo", logos::read);
     all.add("POST /api/v1/contests/{id}/teams/{team}/logo", logos::set);

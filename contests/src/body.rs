@@ -15,13 +15,14 @@ use super::{
     Team, TeamStatus, Teams, Times,
 };
 use crate::contest::letters;
+use crate::contest_api::identifier;
 
 /// The most problems that a request can give a contest.
 pub const MAX_PROBLEMS: usize = 100;
 const MAX_LANGUAGES: usize = 100;
 const MAX_GROUPS: usize = 8;
 /// Limits in characters.
-const MAX_NAME: usize = 200;
+pub(crate) const MAX_NAME: usize = 200;
 const MAX_LABEL: usize = 10;
 const MAX_RULES: usize = 8000;
 
@@ -138,7 +139,7 @@ pub struct ProblemEntry {
 
 /// A team in a request. Absent fields of an existing team keep their value.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, default)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct TeamBody {
     /// 1 to 36 letters, digits, '_', '.' or '-'. Required unless the route has it.
     pub id: Option<String>,
@@ -152,6 +153,14 @@ pub struct TeamBody {
     pub groups: Option<Vec<String>>,
     /// Where the team sits.
     pub location: Option<String>,
+    /// The team's id at the ICPC.
+    pub icpc_id: Option<String>,
+    /// A short label for the Contest API, such as a seat number. Defaults to the id.
+    pub label: Option<String>,
+    /// The name under which it registered, if the scoreboard shows another one.
+    pub registered_name: Option<String>,
+    /// The id of its organisation, if that was imported.
+    pub organization_id: Option<String>,
     /// Ignored, so that a team from a response can be sent back.
     pub logo: Option<String>,
 }
@@ -301,20 +310,43 @@ impl TeamBody {
         let id = TeamId(self.id.unwrap_or_default());
         check_id(&field("id"), id.as_str())?;
         let known = teams.get(&id).map(|team| Team::clone(team));
-        let mut team = known.unwrap_or_else(|| Team::new(id, position));
+        let mut team = known.unwrap_or_else(|| teams.restored_or_new(id, position));
         if let Some(name) = &self.name {
             team.name = required(&field("name"), name, MAX_NAME)?;
         }
-        if let Some(name) = &self.organization {
-            team.organization = line(&field("organization"), name, MAX_NAME)?;
+        for (name, given, to) in [
+            ("organization", &self.organization, &mut team.organization),
+            (
+                "organizationId",
+                &self.organization_id,
+                &mut team.organization_id,
+            ),
+            ("location", &self.location, &mut team.location),
+            ("icpcId", &self.icpc_id, &mut team.icpc_id),
+            ("label", &self.label, &mut team.label),
+            (
+                "registeredName",
+                &self.registered_name,
+                &mut team.registered_name,
+            ),
+        ] {
+            if let Some(text) = given {
+                *to = line(&field(name), text, MAX_NAME)?;
+            }
         }
-        if let Some(location) = &self.location {
-            team.location = line(&field("location"), location, MAX_NAME)?;
-        }
+        team.label.take_if(|it| *it == team.id.0);
+        team.registered_name.take_if(|it| *it == team.name);
+        // The id only chooses among the imported organisations that have the team's name for it.
+        team.organization_id.take_if(|id| {
+            let name = teams.organizations.get(id.as_str()).map(|it| &it.name);
+            name != team.organization.as_ref()
+                || name.is_none_or(|it| identifier(it) == id.as_str())
+        });
         if let Some(groups) = &self.groups {
             team.groups = names(&field("groups"), groups, MAX_GROUPS)?;
         }
         team.status = self.status.unwrap_or(team.status);
+        teams.check_inherits_nothing(&team)?;
         Ok(team)
     }
 }
@@ -397,7 +429,7 @@ pub fn check_text(field: &str, text: &str, most: usize) -> Result<String, EditEr
 }
 
 /// Checks a text of one line. An empty one is `None`.
-fn line(field: &str, text: &str, most: usize) -> Result<Option<String>, EditError> {
+pub(crate) fn line(field: &str, text: &str, most: usize) -> Result<Option<String>, EditError> {
     let text = check_text(field, text, most)?;
     if text.contains(char::is_control) {
         return Err(EditError::field(field, "must be one line without tabs"));

@@ -58,7 +58,7 @@ pub fn identifier(name: &str) -> Cow<'_, str> {
 }
 
 /// Returns at most 21 characters, which leaves room for the prefix of an award.
-fn hashed_identifier(name: &str) -> String {
+pub(crate) fn hashed_identifier(name: &str) -> String {
     let letters = String::from_iter(name.chars().filter(char::is_ascii_alphanumeric));
     let hash = ContentHash::of(name.as_bytes()).to_string();
     format!("{letters:.8}_{hash:.12}")

@@ -264,7 +264,7 @@ fn merge_teams(merged: &mut Contest, old: Option<&Contest>, new: &Contest) {
     for team in new.teams.iter() {
         let before = before(&team.id);
         let is_same = |it: &Team| json!(it) == json!(**team);
-        if before.is_some_and(is_same) {
+        if before.is_some_and(is_same) || teams.check_inherits_nothing(team).is_err() {
             continue;
         }
         let changed = match teams.get(&team.id) {

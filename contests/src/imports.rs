@@ -18,8 +18,10 @@ use std::path::PathBuf;
 
 pub use self::contest_yaml::Overrides;
 pub use self::lists::is_unsupported_account_type;
+pub use self::roster::columns::{Field, Layout, SheetColumn, SheetPreview};
+pub use self::roster::matching::{Known, Logins};
 use crate::logos::Logo;
-use crate::{ContestBody, ProblemEntry, TeamBody};
+use crate::{Affiliation, ContestBody, ProblemEntry, TeamBody};
 
 /// The most messages of one kind that are kept.
 const MAX_NOTES: usize = 200;
@@ -35,6 +37,10 @@ pub struct Import {
     pub problems: Vec<ListedProblem>,
     /// The teams to add or change.
     pub teams: Vec<ListedTeam>,
+    /// The organisations to add or change, by their id.
+    pub organizations: BTreeMap<String, Affiliation>,
+    /// The groups to add or change, by their id.
+    pub groups: BTreeMap<String, Affiliation>,
     /// The accounts to create.
     pub accounts: Vec<ListedAccount>,
     /// The logos of the teams, by their hash.
@@ -62,10 +68,11 @@ pub struct ListedTeam {
 }
 
 /// An account of an import.
+#[derive(Clone)]
 pub struct ListedAccount {
     /// Where it was found.
     pub place: String,
-    /// Without one, a team's account is found or named by the team's id.
+    /// Without one, a new account is named after the team's id.
     pub login: Option<String>,
     /// Without one, a password is generated.
     pub password: Option<String>,

@@ -38,4 +38,7 @@ pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
 pub use self::settings::{Medals, MedalsBody, Scoring, Settings};
-pub use self::teams::{JURY_TEAM, MAX_TEAMS, Team, TeamStatus, Teams};
+pub use self::teams::{
+    Affiliation, Directory, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS, MAX_TEAMS, Team,
+    TeamStatus, Teams,
+};

@@ -364,7 +364,16 @@ impl<'a> Reader<'a> {
 
     fn teams(&mut self, may_be_empty: bool) -> Vec<Team> {
         let teams = self.list("teams", may_be_empty, |reader, index| {
-            reader.unknown(&["id", "name", "organization", "status", "groups", "location"]);
+            reader.unknown(&[
+                "id",
+                "name",
+                "organization",
+                "status",
+                "groups",
+                "location",
+                "icpc_id",
+                "label",
+            ]);
             let id = reader.id("id");
             let status = reader.typed("status", "ranked, unranked, hidden or disqualified");
             Team {
@@ -373,6 +382,8 @@ impl<'a> Reader<'a> {
                 status: status.unwrap_or_default(),
                 groups: reader.texts("groups"),
                 location: reader.text("location"),
+                icpc_id: reader.text("icpc_id"),
+                label: reader.text("label"),
                 ..Team::new(TeamId(id), index as u64)
             }
         });

@@ -4,13 +4,15 @@
 use std::collections::BTreeMap;
 
 use judging::identities::Binding;
-use judging::ids::{ContestId, ProblemId};
+use judging::ids::{ContestId, ProblemId, TeamId};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-use super::{Contest, ContestProblem, FileState, Schedule, Settings, Team, Teams};
+use super::{
+    Affiliation, Contest, ContestProblem, FileState, Keyed, Schedule, Settings, Team, Teams,
+};
 use crate::final_entries::{FinalEntries, Piece};
 
 /// The head. The contest exists once this is written.
@@ -28,6 +30,16 @@ const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
 pub const BINDINGS: RecordType<Binding, 2> = RecordType::new(CONTEST, "{contest}/binding/{name}");
 /// Each team with its position.
 const TEAMS: RecordType<Placed<Team>, 2> = RecordType::new(CONTEST, "{contest}/team/{id}");
+/// The team for which an account plays.
+pub const MEMBERS: RecordType<TeamId, 2> =
+    RecordType::new(CONTEST, "{contest}/member/{account id}");
+/// Each removed team that has a history.
+const REMOVED_TEAMS: RecordType<Team, 2> = RecordType::new(CONTEST, "{contest}/removed-team/{id}");
+/// Each imported organisation.
+const ORGANIZATIONS: RecordType<Affiliation, 2> =
+    RecordType::new(CONTEST, "{contest}/organization/{id}");
+/// Each imported group.
+const GROUPS: RecordType<Affiliation, 2> = RecordType::new(CONTEST, "{contest}/group/{id}");
 
 /// Any record of a contest except its head.
 pub const CONTEST_PARTS: RecordType<IgnoredAny, 2> = RecordType::new(CONTEST, "{contest}/{part}");
@@ -99,8 +111,12 @@ impl Assembly {
             },
             ("team", id) => match parse::<Placed<Team>>(value)? {
                 Some(Placed { position, item, .. }) => self.teams.put(Team { position, ..item }),
-                None => drop(self.teams.remove(&id.into())),
+                None => drop(self.teams.remove_record(&id.into())),
             },
+            ("member", id) => self.teams.members.set(id, parse(value)?),
+            ("removed-team", id) => self.teams.removed.set(id, parse(value)?),
+            ("organization", id) => self.teams.organizations.set(id, parse(value)?),
+            ("group", id) => self.teams.groups.set(id, parse(value)?),
             _ => {}
         }
         Ok(())
@@ -153,7 +169,17 @@ pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
             .map(|key| CONTEST_PARTS.stored_key(key).deletion()),
     );
     let none = Teams::default();
-    for change in new.teams.changes_since(old.map_or(&none, |it| &it.teams)) {
+    let (id, had, has) = (&new.id, old.map_or(&none, |it| &it.teams), &new.teams);
+    all.extend(keyed_writes(&MEMBERS, id, &had.members, &has.members));
+    all.extend(keyed_writes(&REMOVED_TEAMS, id, &had.removed, &has.removed));
+    all.extend(keyed_writes(
+        &ORGANIZATIONS,
+        id,
+        &had.organizations,
+        &has.organizations,
+    ));
+    all.extend(keyed_writes(&GROUPS, id, &had.groups, &has.groups));
+    for change in has.changes_since(had) {
         all.extend(match change {
             [_, Some(team)] => Some(team_write(&new.id, team)),
             [team, None] => team.map(|it| TEAMS.key([&new.id, &it.id]).deletion()),
@@ -173,6 +199,19 @@ pub fn team_write(contest: &ContestId, team: &Team) -> Write {
         item: team.clone(),
     };
     TEAMS.key([contest, &team.id]).write(&placed)
+}
+
+fn keyed_writes<T: Clone + Eq + Serialize>(
+    records: &RecordType<T, 2>,
+    contest: &ContestId,
+    old: &Keyed<T>,
+    new: &Keyed<T>,
+) -> Vec<Write> {
+    let write = |(id, value): (&String, Option<&T>)| match value {
+        Some(value) => records.key([contest, id]).write(value),
+        None => records.key([contest, id]).deletion(),
+    };
+    new.changes_since(old).into_iter().map(write).collect()
 }
 
 /// Returns the records of a contest other than its teams.

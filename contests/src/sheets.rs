@@ -1,6 +1,9 @@
-//! Reads CSV and TSV files as spreadsheet programs save them, and finds their header.
+//! Reads CSV, TSV and xlsx files as spreadsheet programs save them, and finds their header.
 //!
 //! **Invariant**: an error never quotes the file, which may contain passwords.
+
+mod stray_rows;
+mod workbook;
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -16,7 +19,7 @@ pub const MAX_ROWS: usize = 10_000;
 const MAX_COLUMNS: usize = 200;
 /// The header must be among this many rows that are not blank.
 const TOP_ROWS: usize = 30;
-const SEPARATORS: [char; 3] = [',', ';', '\t'];
+const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 /// A spreadsheet program evaluates a cell that starts with one of these.
@@ -27,14 +30,27 @@ const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 pub struct Sheet {
     /// The names of the columns, as [`heading`] returns them.
     pub headings: Vec<String>,
+    /// The row with the headings. Without one, it is empty and has the number 0.
+    pub header: Row,
     /// The rows below the header that are not blank.
     pub rows: Vec<Row>,
     /// What the user should check.
     pub warnings: Vec<String>,
 }
 
+/// Which row is the header.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Header {
+    /// The one with most known headings.
+    Known,
+    /// The same, or else the first of the widest rows. Headings may repeat.
+    Likely,
+    /// The one with this number, or none for 0.
+    At(usize),
+}
+
 /// A row of trimmed cells.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Row {
     /// The number that a spreadsheet program shows, starting at 1.
     pub number: usize,
@@ -50,8 +66,8 @@ pub enum SheetError {
     /// It exceeds a limit.
     #[error("it has more than {0} {1}")]
     TooMuch(usize, &'static str),
-    /// It is a workbook or another binary file.
-    #[error("it is not text; in the spreadsheet program, save it as CSV")]
+    /// It is a damaged workbook or another binary file.
+    #[error("it is not text or a readable workbook; save it as CSV or xlsx")]
     NotText,
     /// It declares an encoding that it does not have.
     #[error("it {0}")]
@@ -77,36 +93,59 @@ impl Sheet {
     /// # Errors
     /// [`SheetError`].
     pub fn read(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+        Self::read_with(bytes, Header::Known, weight)
+    }
+
+    /// Like [`Sheet::read`], with another rule for the header.
+    ///
+    /// # Errors
+    /// [`SheetError`].
+    pub fn read_with(
+        bytes: &[u8],
+        rule: Header,
+        weight: impl Fn(&str) -> u32,
+    ) -> Result<Self, SheetError> {
         if bytes.len() > MAX_BYTES {
             return Err(SheetError::TooMuch(MAX_BYTES, "bytes"));
+        }
+        if bytes.starts_with(b"PK\x03\x04") {
+            let has_header = |rows: &[Row]| Header::Known.find(rows, &weight).is_some();
+            let (all, warning) = workbook::read(bytes, has_header)?;
+            let header = rule.find(&all, &weight).ok_or(SheetError::NoHeader)?;
+            return Self::below(header, all.into_iter().map(Ok), warning)?.checked(rule, weight);
         }
         let (text, warning) = decode(bytes)?;
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let (text, separators) = declared_separator(&text);
         let candidates = separators.into_iter().filter_map(|separator| {
-            let top = rows(text, separator).map_while(Result::ok).take(TOP_ROWS);
-            let rated = top.map(|row| (rating(&row, &weight), Reverse(row.number), row.width));
-            let (rating, number, width) = rated.max().filter(|it| it.0 > 0)?;
+            let top = Vec::from_iter(rows(text, separator).map_while(Result::ok).take(TOP_ROWS));
+            let header = rule.find(&top, &weight)?;
+            let known = rating(&header, &weight);
+            let split = top.iter().filter(|it| known == 0 && it.width > 1).count();
             // A header with one column fits every separator, so the rows decide.
             let mut all = rows(text, separator).filter_map(Result::ok);
-            let fits = all.all(|row| row.number < number.0 || row.cells.len() <= width);
-            Some((rating, fits, number, Reverse(separator)))
+            let fits = all.all(|row| row.number < header.number || row.cells.len() <= header.width);
+            Some((
+                (known, split, fits, Reverse((header.number, separator))),
+                header,
+            ))
         });
-        let (_, _, Reverse(number), Reverse(separator)) =
-            candidates.max().ok_or(SheetError::NoHeader)?;
-        let all = rows(text, separator).take(TOP_ROWS + MAX_ROWS + 1);
-        let mut all = all.collect::<Result<Vec<_>, _>>()?.into_iter();
-        let header = all.find(|row| row.number == number);
-        let header = header.ok_or(SheetError::NoHeader)?;
-        // Printed lists repeat their header on each page.
-        let is_header = |row: &Row| row.cells.len() > 1 && row.cells == header.cells;
-        let sheet = Self {
-            headings: header.cells.iter().map(|it| heading(it)).collect(),
-            rows: all.filter(|row| !is_header(row)).collect(),
-            warnings: warning.into_iter().collect(),
-        };
-        sheet.check(header.width, &weight)?;
-        Ok(sheet)
+        let best = candidates.max_by_key(|it| it.0);
+        let ((.., Reverse((_, separator))), header) = best.ok_or(SheetError::NoHeader)?;
+        Self::below(header, rows(text, separator), warning)?.checked(rule, weight)
+    }
+
+    /// Returns the number of columns, up to the last one that is not empty.
+    #[must_use]
+    pub fn width(&self) -> usize {
+        let widths = self.rows.iter().map(|row| row.cells.len());
+        widths.fold(self.headings.len(), usize::max)
+    }
+
+    /// Whether a column has a cell below the header.
+    #[must_use]
+    pub fn is_filled(&self, column: usize) -> bool {
+        self.rows.iter().any(|row| row.cell(column).is_some())
     }
 
     /// Returns the index of the column with this heading.
@@ -115,23 +154,96 @@ impl Sheet {
         self.headings.iter().position(|it| it == heading)
     }
 
-    fn check(&self, width: usize, weight: impl Fn(&str) -> u32) -> Result<(), SheetError> {
-        if self.rows.len() > MAX_ROWS {
-            return Err(SheetError::TooMuch(MAX_ROWS, "rows"));
+    fn below(
+        header: Row,
+        mut all: impl Iterator<Item = Result<Row, SheetError>>,
+        warning: Option<String>,
+    ) -> Result<Self, SheetError> {
+        let (mut rows, mut warnings) = (Vec::new(), Vec::from_iter(warning));
+        while let Some(row) = all.next().transpose()? {
+            // Printed lists repeat their header on each page.
+            if row.number <= header.number || row.cells.len() > 1 && row.cells == header.cells {
+                continue;
+            }
+            if !stray_rows::is_fence(&row) {
+                rows.push(row);
+            } else if !rows.is_empty() {
+                let warning = format!("the table ends at row {}; the rest is left out", row.number);
+                warnings.extend(all.next().map(|_| warning));
+                break;
+            }
+            if rows.len() > MAX_ROWS {
+                return Err(SheetError::TooMuch(MAX_ROWS, "rows"));
+            }
         }
+        warnings.extend(stray_rows::remove(&mut rows));
+        let headings = header.cells.iter().map(|it| heading(it)).collect();
+        Ok(Self {
+            headings,
+            header,
+            rows,
+            warnings,
+        })
+    }
+
+    fn checked(mut self, rule: Header, weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+        let Row { width, number, .. } = self.header;
         if let Some(row) = self.rows.iter().find(|row| row.cells.len() > width) {
             return Err(SheetError::TooWide(row.number));
         }
+        if rule == Header::Likely && rating(&self.header, &weight) == 0 {
+            self.warnings
+                .push(format!("row {number} is taken for the header"));
+        }
         let mut seen = BTreeSet::new();
-        let mut known = self.headings.iter().filter(|it| weight(it) > 0);
-        match known.find(|it| !seen.insert(*it)) {
-            Some(twice) => Err(SheetError::Twice(twice.clone())),
-            None => Ok(()),
+        let mut known = self.headings.iter().filter(|it| weight(it) > 0).cloned();
+        match known.find(|it| rule == Header::Known && !seen.insert(it.clone())) {
+            Some(twice) => Err(SheetError::Twice(twice)),
+            None => Ok(self),
+        }
+    }
+}
+
+impl Header {
+    fn find(self, rows: &[Row], weight: impl Fn(&str) -> u32) -> Option<Row> {
+        let mut top = rows.iter().take(TOP_ROWS);
+        let best = top.clone().min_by_key(|row| Reverse(rating(row, &weight)));
+        let known = best.filter(|row| rating(row, &weight) > 0);
+        let widest = top.clone().min_by_key(|row| Reverse(row.cells.len()));
+        match self {
+            Self::Known => known.cloned(),
+            Self::Likely => known.or(widest).cloned(),
+            Self::At(0) => Some(Row {
+                width: widest?.width,
+                ..Row::new(0)
+            }),
+            Self::At(number) => top.find(|row| row.number == number).cloned(),
         }
     }
 }
 
 impl Row {
+    fn new(number: usize) -> Self {
+        Self {
+            number,
+            cells: Vec::new(),
+            width: 0,
+        }
+    }
+
+    fn push(&mut self, cell: &str) -> Result<(), SheetError> {
+        let cell = unguarded(cell.trim_matches(|it: char| it.is_whitespace() || it == '\u{200b}'));
+        if !cell.is_empty() {
+            if self.width >= MAX_COLUMNS {
+                return Err(SheetError::TooMuch(MAX_COLUMNS, "columns"));
+            }
+            self.cells.resize(self.width, String::new());
+            self.cells.push(cell.to_owned());
+        }
+        self.width += 1;
+        Ok(())
+    }
+
     /// Returns a cell, unless it is empty.
     #[must_use]
     pub fn cell(&self, column: usize) -> Option<&str> {
@@ -221,24 +333,11 @@ fn rows(mut text: &str, separator: char) -> impl Iterator<Item = Result<Row, She
 
 /// Reads the first row of `text`, and returns it with the rest.
 fn row(mut text: &str, separator: char, number: usize) -> Result<(Row, &str), SheetError> {
-    let (mut cells, mut width) = (Vec::new(), 0);
+    let mut row = Row::new(number);
     loop {
         let (cell, rest) = cell(text, separator).ok_or(SheetError::OpenQuote(number))?;
-        let cell = unguarded(cell.trim_matches(|it: char| it.is_whitespace() || it == '\u{200b}'));
-        if !cell.is_empty() {
-            if width >= MAX_COLUMNS {
-                return Err(SheetError::TooMuch(MAX_COLUMNS, "columns"));
-            }
-            cells.resize(width, String::new());
-            cells.push(cell.to_owned());
-        }
-        width += 1;
+        row.push(&cell)?;
         let Some(rest) = rest.strip_prefix(separator) else {
-            let row = Row {
-                number,
-                cells,
-                width,
-            };
             return Ok((row, rest.strip_prefix('\n').unwrap_or(rest)));
         };
         text = rest;
@@ -315,6 +414,26 @@ mod tests {
         check(
             "Team\tRoom\n\"A\" Team\t1\n\"B\t2\n",
             Ok("\"A\" Team|1 / \"B|2"),
+        );
+    }
+
+    #[test]
+    fn a_stray_line_is_no_row() {
+        for end in [
+            "```",
+            "~~~\nWell, I hope, \"this helps",
+            "-----\n(1 rows)",
+            "Total,1\n\nRegistration office",
+            "Tell me if you need more.",
+            "# the end",
+        ] {
+            check(format!("```csv\nTeam,Room\nOwls,1\n{end}\n"), Ok("Owls|1"));
+        }
+        check("| Team |\n|:---|\n| Owls |\n", Ok("|Owls"));
+        check("Team,Room\n---,1\n#1\n:-)\n", Ok("---|1 / #1 / :-)"));
+        check(
+            "Team\nA\n\nB\nWhy is it not AC?\n",
+            Ok("A / B / Why is it not AC?"),
         );
     }
 

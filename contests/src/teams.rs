@@ -1,10 +1,20 @@
-//! The teams of a contest.
+//! The teams of a contest, with their members, organisations and groups.
+//!
+//! **Invariant**: the id of a removed team that has a history is never given to a different team.
 
+mod affiliations;
+mod keyed;
+
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
+pub use self::keyed::Keyed;
+use crate::EditError;
 
 /// The team under which staff submit to a contest without being ranked. It is not a valid id of a
 /// real team.
@@ -35,6 +45,18 @@ pub struct Team {
     /// Identifies the team's logo, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logo: Option<String>,
+    /// The team's id at the ICPC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub icpc_id: Option<String>,
+    /// A short label for the Contest API, such as a seat number. Defaults to the id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
+    /// The name under which it registered, if the scoreboard shows another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registered_name: Option<String>,
+    /// The id of its organisation, if that was imported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub organization_id: Option<String>,
     /// Orders the teams by the time at which they were added.
     #[serde(skip)]
     pub position: u64,
@@ -81,31 +103,52 @@ impl Team {
             groups: Vec::new(),
             location: None,
             logo: None,
+            icpc_id: None,
+            label: None,
+            registered_name: None,
+            organization_id: None,
             position,
         }
+    }
+
+    /// Whether both have the same name and organisation, apart from case and spacing.
+    #[must_use]
+    pub fn is_named_like(&self, other: &Self) -> bool {
+        let names = |it: &Self| (folded(&it.name), it.organization.as_deref().map(folded));
+        names(self) == names(other)
     }
 }
 
 /// Teams, sorted by id. Versions of a contest share the teams that did not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Teams(Vec<Arc<Team>>);
+pub struct Teams {
+    list: Vec<Arc<Team>>,
+    /// The team for which each account plays, by the account's permanent id.
+    pub members: Keyed<TeamId>,
+    /// The teams that had submissions, questions or penalties when they were last removed.
+    pub removed: Keyed<Team>,
+    /// The imported organisations.
+    pub organizations: Keyed<Affiliation>,
+    /// The imported groups.
+    pub groups: Keyed<Affiliation>,
+}
 
 impl Teams {
     /// Returns a team.
     #[must_use]
     pub fn get(&self, id: &TeamId) -> Option<&Arc<Team>> {
-        self.search(id).ok().map(|at| &self.0[at])
+        self.search(id).ok().map(|at| &self.list[at])
     }
 
     /// Returns the teams, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Team>> {
-        self.0.iter()
+        self.list.iter()
     }
 
     /// Returns the teams in the order in which they were added.
     #[must_use]
     pub fn in_order(&self) -> Vec<&Arc<Team>> {
-        let mut all = Vec::from_iter(&self.0);
+        let mut all = Vec::from_iter(&self.list);
         all.sort_by_key(|team| team.position);
         all
     }
@@ -113,45 +156,106 @@ impl Teams {
     /// Returns the number of teams.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.list.len()
     }
 
     /// Returns whether there is no team.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.list.is_empty()
     }
 
     /// Returns the position for the next team.
     #[must_use]
     pub fn next_position(&self) -> u64 {
-        self.0.iter().map(|it| it.position + 1).max().unwrap_or(0)
+        self.list
+            .iter()
+            .map(|it| it.position + 1)
+            .max()
+            .unwrap_or(0)
     }
 
     /// Adds a team, or replaces the one with its id.
     pub fn put(&mut self, team: Team) {
         match self.search(&team.id) {
-            Ok(at) if *self.0[at] == team => {}
-            Ok(at) => self.0[at] = Arc::new(team),
-            Err(at) => self.0.insert(at, Arc::new(team)),
+            Ok(at) if *self.list[at] == team => {}
+            Ok(at) => self.list[at] = Arc::new(team),
+            Err(at) => self.list.insert(at, Arc::new(team)),
         }
     }
 
-    /// Removes a team. Returns whether it existed.
+    /// Removes a team with its members. Returns whether it existed.
     pub fn remove(&mut self, id: &TeamId) -> bool {
-        self.search(id).map(|at| self.0.remove(at)).is_ok()
+        self.members.retain(|team| team != id);
+        self.remove_record(id)
     }
 
-    /// Keeps only the teams for which `keep` holds.
+    pub(crate) fn remove_record(&mut self, id: &TeamId) -> bool {
+        self.search(id).map(|at| self.list.remove(at)).is_ok()
+    }
+
+    /// Keeps only the teams for which `keep` holds, and their members.
     pub fn retain(&mut self, keep: impl Fn(&Team) -> bool) {
-        self.0.retain(|team| keep(team));
+        let removed = self.list.extract_if(.., |team| !keep(team));
+        let removed: HashSet<_> = removed.map(|team| team.id.clone()).collect();
+        self.members.retain(|team| !removed.contains(team));
+    }
+
+    /// Returns the ranked team that adding an id yields. That is the removed one, if there is one.
+    #[must_use]
+    pub fn restored_or_new(&self, id: TeamId, position: u64) -> Team {
+        match self.removed.get(id.as_str()) {
+            Some(team) => Team {
+                status: TeamStatus::Ranked,
+                logo: None,
+                position,
+                ..team.clone()
+            },
+            None => Team::new(id, position),
+        }
+    }
+
+    /// Checks that adding a team would not give it the history of another one.
+    ///
+    /// # Errors
+    /// Names the removed team.
+    pub fn check_inherits_nothing(&self, team: &Team) -> Result<(), EditError> {
+        match self.removed.get(team.id.as_str()) {
+            Some(old) if self.get(&team.id).is_none() && !old.is_named_like(team) => {
+                let of = old.organization.as_ref().map(|it| format!(" of {it}"));
+                Err(EditError::Conflict(format!(
+                    "the id {} belongs to the removed team {}{}, which has submissions, questions \
+                     or penalties; choose another id, or add that team again and then rename it",
+                    old.id,
+                    old.name,
+                    of.unwrap_or_default()
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a team of `old` is missing.
+    #[must_use]
+    pub fn lacks_any_of(&self, old: &Self) -> bool {
+        self.changes_since(old).iter().any(|[_, new]| new.is_none())
+    }
+
+    /// Remembers the missing teams of `old` whose id is in `used`.
+    pub fn note_removals(&mut self, old: &Self, used: &HashSet<TeamId>) {
+        for team in old.iter() {
+            if self.get(&team.id).is_none() {
+                let kept = used.contains(&team.id).then(|| Team::clone(team));
+                self.removed.set(team.id.as_str(), kept);
+            }
+        }
     }
 
     /// Returns each team that differs from `old`, before and after.
     #[must_use]
     pub fn changes_since<'a>(&'a self, old: &'a Self) -> Vec<[Option<&'a Arc<Team>>; 2]> {
-        let (mut old, mut changes) = (old.0.iter().peekable(), Vec::new());
-        for team in &self.0 {
+        let (mut old, mut changes) = (old.list.iter().peekable(), Vec::new());
+        for team in &self.list {
             if old.next_if(|it| Arc::ptr_eq(it, team)).is_some() {
                 continue;
             }
@@ -168,7 +272,7 @@ impl Teams {
     }
 
     fn search(&self, id: &TeamId) -> Result<usize, usize> {
-        self.0.binary_search_by(|team| team.id.cmp(id))
+        self.list.binary_search_by(|team| team.id.cmp(id))
     }
 }
 
@@ -176,6 +280,16 @@ impl FromIterator<Team> for Teams {
     fn from_iter<I: IntoIterator<Item = Team>>(teams: I) -> Self {
         let mut teams: Vec<_> = teams.into_iter().map(Arc::new).collect();
         teams.sort_by(|one, other| one.id.cmp(&other.id));
-        Self(teams)
+        Self {
+            list: teams,
+            ..Self::default()
+        }
     }
+}
+
+/// Returns the form in which names are compared.
+pub(crate) fn folded(name: &str) -> String {
+    Vec::from_iter(name.split_whitespace())
+        .join(" ")
+        .to_lowercase()
 }

@@ -15,6 +15,7 @@ pub mod importing;
 pub mod keys;
 mod logins;
 mod names;
+mod participation;
 pub(crate) mod parts;
 mod personal;
 mod records;
@@ -36,6 +37,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::admission::{AddressLimiter, LimitStatus};
+use actors::contests::Registry;
 use cluster::topology::Topology;
 use gavel_config::model::Config;
 use judging::ids::Timestamp;
@@ -68,6 +70,7 @@ struct Site {
 /// Authenticates callers and manages accounts.
 pub struct Access {
     records: Records,
+    registry: Arc<Registry>,
     changes: watch::Receiver<u64>,
     marker: PathBuf,
     has_accounts: AtomicBool,
@@ -90,11 +93,17 @@ pub struct Access {
 }
 
 impl Access {
-    pub fn new(config: &Config, records: Records, issuers: Issuers) -> Arc<Self> {
+    pub fn new(
+        config: &Config,
+        records: Records,
+        registry: Arc<Registry>,
+        issuers: Issuers,
+    ) -> Arc<Self> {
         let marker = config.paths.data.join(MARKER);
         Arc::new(Self {
             changes: records.watch(),
             records,
+            registry,
             has_accounts: marker.exists().into(),
             marker,
             open_at: u64::MAX.into(),

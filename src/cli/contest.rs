@@ -107,6 +107,19 @@ pub(crate) enum Team {
     Add(TeamFields),
     /// Changes the given fields of a team
     Set(TeamFields),
+    /// Lists or changes the accounts that play for a team
+    Members {
+        #[command(flatten)]
+        target: Target,
+        /// The team's id
+        team: String,
+        /// An account that joins the team in this contest
+        #[arg(long, value_name = "NAME")]
+        add: Vec<String>,
+        /// An account that leaves the team
+        #[arg(long, value_name = "NAME")]
+        remove: Vec<String>,
+    },
     /// Removes a team; its submissions count again if it is added again
     Remove {
         #[command(flatten)]
@@ -268,6 +281,22 @@ impl Team {
             Self::Remove { target, team } => {
                 let show = |_: &Value| anstream::println!("{team} is removed");
                 return target.run(("DELETE", &path(&team)), None, show);
+            }
+            Self::Members {
+                target,
+                team,
+                add,
+                remove,
+            } => {
+                let members = path(&team) + "/members";
+                for (method, names) in [("DELETE", remove), ("POST", add)] {
+                    for name in names {
+                        let changed =
+                            target.ask(method, &format!("{members}/{}", escaped(&name)), None);
+                        changed.with_context(|| format!("failed to change the team of {name}"))?;
+                    }
+                }
+                return target.run(("GET", &members), None, show::members);
             }
             Self::Add(fields) => (fields, "POST", "/teams".to_owned()),
             Self::Set(fields) => {

@@ -94,6 +94,7 @@ mod snapshot;
 mod startup;
 mod tables;
 mod tally;
+mod team_history;
 #[cfg(test)]
 mod tests;
 mod unlogged;

@@ -12,6 +12,7 @@ pub(crate) mod importing;
 mod large;
 mod own_row;
 mod results;
+mod rosters;
 mod running;
 pub(crate) mod scoreboards;
 mod secrecy;

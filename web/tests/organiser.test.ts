@@ -80,3 +80,45 @@ test("a tenant's admin imports a package, and gives a team a logo", async ({ pag
   await button(page, "Remove team").click();
   await expect(page.getByRole("heading", { name: "0 teams" })).toBeVisible();
 });
+
+test("an organiser assigns the columns of a sheet, and moves a member", async ({ page, server }) => {
+  await server.start();
+  server.close();
+  server.addTenant();
+  await page.goto(`${server.url}/contests/@new?import`);
+  await signIn(page, "ada");
+  await upload(
+    page,
+    "Package or contest.yaml",
+    "contest.yaml",
+    "name: Homework\nstart_time: 2099-01-09T09:00:00Z\nduration: 5h",
+  );
+  await button(page, "Preview").click();
+  await button(page, "Import").click();
+  await link(page, "Check the setup").click();
+  await manage(page, "Import teams");
+  await upload(
+    page,
+    "Spreadsheet",
+    "class.csv",
+    "Pupil;Code;School\nSam Lee;s1;North\nSam Lee;s2;North\nKim Roy;s3;West",
+  );
+  await button(page, "Preview").click();
+  await expect(page.getByRole("alert")).toContainText("assign the columns");
+  await named(page, "Read Pupil as").selectOption("name");
+  await named(page, "Read Code as").selectOption("login");
+  await button(page, "Preview").click();
+  await expect(named(page, "Report")).toContainText("3 teams: 3 created");
+  await look(page, "columns");
+  page.on("dialog", (dialog) => dialog.accept());
+  await button(page, "Import").click();
+  await passwordOn(page, "Kim Roy");
+  await manage(page, "Teams");
+  await button(page, "Edit Kim Roy").click();
+  await named(page, "Login of a new member").fill("s1");
+  await button(page, "Add member").click();
+  await expect(page.locator("dialog code")).toHaveText(["s1", "s3"]);
+  await look(page, "members");
+  await button(page, "Remove the member s3").click();
+  await expect(page.locator("dialog code")).toHaveText(["s1"]);
+});

@@ -198,7 +198,13 @@ impl Registry {
             return Ok(Some(contest));
         }
         let previous = applied.map_or(Ok(None), |applied| self.previous_file(id, applied))?;
-        Ok(Some(file.merge(stored, previous.as_ref(), now)))
+        let mut merged = file.merge(stored, previous.as_ref(), now);
+        if let Some(old) = stored.filter(|it| merged.teams.lacks_any_of(&it.teams)) {
+            merged
+                .teams
+                .note_removals(&old.teams, &self.store.teams_with_history(id)?);
+        }
+        Ok(Some(merged))
     }
 
     /// Reads the version of a file that was last applied.

@@ -12,6 +12,7 @@ pub(crate) mod contest_editing;
 pub(crate) mod contest_imports;
 pub(crate) mod logos;
 pub(crate) mod results;
+pub(crate) mod team_members;
 
 use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse, web};

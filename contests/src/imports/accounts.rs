@@ -72,7 +72,7 @@ pub enum AccountListError {
 type Row = BTreeMap<String, String>;
 
 impl AccountList {
-    /// Reads a CSV or TSV file.
+    /// Reads a CSV, TSV or xlsx file.
     ///
     /// # Errors
     /// [`AccountListError`].
@@ -202,8 +202,7 @@ fn yaml_cell(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Teams;
-    use crate::imports::{AccountKind, Import};
+    use crate::imports::{AccountKind, Import, Known, Layout};
 
     fn read(text: &str) -> Result<AccountList, AccountListError> {
         match text.starts_with('-') {
@@ -234,7 +233,7 @@ mod tests {
         let two_logins = "login,username,pw,role\nbob,ada,secret,judge".to_owned();
         for text in sheets.chain([two_logins]) {
             check(&text, &["ada:secret:judge:"]);
-            let import = Import::of_sheet(text.as_bytes(), &Teams::default());
+            let import = Import::of_sheet(text.as_bytes(), &Layout::default(), &Known::default());
             let account = &import.accounts[0];
             assert_eq!(account.login.as_deref(), Some("ada"));
             assert_eq!(account.password.as_deref(), Some("secret"));

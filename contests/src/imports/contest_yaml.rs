@@ -59,8 +59,10 @@ impl Import {
         }
         if let Some(list) = entry.take(&["teams"]) {
             let all = entries::list(file, "teams", list, notes).into_iter();
-            let teams = all.map(|it| lists::team(it, &Names::default(), notes).0);
+            let mut names = Names::default();
+            let teams = all.map(|it| lists::team(it, &mut names, notes).0);
             self.teams = teams.collect();
+            self.organizations = names.organizations;
         }
         entry.finish(&[], notes);
     }
@@ -77,7 +79,7 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
     // The short name of the older format is any text.
     let id = id.or(name.clone()).map(|id| match check_id("id", &id) {
         Ok(()) => id,
-        Err(_) => super::roster::id_from(&id, "contest"),
+        Err(_) => super::roster::ids::id_from(&id, "contest"),
     });
     let of_type = |value: &Value| match value.as_str()? {
         "pass-fail" => Some(Scoring::Icpc),

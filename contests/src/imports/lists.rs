@@ -1,6 +1,6 @@
 //! Reads the problems, groups, organisations, teams and accounts of a contest package.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use judging::yaml;
 use serde_json::Value;
@@ -9,7 +9,9 @@ use super::accounts::role_name;
 use super::contest_yaml::as_in_json;
 use super::entries::Entry;
 use super::{AccountKind, ListedAccount, ListedProblem, ListedTeam, Notes};
-use crate::{MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
+use crate::body::{MAX_NAME, line};
+use crate::contest_api::identifier;
+use crate::{Affiliation, MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
 
 /// The keys of the Contest API that describe something for which Gavel has no use.
 const USUAL: [&str; 24] = [
@@ -39,30 +41,137 @@ const USUAL: [&str; 24] = [
     "location",
 ];
 
+/// The keys of an organisation that are kept.
+const ORGANIZATION: [&str; 8] = [
+    "name",
+    "formal_name",
+    "shortname",
+    "icpc_id",
+    "country",
+    "url",
+    "twitter_hashtag",
+    "twitter_account",
+];
+
 /// The groups and organisations to which teams refer, by id.
 #[derive(Default)]
 pub(super) struct Names {
-    /// The name, and whether the group is hidden.
-    groups: HashMap<String, (String, bool)>,
-    organizations: HashMap<String, String>,
+    pub(super) groups: BTreeMap<String, Affiliation>,
+    pub(super) organizations: BTreeMap<String, Affiliation>,
+    hidden_groups: HashSet<String>,
+    group_names: HashSet<String>,
 }
 
 impl Names {
     pub(super) fn add_group(&mut self, mut entry: Entry, notes: &mut Notes) {
-        let id = required(&mut entry, &["id"], notes);
-        let name = entry.text(&["name"], notes).unwrap_or_else(|| id.clone());
+        let id = valid_id(&required(&mut entry, &["id"], notes), notes);
+        let mut properties = properties(&mut entry, &["name", "icpc_id", "type"], notes);
+        let mut name = properties
+            .entry("name".to_owned())
+            .or_insert(id.clone())
+            .clone();
+        // The scoreboard tells groups apart by their names.
+        if !self.group_names.insert(name.clone()) {
+            name = format!("{name:.150} ({id})");
+        }
         let is_hidden = entry.flag("hidden", notes) == Some(true);
-        let is_hidden = (entry.flag("visible", notes) == Some(false)) || is_hidden;
-        self.groups.insert(id, (name, is_hidden));
+        if entry.flag("visible", notes) == Some(false) || is_hidden {
+            self.hidden_groups.insert(id.clone());
+        }
+        if self
+            .groups
+            .insert(id, Affiliation { name, properties })
+            .is_some()
+        {
+            notes.error(&entry.place, "the id is used twice");
+        }
         entry.finish(&USUAL, notes);
     }
 
     pub(super) fn add_organization(&mut self, mut entry: Entry, notes: &mut Notes) {
-        let id = required(&mut entry, &["id"], notes);
-        let name = entry.text(&["formal_name", "name", "shortname"], notes);
-        self.organizations.insert(id.clone(), name.unwrap_or(id));
+        let given = required(&mut entry, &["id"], notes);
+        let mut properties = properties(&mut entry, &ORGANIZATION, notes);
+        let formal = properties
+            .remove("formal_name")
+            .or(properties.get("name").cloned());
+        if let Some(short) = properties.remove("shortname") {
+            properties.insert("name".to_owned(), short);
+        }
+        let name = formal.or(properties.get("name").cloned());
+        let name = name.unwrap_or_else(|| format!("{given:.MAX_NAME$}"));
+        let id = valid_id(&given, notes);
+        if self
+            .organizations
+            .insert(id, Affiliation { name, properties })
+            .is_some()
+        {
+            notes.error(&entry.place, "the id is used twice");
+        }
         entry.finish(&USUAL, notes);
     }
+
+    /// Returns the id and the name of a team's organisation. In `teams.tsv`, the team defines it.
+    fn organization_of(
+        &mut self,
+        team: &mut Entry,
+        given: Option<&str>,
+        notes: &mut Notes,
+    ) -> Option<(String, String)> {
+        let name = team.text(&["organization", "affiliation"], notes);
+        let mut properties = properties(team, &["short_institution", "country"], notes);
+        if let Some(short) = properties.remove("short_institution") {
+            properties.insert("name".to_owned(), short);
+        }
+        let id = match given {
+            Some(id) => valid_id(id, notes),
+            None if properties.is_empty() => return Some((String::new(), name?)),
+            None => identifier(name.as_ref()?).into_owned(),
+        };
+        let record = self.organizations.entry(id.clone()).or_insert_with(|| {
+            let name = name.clone().unwrap_or_else(|| {
+                let id = given.unwrap_or_default();
+                notes.warn(format!(
+                    "there is no organization {id:?}, so its id is its name"
+                ));
+                id.to_owned()
+            });
+            Affiliation {
+                name: name.trim().to_owned(),
+                properties,
+            }
+        });
+        Some((id, record.name.clone()))
+    }
+}
+
+/// Reads those of these keys that have a value which the Contest API allows.
+fn properties(entry: &mut Entry, keys: &[&str], notes: &mut Notes) -> BTreeMap<String, String> {
+    let is_code = |it: &str| it.len() == 3 && it.bytes().all(|it| it.is_ascii_uppercase());
+    let mut all = BTreeMap::new();
+    for key in keys {
+        let text = entry.text(&[*key], notes).unwrap_or_default();
+        match line(key, &text, MAX_NAME) {
+            Ok(Some(text)) if *key == "country" && !is_code(&text) => {
+                notes.warn(format!(
+                    "the country {text:?} is ignored: it is not like NLD"
+                ));
+            }
+            Ok(text) => all.extend(text.map(|it| ((*key).to_owned(), it))),
+            Err(error) if key.ends_with("name") => notes.error(&entry.place, error),
+            Err(error) => notes.warn(format!("{}: {error}, so it is ignored", entry.place)),
+        }
+    }
+    all
+}
+
+fn valid_id(given: &str, notes: &mut Notes) -> String {
+    let id = identifier(given).into_owned();
+    if id != given {
+        notes.warn(format!(
+            "the id \"{given:.60}\" is not valid, so it becomes {id}"
+        ));
+    }
+    id
 }
 
 /// Whether this is an account type of the ICPC or of DOMjudge for which Gavel has no role.
@@ -142,7 +251,7 @@ fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
 /// Reads a team. Also returns the id of its organisation.
 pub(super) fn team(
     mut entry: Entry,
-    names: &Names,
+    names: &mut Names,
     notes: &mut Notes,
 ) -> (ListedTeam, Option<String>) {
     let (id, place) = (required(&mut entry, &["id"], notes), entry.place.clone());
@@ -152,9 +261,9 @@ pub(super) fn team(
         .texts(&["group_ids", "group_id"], notes)
         .unwrap_or_default()
     {
-        match names.groups.get(&id) {
-            Some((_, true)) => is_hidden = true,
-            Some((name, false)) => groups.get_or_insert_default().push(name.clone()),
+        is_hidden |= names.hidden_groups.contains(&*identifier(&id));
+        match names.groups.get(&*identifier(&id)) {
+            Some(group) => groups.get_or_insert_default().push(group.name.clone()),
             None if names.groups.is_empty() => {
                 notes.warn("there is no list of groups, so the teams' group ids are ignored");
             }
@@ -163,18 +272,9 @@ pub(super) fn team(
         }
     }
     let organization_id = entry.text(&["organization_id"], notes);
-    let organization = entry
-        .text(&["organization", "affiliation"], notes)
-        .or_else(|| {
-            let id = organization_id.as_ref()?;
-            let name = names.organizations.get(id).cloned();
-            if name.is_none() {
-                notes.warn(format!(
-                    "there is no organization {id:?}, so its id is its name"
-                ));
-            }
-            name.or(Some(id.clone()))
-        });
+    let organization = names.organization_of(&mut entry, organization_id.as_deref(), notes);
+    let (record, organization) = organization.unzip();
+    let name = entry.text(&["name"], notes);
     // The Contest API has coordinates here, to which DOMjudge adds a description.
     let location = entry.take(&["location", "room"]);
     let location = location.and_then(|it| yaml::text(it.get("description").unwrap_or(&it)));
@@ -182,7 +282,11 @@ pub(super) fn team(
     let status = entry.typed(&["status"], statuses, notes, as_in_json);
     let body = TeamBody {
         id: Some(id),
-        name: entry.text(&["display_name", "name"], notes),
+        name: entry.text(&["display_name"], notes).or(name.clone()),
+        registered_name: name,
+        icpc_id: entry.text(&["icpc_id"], notes),
+        label: entry.text(&["label"], notes),
+        organization_id: record,
         status: status.or(is_hidden.then_some(TeamStatus::Hidden)),
         organization,
         groups,

@@ -99,7 +99,7 @@ impl Import {
         }
         let mut known = HashMap::new();
         for entry in package.list(&["teams", "teams2"], &TEAM_COLUMNS, &mut self.notes) {
-            let (mut team, organization) = lists::team(entry, &names, &mut self.notes);
+            let (mut team, organization) = lists::team(entry, &mut names, &mut self.notes);
             let own = team.body.id.iter().map(|id| format!("teams/{id}"));
             let mut dirs = own.chain(organization.map(|id| format!("organizations/{id}")));
             team.body.logo = dirs.find_map(|dir| {
@@ -110,6 +110,8 @@ impl Import {
             });
             self.teams.push(team);
         }
+        self.organizations.extend(names.organizations);
+        self.groups = names.groups;
     }
 
     /// Keeps the best logo in a directory, and returns its hash.

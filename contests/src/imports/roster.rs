@@ -1,154 +1,286 @@
-//! Turns a spreadsheet into teams and accounts.
-//!
-//! **Invariant**: an id that is made from a name does not depend on the position of its row, so a
-//! sheet can be sorted or extended and imported again.
+//! Turns a spreadsheet into teams and accounts. With a column of team names, rows can share a team.
+//! Otherwise each row is a person, who plays alone unless rows share a team's id.
 
-use std::collections::{HashMap, HashSet};
+pub(super) mod columns;
+pub(super) mod ids;
+pub(super) mod matching;
+#[cfg(test)]
+mod tests;
 
-use judging::ids::ContentHash;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::accounts::{LOGIN, PASSWORD, ROLE, role_name};
+use self::columns::{ADVICE, Field, Layout, Roster};
+use self::matching::{Known, Matcher};
+use super::accounts::role_name;
 use super::{AccountKind, Import, ListedAccount, ListedTeam, is_unsupported_account_type};
-use crate::sheets::{Row, Sheet, SheetError, heading};
-use crate::{TeamBody, TeamStatus, Teams};
+use crate::sheets::{Row, heading};
+use crate::teams::folded;
+use crate::{TeamBody, TeamStatus};
 
-/// The headings of each field, separated by spaces. Earlier ones are preferred.
-const NAME: &str = "teamname team displayname teams teamnames nameofteam nameoftheteam mannschaft \
-    équipe equipe equipo команда name participant contestant student fullname";
-const ID: &str = "teamid id teamnumber teamno teamnr";
-const ORGANIZATION: &str = "organization organisation institution university school affiliation \
-    college company institutionname organizationname universityname schoolname org uni hochschule \
-    universität schule université universidad";
-const GROUP: &str = "group groups category division site region gruppe kategorie";
-const LOCATION: &str = "location room seat table desk workstation raum platz";
-const STATUS: &str = "status";
-const HIDDEN: &str = "hidden";
-const FIELDS: [&str; 10] = [
-    NAME,
-    ID,
-    ORGANIZATION,
-    GROUP,
-    LOCATION,
-    LOGIN,
-    PASSWORD,
-    STATUS,
-    HIDDEN,
-    ROLE,
-];
+const PLAYING_ROLES: &str = "team user contestant participant competitor player student pupil \
+    learner member teammember captain teamcaptain leader teamleader teilnehmer teilnehmerin";
+const OTHER_ROLES: &str = "admin operator coach cocoach teacher instructor tutor reserve";
+/// The most teams of a sheet with one name. Each is compared with its namesakes.
+const MAX_NAMESAKES: usize = 1000;
 
-/// Latin letters with marks, and how an id spells them.
-const LETTERS: [(&str, &str); 18] = [
-    ("àáâãäåāăą", "a"),
-    ("çćč", "c"),
-    ("ďđð", "d"),
-    ("èéêëēėęě", "e"),
-    ("ğ", "g"),
-    ("ìíîïīı", "i"),
-    ("łľ", "l"),
-    ("ñńň", "n"),
-    ("òóôõöøő", "o"),
-    ("ř", "r"),
-    ("śşšș", "s"),
-    ("ťţț", "t"),
-    ("ùúûüūůű", "u"),
-    ("ýÿ", "y"),
-    ("źżž", "z"),
-    ("ß", "ss"),
-    ("æ", "ae"),
-    ("'’", ""),
-];
-
-/// A sheet, and the columns of each field that are not empty.
-struct Roster {
-    sheet: Sheet,
-    columns: HashMap<&'static str, Vec<usize>>,
+/// What makes rows the same team.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    Id(String),
+    IcpcId(String),
+    Person(String),
+    Login(String),
+    /// With the organisation.
+    Name(String, Option<String>),
 }
 
-/// Gives ids to the teams of a sheet that has none.
-struct Ids<'a> {
-    /// The contest's teams, by their folded name.
-    known: HashMap<String, Vec<(&'a str, Option<&'a str>)>>,
-    taken: HashSet<String>,
-    /// The ids in this sheet, by folded name and organisation.
-    given: HashMap<(String, Option<String>), String>,
-    /// The number of different teams in this sheet with each folded name.
-    namesakes: HashMap<String, HashSet<Option<String>>>,
+/// The rows of one team.
+struct Entry {
+    key: Key,
+    /// The number of the first one.
+    row: usize,
+    is_person: bool,
+    /// In lower case, like `organization`.
+    name: String,
+    organization: Option<String>,
+    body: TeamBody,
+    /// Their kind is set once the team has an id.
+    accounts: Vec<ListedAccount>,
+}
+
+impl Entry {
+    /// Returns `None` if nothing in the row names a team.
+    fn new(roster: &Roster, row: &Row, body: TeamBody) -> Option<Self> {
+        let (is_person, account) = (!roster.has(Field::Team), account(roster, row));
+        let of_person = |field| {
+            roster
+                .cell(row, field)
+                .filter(|_| is_person)
+                .map(str::to_owned)
+        };
+        let login = account.login.as_ref().filter(|_| is_person);
+        let name = folded(body.name.as_ref().or(body.id.as_ref()).or(login)?);
+        let organization = body.organization.as_deref().map(folded);
+        let key = body
+            .id
+            .clone()
+            .map(Key::Id)
+            .or(body.icpc_id.clone().map(Key::IcpcId))
+            .or(of_person(Field::PersonId).map(Key::Person))
+            .or(of_person(Field::Login).map(Key::Login))
+            .unwrap_or_else(|| Key::Name(name.clone(), organization.clone()));
+        Some(Self {
+            key,
+            row: row.number,
+            is_person,
+            name,
+            organization,
+            body,
+            accounts: vec![account],
+        })
+    }
+
+    fn place(&self) -> String {
+        format!("row {}", self.row)
+    }
+
+    fn logins(&self) -> impl Iterator<Item = &str> {
+        self.accounts.iter().filter_map(|it| it.login.as_deref())
+    }
 }
 
 impl Import {
-    /// Reads a spreadsheet for a contest that has the teams `known`.
+    /// Reads a spreadsheet.
     #[must_use]
-    pub fn of_sheet(bytes: &[u8], known: &Teams) -> Self {
+    pub fn of_sheet(bytes: &[u8], layout: &Layout, known: &Known) -> Self {
         let mut import = Self::default();
-        match Roster::read(bytes) {
-            Ok(roster) => import.read_roster(roster, known),
-            Err(reason) => import.notes.error("the spreadsheet", reason),
+        let read = layout.read(bytes);
+        if let Err(reason) = read.and_then(|it| import.read_roster(&it, known)) {
+            import.notes.error("the spreadsheet", reason);
         }
         import
     }
 
-    fn read_roster(&mut self, mut roster: Roster, known: &Teams) {
+    fn read_roster(&mut self, roster: &Roster, known: &Known) -> Result<(), String> {
+        use Field::{FirstName, Id, LastName, Login, Name, PersonId, Team};
+        let naming = [Team, Name, FirstName, LastName, Id, PersonId, Login];
+        if !roster.sheet.rows.is_empty() && !naming.iter().any(|it| roster.has(*it)) {
+            return Err(format!("it has no column with the teams' names; {ADVICE}"));
+        }
         for warning in roster.warnings() {
             self.notes.warn(warning);
         }
-        if let Some(row) = roster.sheet.rows.pop_if(|row| is_total(row)) {
-            self.notes
-                .warn(format!("row {} is a total, and is left out", row.number));
+        let mut entries = self.entries(roster);
+        self.check_namesakes(&entries)?;
+        let (matcher, judges) = (Matcher::new(known), std::mem::take(&mut self.accounts));
+        matcher.assign_ids(&mut entries, &mut self.notes);
+        let logins = entries.iter().flat_map(Entry::logins);
+        let listed: HashSet<_> = logins.map(str::to_owned).collect();
+        entries.sort_by_key(|it| it.row);
+        for mut entry in entries {
+            if entry.logins().next().is_none() && !known.without_accounts {
+                let logins = matcher.logins(&entry, &listed, &mut self.notes);
+                for login in logins.into_iter().map(Some) {
+                    let first = entry.accounts[0].clone();
+                    entry.accounts.push(ListedAccount { login, ..first });
+                }
+            }
+            self.add_entry(entry, known);
         }
-        let (mut ids, mut seen) = (Ids::new(&roster, known), HashMap::new());
-        for row in &roster.sheet.rows {
-            let place = format!("row {}", row.number);
-            let account = |kind| ListedAccount {
-                place: place.clone(),
-                login: roster.cell(row, LOGIN).map(str::to_owned),
-                password: roster.cell(row, PASSWORD).map(str::to_owned),
-                kind,
-            };
-            let role = role_name(roster.cell(row, ROLE).unwrap_or_default());
-            if role == "judge" {
-                self.notes.warn(format!(
-                    "{place} is a judge, who sees all secrets of the contest"
-                ));
-                self.accounts.push(account(AccountKind::Judge));
-                continue;
-            }
-            if ["admin", "operator"].contains(&&*role) || is_unsupported_account_type(&role) {
-                self.notes
-                    .warn(format!("{place} is left out: its role is {role}"));
-                continue;
-            }
-            let mut body = self.team(&roster, row);
-            let Some(id) = body.id.clone().or_else(|| ids.of(&body)) else {
-                self.notes.error(&place, "it has no team name");
-                continue;
-            };
-            body.id = Some(id.clone());
-            let account = account(AccountKind::Team(id.clone()));
-            let Some((first, name)) = seen.get(&id) else {
-                seen.insert(id, (row.number, body.name.as_deref().map(folded)));
-                self.accounts.push(account);
-                self.teams.push(ListedTeam { place, body });
-                continue;
-            };
-            if body.name.is_some() && body.name.as_deref().map(folded) != *name {
-                self.notes
-                    .error(&place, format!("row {first} has the same id"));
-            } else if account.login.is_some() {
-                self.accounts.push(account);
-            } else {
-                self.notes
-                    .warn(format!("{place} is the same team as row {first}"));
-            }
-        }
+        self.accounts.extend(judges);
         if self.accounts.is_empty() && self.notes.check().is_ok() {
-            self.notes
-                .error("the spreadsheet", "it has no team below its header");
+            let warnings = String::from_iter(
+                self.notes
+                    .warnings
+                    .iter()
+                    .flat_map(|it| ["; ", it.as_str()]),
+            );
+            return Err(format!("it has no team below its header{warnings}"));
         }
+        Ok(())
+    }
+
+    /// Returns the teams, sorted by their keys.
+    fn entries(&mut self, roster: &Roster) -> Vec<Entry> {
+        let mut all = BTreeMap::new();
+        for row in &roster.sheet.rows {
+            if !self.plays(roster, row) {
+                continue;
+            }
+            let Some(entry) = Entry::new(roster, row, self.team(roster, row)) else {
+                self.notes
+                    .error(&format!("row {}", row.number), "it has no team name");
+                continue;
+            };
+            match all.get_mut(&entry.key) {
+                Some(first) => self.join(first, entry),
+                None => drop(all.insert(entry.key.clone(), entry)),
+            }
+        }
+        all.into_values().collect()
+    }
+
+    /// Returns whether a row is a contestant. A judge gets an account.
+    fn plays(&mut self, roster: &Roster, row: &Row) -> bool {
+        let Some((column, text)) = roster.cells(row, Field::Role).next() else {
+            return true;
+        };
+        let (role, number) = (role_name(text), row.number);
+        let is_among = |all: &str| all.split(' ').any(|it| it == heading(&role));
+        // Under "Type", other words are usual, such as "School" or "Online".
+        let is_other = is_among(OTHER_ROLES) || is_unsupported_account_type(&role);
+        if role == "judge" {
+            self.notes.warn(format!(
+                "row {number} is a judge, who sees all secrets of the contest"
+            ));
+            self.accounts.push(account(roster, row));
+        } else if is_among(PLAYING_ROLES) || column == "type" && !is_other {
+            return true;
+        } else {
+            self.notes
+                .warn(format!("row {number} is left out: its role is {role:.40}"));
+        }
+        false
+    }
+
+    /// Adds a further row to its team.
+    fn join(&mut self, first: &mut Entry, more: Entry) {
+        let (place, row) = (more.place(), first.row);
+        let organizations = first.organization.as_ref().zip(more.organization.as_ref());
+        let differs =
+            first.body.name.is_some() && more.body.name.is_some() && first.name != more.name;
+        if more.is_person && matches!(more.key, Key::Name(..)) {
+            let reason = format!("row {row} has the same name; add a login or an id to each");
+            return self.notes.error(&place, reason);
+        }
+        if matches!(more.key, Key::Login(_)) {
+            return self
+                .notes
+                .error(&place, format!("row {row} has the same login"));
+        }
+        if differs {
+            return self
+                .notes
+                .error(&place, format!("row {row} has the same id"));
+        }
+        if more.logins().next().is_none()
+            || organizations.is_some_and(|(one, other)| one != other)
+            || more.body.groups.is_some() && more.body.groups != first.body.groups
+        {
+            self.notes
+                .warn(format!("{place} is the same team as row {row}"));
+        }
+        let (to, from) = (&mut first.body, more.body);
+        if to.name.is_none() {
+            (first.name, to.name) = (more.name, from.name);
+        }
+        if to.organization.is_none() {
+            (first.organization, to.organization) = (more.organization, from.organization);
+        }
+        to.status = to.status.or(from.status);
+        to.groups = to.groups.take().or(from.groups);
+        to.location = to.location.take().or(from.location);
+        to.label = to.label.take().or(from.label);
+        to.icpc_id = to.icpc_id.take().or(from.icpc_id);
+        first
+            .accounts
+            .extend(more.accounts.into_iter().filter(|it| it.login.is_some()));
+    }
+
+    /// Refuses a row that has only a name, if that is also the name of another team.
+    fn check_namesakes(&mut self, entries: &[Entry]) -> Result<(), String> {
+        let mut rows = HashMap::<_, Vec<_>>::new();
+        for entry in entries {
+            rows.entry(&entry.name).or_default().push(entry.row);
+        }
+        if rows.values().any(|it| it.len() > MAX_NAMESAKES) {
+            return Err(format!(
+                "more than {MAX_NAMESAKES} teams have the same name"
+            ));
+        }
+        for entry in entries
+            .iter()
+            .filter(|it| matches!(it.key, Key::Name(_, None)))
+        {
+            if let Some(row) = rows[&entry.name].iter().find(|it| **it != entry.row) {
+                let reason = format!("row {row} has the same name; add an organisation or an id");
+                self.notes.error(&entry.place(), reason);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_entry(&mut self, mut entry: Entry, known: &Known) {
+        let (id, place) = (entry.body.id.clone().unwrap_or_default(), entry.place());
+        let login = entry.logins().next().map(str::to_owned);
+        entry
+            .accounts
+            .retain(|it| it.login.is_some() == login.is_some());
+        match (known.teams.get(&id.as_str().into()), &entry.body.name) {
+            (Some(old), Some(name)) if old.registered_name.as_ref() == Some(name) => {
+                entry.body.name = None;
+            }
+            (Some(old), Some(name)) if folded(&old.name) != entry.name => {
+                self.notes
+                    .warn(format!("{place} renames the team {} to {name}", old.name));
+            }
+            // In a plain list of logins, each is also a team.
+            (None, None) if !matches!(entry.key, Key::Id(_)) => entry.body.name = login,
+            _ => {}
+        }
+        for account in entry.accounts {
+            let kind = AccountKind::Team(id.clone());
+            self.accounts.push(ListedAccount { kind, ..account });
+        }
+        self.teams.push(ListedTeam {
+            place,
+            body: entry.body,
+        });
     }
 
     fn team(&mut self, roster: &Roster, row: &Row) -> TeamBody {
         let status = roster
-            .cell(row, STATUS)
+            .cell(row, Field::Status)
             .and_then(|text| match &*heading(text) {
                 "ranked" | "official" => Some(TeamStatus::Ranked),
                 "unranked" | "guest" | "unofficial" => Some(TeamStatus::Unranked),
@@ -161,7 +293,7 @@ impl Import {
                     None
                 }
             });
-        let is_hidden = match &*heading(roster.cell(row, HIDDEN).unwrap_or_default()) {
+        let is_hidden = match &*heading(roster.cell(row, Field::Hidden).unwrap_or_default()) {
             "yes" | "y" | "true" | "1" | "x" | "ja" | "wahr" | "oui" | "vrai" => true,
             "no" | "n" | "false" | "0" | "" | "nein" | "falsch" | "non" | "faux" => false,
             _ => {
@@ -170,184 +302,50 @@ impl Import {
                 false
             }
         };
-        let groups = roster.cells(row, GROUP).flat_map(|(heading, cell)| {
+        let groups = roster.cells(row, Field::Group).flat_map(|(heading, cell)| {
             let parts = cell.split(move |it| heading == "groups" && ",;".contains(it));
             parts.map(one_line).filter(|it| !it.is_empty())
         });
         let groups = Vec::from_iter(groups);
-        let location = Vec::from_iter(roster.cells(row, LOCATION).map(|it| one_line(it.1)));
+        let location = Vec::from_iter(roster.cells(row, Field::Location).map(|it| one_line(it.1)));
         TeamBody {
-            id: roster.cell(row, ID).map(str::to_owned),
-            name: roster.name(row),
-            organization: roster.cell(row, ORGANIZATION).map(one_line),
+            id: roster.cell(row, Field::Id).map(str::to_owned),
+            name: name(roster, row),
+            organization: roster.cell(row, Field::Organization).map(one_line),
             status: is_hidden.then_some(TeamStatus::Hidden).or(status),
             groups: Some(groups).filter(|it| !it.is_empty()),
             location: Some(location.join(", ")).filter(|it| !it.is_empty()),
-            logo: None,
+            icpc_id: roster.cell(row, Field::IcpcId).map(one_line),
+            label: roster.cell(row, Field::Label).map(one_line),
+            ..TeamBody::default()
         }
     }
 }
 
-impl Roster {
-    fn read(bytes: &[u8]) -> Result<Self, String> {
-        const ADVICE: &str = "name the columns in a row above the teams, such as: Team name, Login";
-        let is_known = |name: &str| FIELDS.iter().any(|it| it.split(' ').any(|it| it == name));
-        // "Teams" is a usual title too.
-        let weight = |name: &str| u32::from(is_known(name)) * if name == "teams" { 1 } else { 2 };
-        let sheet = Sheet::read(bytes, weight).map_err(|error| match error {
-            SheetError::NoHeader => format!("{error}; {ADVICE}"),
-            _ => error.to_string(),
-        })?;
-        let columns = FIELDS.map(|field| {
-            let all = field.split(' ').filter_map(|name| sheet.column(name));
-            let all = all.filter(|at| sheet.rows.iter().any(|row| row.cell(*at).is_some()));
-            let most = if [GROUP, LOCATION].contains(&field) {
-                usize::MAX
-            } else {
-                1
-            };
-            (field, Vec::from_iter(all.take(most)))
-        });
-        let columns = HashMap::from(columns);
-        if !sheet.rows.is_empty() && [NAME, ID, LOGIN].iter().all(|it| columns[it].is_empty()) {
-            return Err(format!("it has no column with the teams' names; {ADVICE}"));
-        }
-        Ok(Self { sheet, columns })
-    }
-
-    fn warnings(&self) -> Vec<String> {
-        let is_ignored = |at: usize| {
-            !self.columns.values().any(|it| it.contains(&at))
-                && self.sheet.rows.iter().any(|row| row.cell(at).is_some())
-        };
-        let all = self.sheet.headings.iter().enumerate();
-        let ignored = all.filter(|(at, name)| !name.is_empty() && is_ignored(*at));
-        let ignored = ignored.map(|(_, name)| format!("the column \"{name:.60}\" is ignored"));
-        self.sheet.warnings.iter().cloned().chain(ignored).collect()
-    }
-
-    /// Returns the cells of a field that are not empty, with their headings.
-    fn cells<'a>(
-        &'a self,
-        row: &'a Row,
-        field: &str,
-    ) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
-        let columns = self.columns[field].iter();
-        columns.filter_map(move |at| Some((&*self.sheet.headings[*at], row.cell(*at)?)))
-    }
-
-    fn cell<'a>(&'a self, row: &'a Row, field: &str) -> Option<&'a str> {
-        self.cells(row, field).next().map(|(_, cell)| cell)
-    }
-
-    /// In a plain list of logins, each is also a team.
-    fn name(&self, row: &Row) -> Option<String> {
-        let has_teams = [NAME, ID].iter().any(|it| !self.columns[it].is_empty());
-        let field = if has_teams { NAME } else { LOGIN };
-        self.cell(row, field).map(one_line)
+/// Returns the account of a row, as that of a judge.
+fn account(roster: &Roster, row: &Row) -> ListedAccount {
+    let text = |field| roster.cell(row, field).map(str::to_owned);
+    let of_person = text(Field::PersonId).map(|it| it.replace([' ', '/'], "-"));
+    ListedAccount {
+        place: format!("row {}", row.number),
+        login: text(Field::Login).or(of_person),
+        password: text(Field::Password),
+        kind: AccountKind::Judge,
     }
 }
 
-impl<'a> Ids<'a> {
-    fn new(roster: &Roster, teams: &'a Teams) -> Self {
-        let (mut known, mut namesakes) = (HashMap::<_, Vec<_>>::new(), HashMap::new());
-        for team in teams.iter() {
-            let entry = (team.id.as_str(), team.organization.as_deref());
-            known.entry(folded(&team.name)).or_default().push(entry);
-        }
-        for row in &roster.sheet.rows {
-            let name = folded(&roster.name(row).unwrap_or_default());
-            let organization = roster.cell(row, ORGANIZATION).map(folded);
-            let all: &mut HashSet<_> = namesakes.entry(name).or_default();
-            all.insert(organization);
-        }
-        let written = roster
-            .sheet
-            .rows
-            .iter()
-            .filter_map(|it| roster.cell(it, ID));
-        let taken = teams.iter().map(|it| it.id.as_str()).chain(written);
-        Self {
-            known,
-            taken: taken.map(str::to_owned).collect(),
-            given: HashMap::new(),
-            namesakes,
-        }
-    }
-
-    /// Returns the id of a team that has a name. Organisations only tell namesakes apart.
-    fn of(&mut self, team: &TeamBody) -> Option<String> {
-        let name = folded(team.name.as_ref()?);
-        let organization = team.organization.as_deref().map(folded);
-        let known = self.known.get(&name).map_or(&[][..], Vec::as_slice);
-        let is_unique =
-            known.len() == 1 && self.namesakes.get(&name).is_none_or(|it| it.len() == 1);
-        let same = known
-            .iter()
-            .find(|it| is_unique || it.1.map(folded) == organization);
-        let same = same.map(|(id, _)| (*id).to_owned());
-        let id = self
-            .given
-            .entry((name, organization))
-            .or_insert_with_key(|key| {
-                same.unwrap_or_else(|| {
-                    let id = id_from(&key.0, "team");
-                    match self.taken.insert(id.clone()) {
-                        true => id,
-                        false => with_hash(&id, &format!("{key:?}")),
-                    }
-                })
-            });
-        Some(id.clone())
-    }
-}
-
-/// Makes an id from a name. If letters are lost, it ends with a hash of the name.
-pub(super) fn id_from(name: &str, fallback: &str) -> String {
-    let (name, mut spelled, mut is_lossy) = (folded(name), String::new(), false);
-    for letter in name.chars() {
-        match LETTERS.iter().find(|(all, _)| all.contains(letter)) {
-            Some((_, plain)) => spelled.push_str(plain),
-            None if letter.is_ascii_alphanumeric() => spelled.push(letter),
-            // A combining accent.
-            None if ('\u{300}'..'\u{370}').contains(&letter) => {}
-            None => {
-                is_lossy |= letter.is_alphanumeric();
-                spelled.push(' ');
-            }
-        }
-    }
-    match Vec::from_iter(spelled.split_whitespace()).join("-") {
-        id if id.is_empty() => with_hash(fallback, &name),
-        id if is_lossy || id.len() > 30 => with_hash(&id, &name),
-        id => id,
-    }
-}
-
-fn with_hash(stem: &str, text: &str) -> String {
-    let (stem, hash) = (format!("{stem:.23}"), ContentHash::of(text.as_bytes()));
-    format!("{}-{:.6}", stem.trim_end_matches('-'), hash.to_string())
+/// Returns the name of a row's team. Beside one part of a person's name, "Name" is the other.
+fn name(roster: &Roster, row: &Row) -> Option<String> {
+    use Field::{FirstName, LastName, Name, Team};
+    let parts: &[Field] = match [Team, FirstName, LastName].map(|it| roster.has(it)) {
+        [true, ..] => &[Team],
+        [_, true, true] if roster.cell(row, Name).is_some() => &[Name],
+        _ => &[FirstName, Name, LastName],
+    };
+    let parts = Vec::from_iter(parts.iter().filter_map(|it| roster.cell(row, *it)));
+    Some(one_line(&parts.join(" "))).filter(|it| !it.is_empty())
 }
 
 fn one_line(text: &str) -> String {
     Vec::from_iter(text.split_whitespace()).join(" ")
-}
-
-fn folded(text: &str) -> String {
-    one_line(text).to_lowercase()
-}
-
-/// Whether a row has only a word such as "Total", and numbers.
-fn is_total(row: &Row) -> bool {
-    let words = row.cells.iter().flat_map(|it| it.chars());
-    let words = String::from_iter(words.filter(|it| it.is_alphabetic())).to_lowercase();
-    [
-        "total",
-        "totals",
-        "grandtotal",
-        "totalteams",
-        "summe",
-        "gesamt",
-    ]
-    .contains(&&*words)
 }

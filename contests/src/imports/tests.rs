@@ -1,7 +1,6 @@
 //! Tests of the readers, with files in the forms that other systems write.
 
 use super::*;
-use crate::Teams;
 
 /// Describes an import in one line for each problem, team and account.
 fn lines(import: &Import) -> Vec<String> {
@@ -38,7 +37,7 @@ fn lines(import: &Import) -> Vec<String> {
 }
 
 fn sheet(text: &str) -> Import {
-    Import::of_sheet(text.as_bytes(), &Teams::default())
+    Import::of_sheet(text.as_bytes(), &Layout::default(), &Known::default())
 }
 
 fn package(files: &[(&str, &[u8])]) -> Import {
@@ -70,23 +69,6 @@ fn a_sheet_yields_teams_and_accounts() {
         ["007|A", "Team(007)|ann", "Team(007)|bob", "Judge|judy"]
     );
     assert_eq!(lines(&sheet("Teams\n\nTeam\nOtters\n"))[0], "otters|Otters");
-}
-
-#[test]
-fn teams_without_ids_are_recognised_in_any_order() {
-    let mut rows = ["C++,", "C#,", "火,", "水,", "Owls,Kessel", "Owls,Miramar"];
-    let ids = |rows: &[&str], teams: &mut Teams| {
-        let text = format!("Team,School\n{}", rows.join("\n"));
-        let bodies = Import::of_sheet(text.as_bytes(), teams).teams.into_iter();
-        let bodies = Vec::from_iter(bodies.map(|it| it.body));
-        TeamBody::apply_all(bodies.clone(), teams).unwrap();
-        Vec::from_iter(bodies.into_iter().map(|it| it.id))
-    };
-    let mut teams = Teams::default();
-    let mut first = ids(&rows, &mut teams);
-    rows.reverse();
-    first.reverse();
-    assert_eq!((ids(&rows, &mut teams), teams.len()), (first, 6));
 }
 
 #[test]
@@ -177,7 +159,7 @@ fn a_contest_package_is_read() {
         "a|3500|package.zip",
         "b|b",
         "t1|One|Kessel|North|logo",
-        "t2|Two|Hidden",
+        "t2|Two|2|Hidden",
         "Team(t1)|u|01234567",
         "Judge|j",
     ];

@@ -179,7 +179,12 @@ impl SubsystemBuilder<'_> {
             false => Issuers::default(),
         };
         let service = Service::new(Parts {
-            access: Access::new(self.config, records.clone(), issuers),
+            access: Access::new(
+                self.config,
+                records.clone(),
+                Arc::clone(&storage.contests),
+                issuers,
+            ),
             public_problems: self.config.access.public_problems || http.practice,
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),

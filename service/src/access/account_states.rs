@@ -1,5 +1,5 @@
-//! What happens to an account after its creation: it signs in, gets a new password, and is disabled
-//! or enabled.
+//! What happens to an account after its creation: it signs in, gets new rights or a new password,
+//! and is disabled or enabled.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -9,10 +9,10 @@ use judging::records::Aggregate;
 use parking_lot::Mutex;
 use store::records::Transaction;
 
-use super::accounts::{Account, UserView, check_password, generated_password};
+use super::accounts::{Account, NewRights, UserView, check_password, generated_password};
 use super::aggregates::{sessions_of, validity_of};
 use super::authentication::IS_DISABLED;
-use super::records::{ACCOUNTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
+use super::records::{ACCOUNTS, CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
 use super::sessions::account_of;
 use super::{Access, Grant, Secret};
 use crate::commands::retrying;
@@ -30,6 +30,7 @@ pub(super) type SignInsDue = Mutex<HashMap<String, Instant>>;
 
 /// An account that is not disabled.
 pub(crate) struct EnabledAccount {
+    pub(crate) id: String,
     pub(crate) tenant: String,
     pub(crate) name: String,
     pub(crate) rights: Rights,
@@ -37,6 +38,38 @@ pub(crate) struct EnabledAccount {
 }
 
 impl Access {
+    /// Changes an account's rights. A new team replaces the one that the account's view shows, even
+    /// if that is a participation.
+    pub async fn set_user(
+        &self,
+        caller: &Caller,
+        login: &str,
+        new: NewRights,
+    ) -> Result<UserView, Refusal> {
+        retrying(|| async {
+            let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
+            let (mut new, all) = (new.clone(), self.participations(&account.id));
+            let shown = account.rights.clone().shown_with(&all).team;
+            if new.team.is_some() && new.team != shown {
+                self.end_participations(&mut tx, &account, |it| Some(&it.team) == shown.as_ref())?;
+            } else if account.rights.team.is_none()
+                && shown.is_some()
+                && new.role == Some(Role::Team)
+            {
+                // A form that sends the view back must not extend the team to all contests.
+                (new.role, new.team) = (Some(Role::User), None);
+            }
+            account.rights = new.over(account.rights)?;
+            self.managed(caller, Some(&account.tenant), account.rights.role)?;
+            tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
+            let subject = Subject::Tenant(&account.tenant);
+            audit::add(&mut tx, caller, subject, "user.set", &account.describe());
+            tx.commit().await?;
+            self.view(account, None)
+        })
+        .await
+    }
+
     /// Changes the caller's password, and ends the account's other sessions.
     pub async fn change_password(
         &self,
@@ -182,6 +215,7 @@ impl Access {
         {
             all.push(EnabledAccount {
                 signed_in_at: self.signed_in_at(&account)?,
+                id: account.id,
                 tenant: account.tenant,
                 name: account.name,
                 rights: account.rights,

@@ -12,6 +12,7 @@ use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::aggregates::{credentials, validity_of};
+use super::participation::Participation;
 use super::records::{ACCOUNTS, CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SITE_STATE};
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Site};
@@ -79,6 +80,10 @@ pub struct UserView {
     pub login: String,
     #[serde(flatten)]
     rights: Rights,
+    /// Its teams in single contests. Without a tenant-wide team, `team` shows the first of these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    participations: Vec<Participation>,
     created_at: String,
     /// Whether its credentials are refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -108,7 +113,7 @@ impl Account {
         caller.tenant.name() == Some(&self.tenant) && caller.user.as_str() == self.name
     }
 
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         format!("{} with {}", self.name, self.rights.describe())
     }
 
@@ -129,7 +134,7 @@ impl Rights {
 }
 
 impl NewRights {
-    fn over(self, old: Rights) -> Result<Rights, Refusal> {
+    pub(super) fn over(self, old: Rights) -> Result<Rights, Refusal> {
         let implied = Role::of_person(old.team.as_deref(), &old.judge_of);
         let mut new = Rights {
             role: self.role.unwrap_or(old.role),
@@ -233,31 +238,6 @@ impl Access {
         .await
     }
 
-    /// Changes an account's rights.
-    pub async fn set_user(
-        &self,
-        caller: &Caller,
-        login: &str,
-        new: NewRights,
-    ) -> Result<UserView, Refusal> {
-        retrying(|| async {
-            let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
-            account.rights = new.clone().over(account.rights)?;
-            self.managed(caller, Some(&account.tenant), account.rights.role)?;
-            tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
-            audit::add(
-                &mut tx,
-                caller,
-                Subject::Tenant(&account.tenant),
-                "user.set",
-                &account.describe(),
-            );
-            tx.commit().await?;
-            self.view(account, None)
-        })
-        .await
-    }
-
     /// Removes an account and its keys, which ends its sessions. Its submissions are kept.
     pub async fn remove_user(&self, caller: &Caller, login: &str) -> Result<(), Refusal> {
         retrying(|| async {
@@ -276,6 +256,7 @@ impl Access {
     ) -> Result<(), Refusal> {
         tx.claim(validity_of(account))?;
         self.revoke_keys_of(tx, &account.id)?;
+        self.end_participations(tx, account, |_| true)?;
         tx.delete(&ACCOUNTS.stored_key(account.key()));
         tx.delete(&CHANGED_RIGHTS.key([&account.id]));
         tx.delete(&PASSWORDS.key([&account.id]));
@@ -419,13 +400,15 @@ impl Access {
         account: Account,
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
+        let participations = self.participations(&account.id);
         Ok(UserView {
             login: self.login_of(&account)?,
             signed_in_at: self.signed_in_at(&account)?.map(times::iso),
             disabled: account.disabled,
             tenant: account.tenant,
             name: account.name,
-            rights: account.rights,
+            rights: account.rights.shown_with(&participations),
+            participations,
             created_at: times::iso(account.created_at),
             password,
         })

@@ -9,6 +9,7 @@ use judging::submissions::{USER_NAME_RULE, is_user_name};
 
 use super::Access;
 use super::accounts::Account;
+use super::participation::HeldTeams;
 use super::records::{API_KEYS, PRODUCERS};
 use super::secrets::{Hash, Secret};
 use super::tokens::Bearer;
@@ -127,15 +128,23 @@ impl Access {
         Ok(Caller::new(tenant, user, Role::Service.into()))
     }
 
-    /// Waits until a caller's rights change or end through revocation, expiry, sign-out or the
-    /// creation of the first account.
+    /// Waits until a caller's rights change or end through revocation, expiry, sign-out, the loss
+    /// of a team or the creation of the first account.
     pub async fn lapsed(&self, caller: &Caller, grant: &Grant) {
         if matches!(grant, Grant::Public) {
             return std::future::pending().await;
         }
         let mut changes = self.records.watch();
-        let rights = |of: &Caller| (of.rights.clone(), of.scopes.clone(), of.inherits);
-        loop {
+        let rights = |of: &Caller| {
+            (
+                of.rights.clone(),
+                of.scopes.clone(),
+                of.inherits,
+                of.account.clone(),
+            )
+        };
+        let mut teams = HeldTeams::default();
+        while !teams.update(caller, self.registry.current()) {
             // If the store cannot be read, its recovery counts as a change and triggers another
             // check.
             if let Ok(now) = self.granted(grant, caller.address)
@@ -227,7 +236,10 @@ impl Access {
             return Ok(None);
         };
         let caller = self.inside(&account.tenant, &account.name, account.rights)?;
-        Ok(caller.map(|caller| self.limited(caller)))
+        Ok(caller.map(|caller| Caller {
+            account: Some(account.id),
+            ..self.limited(caller)
+        }))
     }
 
     fn of_token(&self, bearer: &Bearer) -> Result<Option<Caller>, Refusal> {
@@ -235,13 +247,15 @@ impl Access {
         if account.as_ref().is_some_and(|it| it.disabled) {
             return Ok(None);
         }
-        let rights = account.map_or_else(|| bearer.rights.clone(), |account| account.rights);
+        let (account, rights) = account.map(|it| (it.id, it.rights)).unzip();
+        let rights = rights.unwrap_or_else(|| bearer.rights.clone());
         // Registering an admin's name with an issuer must not grant admin rights here.
         if !(Role::User..=Role::Judge).contains(&rights.role) {
             return Ok(None);
         }
         let caller = self.inside(&bearer.tenant, &bearer.user, rights)?;
         Ok(caller.map(|caller| Caller {
+            account,
             expires_at: Some(bearer.expires_at),
             ..self.limited(caller)
         }))

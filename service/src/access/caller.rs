@@ -17,6 +17,8 @@ pub struct Caller {
     pub user: UserId,
     /// Tells the user from removed accounts with the same name.
     pub(crate) holder: Holder,
+    /// The permanent id of the user's account, if there is one.
+    pub(crate) account: Option<String>,
     pub rights: Rights,
     /// The subset of its rights that the caller may use.
     pub scopes: Vec<Scope>,
@@ -145,7 +147,7 @@ impl Caller {
     /// Whether both are the same user with the same permissions.
     pub fn is_same_as(&self, other: &Self) -> bool {
         (&self.tenant, &self.user, self.inherits) == (&other.tenant, &other.user, other.inherits)
-            && self.holder == other.holder
+            && (&self.holder, &self.account) == (&other.holder, &other.account)
             && (&self.rights, &self.scopes) == (&other.rights, &other.scopes)
     }
 
@@ -158,6 +160,7 @@ impl Caller {
             holder: Holder::default(),
             scopes: rights.role.scopes().to_vec(),
             rights,
+            account: None,
             address: None,
             limits: Client {
                 bucket: Rule::Off,

@@ -2,13 +2,13 @@
 //! execution.
 //!
 //! **Invariants**: an existing account gets a new password only on request, and never if it is an
-//! admin's. It is never moved to another team, and never made a judge or an admin.
+//! admin's. It is never moved to another team of the contest, and never made a judge or an admin.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use contests::Teams;
 use contests::imports::{AccountKind, ListedAccount, Notes};
-use judging::ids::ContestId;
+use contests::{Contest, Teams, check_id};
+use judging::ids::{ContestId, TeamId};
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
@@ -18,6 +18,7 @@ use super::accounts::{Account, blank, check_password, generated_password};
 use super::aggregates::{credentials, validity_of};
 use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS, SESSIONS};
 use super::{Access, Secret};
+use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -75,40 +76,85 @@ pub(crate) struct PlannedAccount {
     before: Option<(Rights, String)>,
     state: AccountState,
     password: Option<Secret>,
+    /// The team of which it becomes a member.
+    joins: Option<TeamId>,
+}
+
+impl PlannedAccount {
+    /// Makes the account a member of its team.
+    pub(crate) fn join(&self, teams: &mut Teams) -> Result<(), Refusal> {
+        let (Some(team), Account { id, name, .. }) = (&self.joins, &self.account) else {
+            return Ok(());
+        };
+        if teams
+            .members
+            .get(id)
+            .is_some_and(|it| it != team && teams.get(it).is_some())
+        {
+            return Err(Refusal::Conflict(format!(
+                "the account {name} plays for another team"
+            )));
+        }
+        teams.members.set(id, Some(team.clone()));
+        Ok(())
+    }
 }
 
 /// The accounts that a tenant has.
 struct Existing<'a> {
     tenant: &'a str,
+    /// The contest before the import.
+    contest: Option<&'a Contest>,
     by_name: HashMap<&'a str, &'a Account>,
-    by_team: HashMap<&'a str, Vec<&'a str>>,
+    /// False while an older gateway would overlook members. Teams are then tenant-wide.
+    has_members: bool,
 }
 
 impl Existing<'_> {
-    /// Returns the names of the accounts that an entry means.
-    fn names(&self, listed: &ListedAccount, reserved: &HashSet<&str>) -> Vec<String> {
-        let (None, AccountKind::Team(team)) = (&listed.login, &listed.kind) else {
-            return vec![listed.login.clone().unwrap_or_default()];
-        };
-        if let Some(names) = self.by_team.get(team.as_str()) {
-            return names.iter().map(|it| (*it).to_owned()).collect();
+    /// Returns an unused login for each team whose account has none.
+    fn new_logins<'a>(&self, listed: &'a [ListedAccount]) -> HashMap<&'a String, String> {
+        let mut taken: HashSet<_> = listed.iter().filter_map(|it| it.login.clone()).collect();
+        let teams = listed.iter().filter_map(|it| match (&it.login, &it.kind) {
+            (None, AccountKind::Team(team)) => Some(team),
+            _ => None,
+        });
+        let mut logins = HashMap::new();
+        for team in BTreeSet::from_iter(teams) {
+            let has_letters = team.contains(|it: char| it.is_ascii_alphabetic());
+            let stem = if has_letters {
+                team.clone()
+            } else {
+                format!("team{team}")
+            };
+            let (mut name, mut number) = (stem.clone(), 1);
+            while self.by_name.contains_key(name.as_str()) || !taken.insert(name.clone()) {
+                name = if number == 1 {
+                    format!("team-{team}")
+                } else {
+                    format!("{stem}-{number}")
+                };
+                number += 1;
+            }
+            logins.insert(team, name);
         }
-        let is_taken = self.by_name.contains_key(&**team) || reserved.contains(&**team);
-        vec![match team.contains(|it: char| it.is_ascii_alphabetic()) {
-            false => format!("team{team}"),
-            true if is_taken => format!("team-{team}"),
-            true => team.clone(),
-        }]
+        logins
     }
 
     fn plan(&self, name: &str, kind: &AccountKind) -> Result<PlannedAccount, Refusal> {
-        let rights = match kind {
-            AccountKind::Team(team) => Rights {
-                team: Some(team.clone()),
-                ..Role::Team.into()
-            },
-            AccountKind::Judge => Role::Judge.into(),
-            AccountKind::Admin => Role::Admin.into(),
+        let (rights, joins): (Rights, _) = match kind {
+            AccountKind::Team(team) if self.has_members => {
+                check_id("the id of its team", team)?;
+                (Role::User.into(), Some(TeamId(team.clone())))
+            }
+            AccountKind::Team(team) => (
+                Rights {
+                    team: Some(team.clone()),
+                    ..Role::Team.into()
+                },
+                None,
+            ),
+            AccountKind::Judge => (Role::Judge.into(), None),
+            AccountKind::Admin => (Role::Admin.into(), None),
         };
         let Some(&known) = self.by_name.get(name) else {
             return Ok(PlannedAccount {
@@ -116,25 +162,33 @@ impl Existing<'_> {
                 before: None,
                 state: AccountState::Created,
                 password: None,
+                joins,
             });
         };
+        let exists = |with: String| {
+            let advice = "change it, or use another login";
+            Refusal::Conflict(format!("the account {name} exists with {with}; {advice}"))
+        };
+        let current = self
+            .contest
+            .and_then(|it| it.teams.get(&known.team_in(it)?.into()));
+        if let Some(other) = current.filter(|it| joins.as_ref().is_some_and(|id| *id != it.id)) {
+            return Err(exists(format!("the team {} in this contest", other.id)));
+        }
         let mut account = known.clone();
         match (rights.role, known.rights.role, &known.rights.team) {
             (Role::Team, Role::User, None) => account.rights = rights,
+            (_, Role::User | Role::Team, _) if joins.is_some() => {}
             (Role::Team, Role::User | Role::Team, team) if *team == rights.team => {}
             (Role::Judge | Role::Admin, role, _) if role >= rights.role => {}
-            _ => {
-                return Err(Refusal::Conflict(format!(
-                    "the account {name} exists with {}; change it, or use another login",
-                    known.rights.describe()
-                )));
-            }
+            _ => return Err(exists(known.rights.describe())),
         }
         Ok(PlannedAccount {
             account,
             before: Some((known.rights.clone(), known.stamp())),
             state: AccountState::Kept,
             password: None,
+            joins,
         })
     }
 }
@@ -143,7 +197,7 @@ impl Access {
     /// Decides what happens to each account. Errors in the list go to `notes`. Blocks.
     pub(crate) fn plan_accounts(
         &self,
-        (caller, tenant): (&Caller, &str),
+        (caller, tenant, contest): (&Caller, &str, Option<&Contest>),
         listed: &[ListedAccount],
         passwords: Passwords,
         notes: &mut Notes,
@@ -157,32 +211,30 @@ impl Access {
         }
         self.managed(caller, Some(tenant), Role::Admin)?;
         let all = self.accounts_of(|it| it == tenant)?;
-        let mut existing = Existing {
+        let existing = Existing {
             tenant,
+            contest,
             by_name: all.iter().map(|it| (&*it.name, it)).collect(),
-            by_team: HashMap::new(),
+            has_members: are_bound(&self.records)?,
         };
-        for account in all.iter().filter(|it| it.rights.role == Role::Team) {
-            let team = account.rights.team.as_deref().unwrap_or_default();
-            existing
-                .by_team
-                .entry(team)
-                .or_default()
-                .push(&account.name);
+        if !existing.has_members {
+            notes.warn("until all gateways are upgraded, accounts get their team in all contests");
         }
-        let reserved = listed.iter().filter_map(|it| it.login.as_deref()).collect();
         let (mut plan, mut seen) = (Vec::new(), HashSet::new());
+        let logins = existing.new_logins(listed);
         for entry in listed {
             let given = entry.password.clone().map(Secret);
-            for name in existing.names(entry, &reserved) {
-                let planned = check_password(given.as_ref());
-                match planned.and_then(|()| existing.plan(&name, &entry.kind)) {
-                    Err(refusal) => notes.error(&entry.place, format!("the account: {refusal}")),
-                    Ok(_) if !seen.insert(name.clone()) => {
-                        notes.error(&entry.place, format!("the login {name} is listed twice"));
-                    }
-                    Ok(one) => plan.push(self.with_password(one, &given, passwords, notes)?),
+            let name = match (&entry.login, &entry.kind) {
+                (None, AccountKind::Team(team)) => logins[team].clone(),
+                (login, _) => login.clone().unwrap_or_default(),
+            };
+            let planned = check_password(given.as_ref());
+            match planned.and_then(|()| existing.plan(&name, &entry.kind)) {
+                Err(refusal) => notes.error(&entry.place, format!("the account: {refusal}")),
+                Ok(_) if !seen.insert(name.clone()) => {
+                    notes.error(&entry.place, format!("the login {name} is listed twice"));
                 }
+                Ok(one) => plan.push(self.with_password(one, &given, passwords, notes)?),
             }
         }
         if plan.iter().filter(|it| it.password.is_some()).count() > MAX_GIVEN_PASSWORDS {
@@ -190,6 +242,38 @@ impl Access {
             notes.error("the accounts", rule);
         }
         Ok(plan)
+    }
+
+    /// Warns of accounts that join a team, and play for a different one elsewhere. Two packages may
+    /// use a login such as `team1` for different people.
+    pub(crate) fn shared_logins(
+        &self,
+        plan: &[PlannedAccount],
+        contest: &Contest,
+    ) -> Option<String> {
+        let contests = self.registry.current();
+        let others = Vec::from_iter(
+            contests
+                .by_id
+                .values()
+                .filter(|it| it.tenant == contest.tenant),
+        );
+        let mut all = plan.iter().filter_map(|one| {
+            let (account, ours) = (&one.account, contest.teams.get(one.joins.as_ref()?)?);
+            let mut teams = others
+                .iter()
+                .filter_map(|it| it.teams.get(&account.team_in(it)?.into()));
+            let is_new = !contest.teams.members.contains_key(&account.id);
+            Some((account, teams.find(|it| is_new && !it.is_named_like(ours))?))
+        });
+        let (account, team) = all.next()?;
+        Some(format!(
+            "check that these logins mean the same people as in other contests: {} (there {}) and \
+             {} more",
+            account.name,
+            team.name,
+            all.count()
+        ))
     }
 
     /// Holds back this server's other changes to accounts and keys until the result is dropped. A
@@ -247,7 +331,7 @@ impl Access {
                 AccountState::Kept if !has_new_rights => continue,
                 AccountState::Kept => {}
             }
-            changed.push((account.rights.role, account.name.clone()));
+            changed.push((account.rights.role.max(Role::Team), account.name.clone()));
         }
         // Long entries are cut off, so the accounts with most rights come first.
         changed.sort_by(|one, other| other.cmp(one));
@@ -277,13 +361,14 @@ impl Access {
     ) -> Result<Vec<ImportedAccount>, Refusal> {
         let describe = |planned: PlannedAccount| {
             let Account { rights, .. } = &planned.account;
-            let team = rights.team.as_deref().and_then(|id| teams.get(&id.into()));
+            let id = planned.joins.map(|it| it.0).or(rights.team.clone());
+            let team = id.as_deref().and_then(|id| teams.get(&id.into()));
             Ok(ImportedAccount {
                 login: self.login_of(&planned.account)?,
-                role: rights.role,
+                role: rights.role.max(Role::Team),
                 state: planned.state,
                 password: planned.password.filter(|_| with_passwords),
-                team: rights.team.clone(),
+                team: id,
                 team_name: team.map(|it| it.name.clone()),
                 organization: team.and_then(|it| it.organization.clone()),
                 location: team.and_then(|it| it.location.clone()),

@@ -78,11 +78,8 @@ impl Caller {
     /// Returns the caller's team if it takes part in a contest, or would by submitting.
     pub(crate) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
         // Another tenant may use the same id for a different team.
-        let team = self
-            .rights
-            .team
-            .as_deref()
-            .filter(|_| self.is_of(&contest.tenant));
+        let team = self.rights.team_for(self.account.as_deref(), contest);
+        let team = team.filter(|_| self.is_of(&contest.tenant));
         let takes_part =
             |it: &TeamId| contest.teams.get(it).is_some() || contest.would_register(it);
         team.map(TeamId::from).filter(takes_part)
@@ -96,7 +93,7 @@ impl Caller {
         if !self.is_of(&contest.tenant) {
             return Err(self.may_not("submit to a contest of another tenant"));
         }
-        if self.rights.role < Role::Service && !self.is_team(team) {
+        if self.rights.role < Role::Service && !self.is_team(contest, team) {
             return Err(self.may_not("submit for this team"));
         }
         Ok(())
@@ -130,8 +127,8 @@ impl Caller {
         Ok(())
     }
 
-    fn is_team(&self, team: &TeamId) -> bool {
-        self.rights.team.as_ref() == Some(&team.0)
+    pub(super) fn is_team(&self, contest: &Contest, team: &TeamId) -> bool {
+        self.rights.team_for(self.account.as_deref(), contest) == Some(team.as_str())
     }
 
     /// Builds the error for an action that the caller is not allowed to perform.
@@ -178,12 +175,8 @@ impl Caller {
                 .holder
                 .is_meant(submission.extras.incarnations.user, submission.received_at);
         // The teams of a deleted contest are gone, and others may have their ids.
-        let is_own = is_author
-            || contest.is_some()
-                && submission
-                    .team
-                    .as_ref()
-                    .is_some_and(|team| self.is_team(team));
+        let entry = contest.zip(submission.team.as_ref());
+        let is_own = is_author || entry.is_some_and(|(contest, team)| self.is_team(contest, team));
         match self.rights.role {
             Role::Operator => Some(Audience::Jury),
             Role::Public => submission

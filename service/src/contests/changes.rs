@@ -38,6 +38,17 @@ pub(super) fn describe(old: &Contest, new: &Contest) -> String {
     if teams.len() > NAMED_TEAMS {
         parts.push(format!("{} more teams", teams.len() - NAMED_TEAMS));
     }
+    let (had, has) = (&old.teams, &new.teams);
+    for (what, count) in [
+        ("members", has.members.changes_since(&had.members).len()),
+        (
+            "organisations",
+            has.organizations.changes_since(&had.organizations).len(),
+        ),
+        ("groups", has.groups.changes_since(&had.groups).len()),
+    ] {
+        parts.extend((count > 0).then(|| format!("{what} changed: {count}")));
+    }
     parts.join("; ")
 }
 

@@ -73,6 +73,8 @@ impl Service {
             let keeps_problems = copy.tenant == tenant && body.problems.is_none();
             copy.bindings
                 .retain(|name, _| keeps_problems && copy.problems.iter().any(|it| it.id == *name));
+            copy.teams.removed.retain(|_| false);
+            copy.teams.members.retain(|_| tenant == owner);
             (copy.tenant, copy.file) = (tenant, None);
             let contest = self.write_new(&mut tx, caller, copy, whole)?;
             tx.commit().await?;

@@ -239,6 +239,13 @@ impl Service {
         action: &str,
     ) -> Result<ContestView, Refusal> {
         self.renew_loans(&edit.old, &mut edit.new);
+        if edit.new.teams.lacks_any_of(&edit.old.teams) {
+            let id = edit.old.id.clone();
+            let used = self
+                .blocking(move |store| store.teams_with_history(&id))
+                .await?;
+            edit.new.teams.note_removals(&edit.old.teams, &used);
+        }
         edit.write(caller, action);
         edit.tx.commit().await?;
         Ok(self.contest_view(caller, &edit.new))

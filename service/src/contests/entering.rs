@@ -1,7 +1,7 @@
 //! Decides whether a submission may enter a contest, or be made beside one.
 
 use contests::records::team_write;
-use contests::{Contest, JURY_TEAM, Phase, Team};
+use contests::{Contest, JURY_TEAM, Phase};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, ProblemId, TeamId};
@@ -137,7 +137,9 @@ impl Service {
         self.may_take_part(caller, submission)?;
         if let Some(contest) = contest.filter(|it| it.would_register(team)) {
             check_provisional(&contest)?;
-            let team = Team::new(team.clone(), contest.teams.next_position());
+            let team = contest
+                .teams
+                .restored_or_new(team.clone(), contest.teams.next_position());
             tx.write_all([team_write(id, &team)]);
         }
         Ok(tx.commit().await?)

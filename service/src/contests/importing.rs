@@ -4,6 +4,7 @@
 //! **Invariants**: the second step stores the problems, the contest and its accounts in one commit.
 //! The imports of a tenant take turns at a gateway.
 
+mod people;
 mod planning;
 mod report;
 
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::imports::{Import, Notes, Overrides};
+use contests::imports::{Import, Known, Layout, Notes, Overrides};
 use contests::{Contest, ContestBody};
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
@@ -44,7 +45,7 @@ pub enum ImportSource {
     /// A `contest.yaml` or `contest.json`.
     File(Vec<u8>),
     /// A spreadsheet with teams for this contest.
-    Sheet(ContestId, Vec<u8>),
+    Sheet(ContestId, Vec<u8>, Layout),
 }
 
 /// How it is imported.
@@ -115,13 +116,12 @@ impl Service {
     ) -> Result<PreparedImport, Refusal> {
         self.may_organise(caller)?;
         options.overrides.now = times::now();
-        let (service, by, overrides) = (self.clone(), caller.clone(), options.overrides.clone());
+        let (service, by, how) = (self.clone(), caller.clone(), options.clone());
         let target = match &source {
-            ImportSource::Sheet(id, _) => Some(self.organised(caller, id)?),
+            ImportSource::Sheet(id, ..) => Some(self.organised(caller, id)?),
             _ => None,
         };
-        let (import, bundle) =
-            blocking(move || service.read_import(&by, source, &overrides)).await?;
+        let (import, bundle) = blocking(move || service.read_import(&by, source, &how)).await?;
         import.notes.check().map_err(Refusal::invalid)?;
         let named = options.tenant.as_ref().or(import.contest.tenant.as_ref());
         let named = target.as_ref().map(|it| &it.tenant).or(named);
@@ -213,12 +213,17 @@ impl Service {
         &self,
         caller: &Caller,
         source: ImportSource,
-        overrides: &Overrides,
+        options: &ImportOptions,
     ) -> Result<(Import, Option<Bundle>), Refusal> {
+        let overrides = &options.overrides;
         let bytes = match source {
-            ImportSource::Sheet(id, bytes) => {
+            ImportSource::Sheet(id, bytes, layout) => {
                 let contest = self.organised(caller, &id)?;
-                return Ok((Import::of_sheet(&bytes, &contest.teams), None));
+                let known = Known {
+                    without_accounts: options.without_accounts,
+                    ..self.access().known_people(&contest)?
+                };
+                return Ok((Import::of_sheet(&bytes, &layout, &known), None));
             }
             ImportSource::File(bytes) => bytes,
             ImportSource::Upload(upload) => match upload.head(contests::sheets::MAX_BYTES + 1)? {
@@ -242,8 +247,12 @@ impl Service {
         let _turn = self.access().turn_for(&prepared.accounts).await?;
         let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
         let (import, mut notes) = (&prepared.import, Notes::default());
+        prepared.check_ids_are_free(&edit.old.teams)?;
         self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);
         notes.check().map_err(Refusal::invalid)?;
+        for account in &prepared.accounts {
+            account.join(&mut edit.new.teams)?;
+        }
         let versions = self.add_versions(&mut edit.tx, caller, held).await?;
         let requested = Requested {
             has_list: !import.problems.is_empty(),

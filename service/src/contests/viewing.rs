@@ -56,6 +56,8 @@ impl Service {
     pub fn contest_warnings(&self) -> Vec<ContestWarning> {
         let mut all = self.contests.registry.files().remarks.clone();
         for contest in self.contests.registry.current().by_id.values() {
+            let refused = self.refused_file_teams(contest).into_iter();
+            all.extend(refused.map(|it| (contest.id.clone(), it)));
             all.extend(self.missing_problems(contest).map(|problem| {
                 let sentence = format!("there is no problem {problem:?}");
                 (contest.id.clone(), sentence)
@@ -131,6 +133,7 @@ impl Service {
             tenant: contest.tenant.clone(),
             public: settings.public,
             role: self.role_in(caller, contest),
+            own_team: own.as_ref().map(ToString::to_string),
             has_file: is_staff && contest.file.is_some(),
             problem_count: contest.problems.len(),
             problem_ids: problem_ids.collect(),

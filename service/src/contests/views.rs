@@ -57,6 +57,9 @@ pub struct ContestView {
     /// Whether users outside the tenant may view the contest.
     pub public: bool,
     pub role: ContestRole,
+    /// The id of the team for which the caller plays in this contest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_team: Option<String>,
     /// For staff: whether a contest file defines it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_file: bool,

@@ -12,7 +12,7 @@ impl Service {
         if submission.contest.is_some() {
             return;
         }
-        let team = caller.rights.team.clone().map(TeamId);
+        let team = self.access().shown_rights(caller).team.map(TeamId);
         let is_trial = submission.is_snippet() || submission.extras.samples_only;
         // Users may belong to a team without saying so, and a service may run programs for teams.
         let may_compete =

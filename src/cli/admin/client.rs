@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use actors::contests::{Files, Registry};
 use anyhow::{Context, ensure};
 use gavel_api::admin_socket;
 use gavel_config::layers;
@@ -131,5 +132,9 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
         );
     }
     let records = Records::new(&store, store.clone());
-    Ok((store, Access::new(config, records, Issuers::default())))
+    let contests = Registry::open(&store, Files::default())?;
+    Ok((
+        store,
+        Access::new(config, records, contests, Issuers::default()),
+    ))
 }

@@ -88,6 +88,12 @@ pub(crate) struct TeamFields {
     /// The university or other organisation
     #[arg(long, alias = "organisation", value_name = "NAME")]
     organization: Option<String>,
+    /// Its id at the ICPC, for results.tsv
+    #[arg(long, value_name = "ID")]
+    icpc_id: Option<String>,
+    /// Its label in the Contest API [default: its id]
+    #[arg(long)]
+    label: Option<String>,
     /// Where the team sits
     #[arg(long)]
     location: Option<String>,
@@ -163,6 +169,8 @@ impl TeamFields {
         let fields = [
             ("name", json!(self.name)),
             ("organization", json!(self.organization)),
+            ("icpcId", json!(self.icpc_id)),
+            ("label", json!(self.label)),
             ("location", json!(self.location)),
             ("groups", json!(listed(&self.groups))),
             ("status", json!(self.status)),

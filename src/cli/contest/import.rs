@@ -57,8 +57,14 @@ pub(crate) struct ContestArgs {
 pub(crate) struct TeamsArgs {
     #[command(flatten)]
     target: Target,
-    /// A CSV or TSV file with a column of team names
+    /// A CSV, TSV or xlsx file with a row for each team or person
     file: PathBuf,
+    /// The meanings of the columns, such as team,ignore,login [default: by their headings]
+    #[arg(long, value_name = "FIELDS")]
+    columns: Option<String>,
+    /// The number of the row with the headings, or 0 if there is none
+    #[arg(long, value_name = "ROW")]
+    header_row: Option<usize>,
     #[command(flatten)]
     options: Options,
 }
@@ -103,7 +109,19 @@ impl TeamsArgs {
         let failed = || format!("failed to read {}", self.file.display());
         anyhow::ensure!(!self.file.is_dir(), "{}: it is a directory", failed());
         let file = File::open(&self.file).with_context(failed)?;
-        let path = self.target.path("/import-teams?");
+        let header_row = self.header_row.map(|it| it.to_string());
+        let layout = query([("columns", self.columns), ("headerRow", header_row)]);
+        let connection = &self.target.connection;
+        if self.options.dry_run && !connection.json && self.file.is_file() {
+            let path = self.target.path(&format!("/import-columns?{layout}"));
+            let api = connection.server.api()?;
+            // The import names any error, and an older server lacks this route.
+            if let Ok(sheet) = api.upload(&path, "application/octet-stream", &file)?.read() {
+                show::columns(&sheet);
+            }
+            (&file).rewind()?;
+        }
+        let path = self.target.path(&format!("/import-teams?{layout}&"));
         self.options.send(&self.target.connection, &path, &file)
     }
 }

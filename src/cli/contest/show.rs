@@ -3,9 +3,11 @@
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
+use contests::imports::SheetPreview;
 use contests::{Phase, Team, TeamStatus};
 use gavel_service::access::importing::AccountState;
 use gavel_service::contests::ImportReport;
+use gavel_service::contests::TeamMembers;
 use gavel_service::contests::views::{ContestList, ContestView};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -84,6 +86,23 @@ pub(super) fn contest(contest: &ContestView) {
 pub(super) fn team(contest: &ContestView, id: &str) {
     let team = contest.teams.iter().find(|it| it.id.as_str() == id);
     table(team, team_row);
+}
+
+pub(super) fn members(all: &TeamMembers) {
+    table(&all.members, |it| {
+        let contests = if it.tenant_wide { "all" } else { "this one" };
+        [("name", text(&it.name)), ("contests", contests.to_owned())]
+    });
+}
+
+pub(super) fn columns(sheet: &SheetPreview) {
+    table(&sheet.columns, |it| {
+        [
+            ("column", text(&it.heading)),
+            ("field", text(&it.field)),
+            ("examples", text(&it.examples)),
+        ]
+    });
 }
 
 fn team_row(team: &Team) -> [(&'static str, String); 6] {

@@ -83,6 +83,10 @@ POST /api/v1/contest-imports                         401  403  403  403  400  40
 POST /api/v1/contests/{id}/import-teams              401  403  403  403  400  400  404  403  400
 GET /api/v1/contests/{id}/check                      404  403  403  200  200  200  404  200  200
 POST /api/v1/contests/{id}/past-submissions          401  403  403  403  403  403  403  403  400
+POST /api/v1/contests/{id}/import-columns            401  403  403  403  200  200  404  403  200
+GET /api/v1/contests/{id}/teams/{team}/members       404  403  403  404  404  404  404  404  404
+POST /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
+DELETE /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
 GET /api/v1/contests/{id}/teams/{team}/logo          404  404  404  404  404  404  404  404  404
 POST /api/v1/contests/{id}/teams/{team}/logo         401  403  403  403  404  404  404  403  404
 DELETE /api/v1/contests/{id}/teams/{team}/logo       401  403  403  403  404  404  404  403  404

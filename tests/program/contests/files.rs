@@ -16,7 +16,7 @@ fn text(start_minutes: i64) -> String {
 
 impl Arena {
     /// Restarts with this file, and waits until its changes are stored.
-    fn restart_with(&mut self, text: &str) {
+    pub(super) fn restart_with(&mut self, text: &str) {
         std::fs::write(self.file(), text).unwrap();
         self.restart();
         // An edit first stores the file.

@@ -367,6 +367,9 @@ fn a_contest_is_run_from_the_command_line() {
     assert!(run("team add ID late --status unranked --logo logo.png --json").contains("\"logo\""));
     assert!(run("team set ID late --name Latecomers").contains("Latecomers"));
     assert!(run("check ID").contains("2 of 3 teams have not signed in"));
+    it.site.admin("user add a/ada");
+    assert!(run("team members ID late --add ada").contains("ada"));
+    assert!(run("import-teams ID teams.csv --dry-run --columns ,label").contains("label"));
     run("team remove ID late");
     run("edit ID --freeze 1h --medals 1,1,1");
     assert!(run("start ID").contains("is running"));

@@ -86,6 +86,10 @@ POST /api/v1/contest-imports
 POST /api/v1/contests/{id}/import-teams
 GET /api/v1/contests/{id}/check
 POST /api/v1/contests/{id}/past-submissions ?at=2001-01-01T00:00Z
+POST /api/v1/contests/{id}/import-columns
+GET /api/v1/contests/{id}/teams/{team}/members
+POST /api/v1/contests/{id}/teams/{team}/members/{name}
+DELETE /api/v1/contests/{id}/teams/{team}/members/{name}
 GET /api/v1/contests/{id}/teams/{team}/logo
 POST /api/v1/contests/{id}/teams/{team}/logo
 DELETE /api/v1/contests/{id}/teams/{team}/logo

@@ -24,8 +24,8 @@
   // svelte-ignore state_referenced_locally
   const { user, passwords, onclose } = props;
   const ROLES: Partial<Record<Schemas["Role"], string>> = {
-    user: "Solves practice problems.",
-    team: "Submits for a team in the contests of its tenant.",
+    user: "Solves practice problems. A contest can add it to a team under “Manage”.",
+    team: "Submits for a team. An id that you enter here applies to all contests of its tenant.",
     judge: "Sees everything in its contests, and answers questions.",
     admin: "Manages the contests, problems and accounts of its tenant.",
     ...(me.isOperator && { operator: "Can do everything in all tenants." }),
@@ -42,8 +42,9 @@
   const run = (work: () => Promise<boolean>, event?: Event) =>
     action.run(async () => (await work()) && onclose(), event);
 
-  function show({ login, password, team }: Schemas["UserView"]) {
-    const { name, organization, location } = teams.get(team ?? "") ?? {};
+  function show({ login, password, team, participations }: Schemas["UserView"]) {
+    const own = contests.find((one) => one.id === participations?.[0]?.contest)?.teams.find((one) => one.id === team);
+    const { name, organization, location } = own ?? teams.get(team ?? "") ?? {};
     passwords.add([{ login, password, teamName: name, organization, location }]);
   }
 
@@ -53,7 +54,7 @@
     const isSameRole = role === user?.role;
     const rights = {
       role,
-      team: role === "team" || isSameRole ? team : "",
+      team: isSameRole && team === user?.team ? undefined : role === "team" || isSameRole ? team : "",
       judgeOf: role === "judge" || isSameRole ? judgeOf : [],
     };
     if (isOwn && !isSameRole && !confirm("Change your own role? You may lose access to this page.")) return false;

@@ -24,8 +24,15 @@
       .filter((one) => matches(search, one.name, one.tenant, one.role, one.team, one.disabled ? "disabled" : ""))
       .sort((a, b) => collate(a.tenant, b.tenant) || collate(a.name, b.name)),
   );
-  const dutyOf = ({ team, judgeOf }: Schemas["UserView"]) =>
-    [team, ...judgeOf.map((id) => contests.find((one) => one.id === id)?.name ?? id)].filter(Boolean).join(", ");
+  const nameOf = (id: string) => contests.find((one) => one.id === id)?.name ?? id;
+  const dutyOf = ({ team, judgeOf, participations = [] }: Schemas["UserView"]) =>
+    [
+      participations.every((one) => one.team !== team) && team,
+      ...participations.map((one) => `${one.team} in ${nameOf(one.contest)}`),
+      ...judgeOf.map(nameOf),
+    ]
+      .filter(Boolean)
+      .join(", ");
 
   function onclose() {
     dialog = undefined;

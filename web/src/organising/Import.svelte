@@ -30,9 +30,11 @@
     children: Snippet;
     /** More fields of the form. */
     fields?: Snippet;
+    /** Called when another file is chosen. */
+    onfile?: () => void;
   }
 
-  const { title, label, accept, hasTimes = false, send, children, fields }: Props = $props();
+  const { title, label, accept, hasTimes = false, send, children, fields, onfile }: Props = $props();
   const PASSWORDS = Object.entries({
     keep: "Keep their passwords",
     unused: "New passwords for those who never signed in",
@@ -72,7 +74,15 @@
   {@render children()}
   <label class="above">
     {label}
-    <input type="file" required {accept} onchange={(event) => (file = event.currentTarget.files?.[0])} />
+    <input
+      type="file"
+      required
+      {accept}
+      onchange={(event) => {
+        file = event.currentTarget.files?.[0];
+        onfile?.();
+      }}
+    />
   </label>
   {@render fields?.()}
   {#if mayAddAccounts}

@@ -1,21 +1,87 @@
 <script lang="ts">
   import type { TabProps } from "../contest/tabs";
-  import { api, unwrap } from "../server/api";
+  import Table from "../parts/Table.svelte";
+  import { api, unwrap, type Schemas } from "../server/api";
   import Import, { type ImportOptions } from "./Import.svelte";
   import { asBody } from "./imports";
 
   const { context }: TabProps = $props();
-  const send = (file: File, query: ImportOptions) =>
-    unwrap(
-      api.POST("/api/v1/contests/{id}/import-teams", { params: { path: { id: context.id }, query }, ...asBody(file) }),
-    );
+  const FIELDS: Record<Schemas["ColumnField"], string> = {
+    ignore: "Ignore",
+    team: "Team name",
+    id: "Team id",
+    name: "Person’s name",
+    firstName: "First name",
+    lastName: "Last name",
+    personId: "Person’s id",
+    login: "Login",
+    password: "Password",
+    role: "Role",
+    organization: "Organisation",
+    group: "Group",
+    location: "Location",
+    status: "Status",
+    hidden: "Hidden",
+    icpcId: "ICPC id",
+    label: "Label",
+  };
+  let sheet = $state<Schemas["SheetPreview"]>();
+  /** The row that the organiser has entered. */
+  let headerRow = $state<number>();
+  let isAssigned = false;
+
+  async function send(file: File, options: ImportOptions) {
+    const path = { id: context.id };
+    const columns = isAssigned ? sheet?.columns.map((one) => one.field).join() : undefined;
+    const query = { columns, headerRow };
+    if (options.dryRun)
+      sheet = await unwrap(
+        api.POST("/api/v1/contests/{id}/import-columns", { params: { path, query }, ...asBody(file) }),
+      );
+    const params = { path, query: { ...query, ...options } };
+    return unwrap(api.POST("/api/v1/contests/{id}/import-teams", { params, ...asBody(file) }));
+  }
+
+  function onfile() {
+    sheet = headerRow = undefined;
+    isAssigned = false;
+  }
 </script>
 
-<Import title="Import teams from a spreadsheet" label="Spreadsheet" accept=".csv,.tsv,.txt" {send}>
+<Import title="Import teams from a spreadsheet" label="Spreadsheet" accept=".xlsx,.csv,.tsv,.txt" {send} {onfile}>
   <p>
-    Save the sheet as CSV or TSV. Only the column “Team name” is required. The others are ID, Organization, Group,
-    Location, Status, Login, Password and Role. You can repeat an import: it adds and updates teams, and removes none.
+    Choose an xlsx, CSV or TSV file with a row for each team or person. The preview shows how its columns are read, and
+    lets you change that. You can repeat an import: it adds and updates teams, and removes none.
   </p>
   <pre>Team name,University,Room
 Overflowing Otters,University of Kessel,2</pre>
+  {#snippet fields()}
+    {#if sheet}
+      <Table name="Columns" heads={["Column", "Read as", "Examples"]}>
+        {#each sheet.columns as column, at (at)}
+          {@const name = column.heading || `Column ${at + 1}`}
+          <tr class={{ muted: column.field === "ignore" }}>
+            <td><bdi class="clip short">{name}</bdi></td>
+            <td>
+              <select aria-label="Read {name} as" bind:value={column.field} onchange={() => (isAssigned = true)}>
+                {#each Object.entries(FIELDS) as [value, text] (value)}<option {value}>{text}</option>{/each}
+              </select>
+            </td>
+            <td class="wide"><bdi>{column.examples.join(" · ")}</bdi></td>
+          </tr>
+        {/each}
+      </Table>
+      <label class="row">
+        Row with the headings (0 for none)
+        <input
+          type="number"
+          min="0"
+          max="9999"
+          required
+          value={sheet.headerRow}
+          oninput={(event) => (headerRow = event.currentTarget.valueAsNumber)}
+        />
+      </label>
+    {/if}
+  {/snippet}
 </Import>

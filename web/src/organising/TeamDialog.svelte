@@ -12,6 +12,7 @@
   import { me } from "../state/me.svelte";
   import { ContestForm } from "./form.svelte";
   import { asBody } from "./imports";
+  import Members from "./Members.svelte";
   import Save from "./Save.svelte";
 
   /** `id` is empty for a new team. */
@@ -26,6 +27,8 @@
     groups: "Groups",
     location: "Location",
     status: "Status",
+    icpcId: "ICPC id",
+    label: "Label",
   };
   const STATUSES: Record<Schemas["TeamStatus"], string> = {
     ranked: "It competes for ranks and medals.",
@@ -37,8 +40,17 @@
   const teamOf = (contest: Schemas["ContestView"]) => contest.teams.find((one) => one.id === id);
   const team = $derived(teamOf(context.view));
   const form = new ContestForm(context, (contest) => {
-    const { name = "", organization, groups = [], location, status = "ranked" } = teamOf(contest) ?? {};
-    return { id, name, organization: organization ?? "", groups: groups.join(", "), location: location ?? "", status };
+    const { name = "", organization, groups = [], location, icpcId, label, status = "ranked" } = teamOf(contest) ?? {};
+    return {
+      id,
+      name,
+      organization: organization ?? "",
+      groups: groups.join(", "),
+      location: location ?? "",
+      status,
+      icpcId: icpcId ?? "",
+      label: label ?? "",
+    };
   });
   const action = new Action();
   const mayAddAccount = !id && me.may("admin") && !me.isOpen;
@@ -70,11 +82,13 @@
     location,
   }: Partial<Record<"id" | "name" | "organization" | "location", string>>) {
     try {
-      const body = { name: team, team, tenant: context.view.tenant };
+      const body = { name: team, tenant: context.view.tenant };
       const { login, password } = await unwrap(api.POST("/api/v1/admin/users", { body }));
       passwords.add([{ login, password, teamName: name, organization, location }]);
+      const params = { path: { id: context.id, team, name: team } };
+      await unwrap(api.POST("/api/v1/contests/{id}/teams/{team}/members/{name}", { params }));
     } catch (error) {
-      passwords.error = `The team was added, but not its account. ${sentence(error)}`;
+      passwords.error = `The team was added, but it has no member. ${sentence(error)}`;
     }
   }
 
@@ -91,8 +105,7 @@
     context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }));
 
   async function remove() {
-    if (!confirm(`Remove ${team?.name}? Its submissions are kept, and count again if you add the id ${id} again.`))
-      return;
+    if (!confirm(`Remove ${team?.name}? Its submissions are kept, and count again if you add this team again.`)) return;
     await context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params) }));
     onclose();
   }
@@ -125,6 +138,8 @@
         options={Object.keys(STATUSES).map((status) => [status, status] as const)}
         bind:value={form.values.status}
       />
+      <Input label={LABELS.icpcId} hint="For results.tsv" maxlength={200} bind:value={form.values.icpcId} />
+      <Input label={LABELS.label} hint="For the ICPC’s tools" maxlength={200} bind:value={form.values.label} />
     </div>
     {#if mayAddAccount}
       <label class="check">
@@ -134,6 +149,7 @@
     <Save {form} labels={LABELS} />
   </form>
   {#if team}
+    {#if !me.isOpen}<Members contestId={context.id} team={id} />{/if}
     <fieldset class="row">
       <legend>Logo</legend>
       <Logo contestId={context.id} team={id} name={team.name} logo={team.logo} />

@@ -27,8 +27,7 @@ class Me {
 
   teamIn(contest: Contest) {
     if (this.isOpen) return contest.teams.find((team) => team.id === this.chosenTeam.value)?.id;
-    const own = this.identity?.tenant === contest.tenant ? this.identity.team : undefined;
-    return own && (contest.openRegistration || contest.teams.some((team) => team.id === own)) ? own : undefined;
+    return contest.ownTeam ?? undefined;
   }
 
   /** Returns the name of the user's team in the open contest, or else in the latest one. */

@@ -81,7 +81,7 @@ pub(crate) async fn sign_in(
         .insert_header(cookie(&system, &request, &value.0, lasts))
         .json(Identity {
             warnings,
-            ..identity(caller, false)
+            ..identity(&system, caller, false)
         }))
 }
 
@@ -121,15 +121,20 @@ pub(crate) async fn whoami(
     request: HttpRequest,
 ) -> Result<web::Json<Identity>, ApiError> {
     let (caller, grant) = identify(&system, &request).await?;
-    Ok(web::Json(identity(caller, matches!(grant, Grant::Open))))
+    Ok(web::Json(identity(
+        &system,
+        caller,
+        matches!(grant, Grant::Open),
+    )))
 }
 
-pub(crate) fn identity(caller: Caller, open: bool) -> Identity {
+pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity {
+    let rights = system.service().access().shown_rights(&caller);
     Identity {
         open,
         tenant: caller.tenant.name().map(str::to_owned),
         user: (caller.rights.role != Role::Public).then_some(caller.user.0),
-        rights: caller.rights,
+        rights,
         scopes: caller.scopes,
         address: caller.address.map(|address| address.to_string()),
         expires_at: caller.expires_at.map(times::iso),

@@ -6,7 +6,7 @@
 )]
 
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
-use contests::imports::Overrides;
+use contests::imports::{Layout, Overrides, SheetPreview};
 use contests::sheets::MAX_BYTES;
 use futures_util::future::join_all;
 use gavel_server::system::System;
@@ -64,6 +64,21 @@ pub(crate) struct TeamsQuery {
     /// Which existing accounts get a new password.
     #[param(inline)]
     passwords: Option<Passwords>,
+    /// The meanings of the columns, such as `team,ignore,login`. An empty one follows its heading.
+    columns: Option<String>,
+    /// The number of the row with the headings, or 0 if there is none.
+    header_row: Option<usize>,
+}
+
+/// How a spreadsheet is read.
+#[derive(Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct LayoutQuery {
+    /// The meanings of the columns, such as `team,ignore,login`. An empty one follows its heading.
+    columns: Option<String>,
+    /// The number of the row with the headings, or 0 if there is none.
+    header_row: Option<usize>,
 }
 
 /// The time of a past submission.
@@ -124,7 +139,7 @@ pub(crate) async fn contest(
 /// Nothing is created unless all of it is valid. Repeating an import creates nothing twice.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/import-teams", operation_id = "import_teams", tag = "contests",
     params(("id" = String, Path, description = "a contest's id"), TeamsQuery),
-    request_body(content((inline(Archive) = "application/octet-stream")), description = "a CSV or TSV file"),
+    request_body(content((inline(Archive) = "application/octet-stream")), description = "a CSV, TSV or xlsx file"),
     responses((status = 200, body = ImportReport), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn teams(
     system: web::Data<System>,
@@ -142,8 +157,32 @@ pub(crate) async fn teams(
         ..ImportOptions::default()
     };
     let body = read_file(&request, body, MAX_BYTES).await?;
-    let source = ImportSource::Sheet(id.into_inner(), body.bytes);
+    let layout = layout(query.columns.as_deref(), query.header_row)?;
+    let source = ImportSource::Sheet(id.into_inner(), body.bytes, layout);
     import(&system, &caller, source, options).await
+}
+
+/// Lists the columns of a spreadsheet, and what an import of teams would read them as.
+#[utoipa::path(post, path = "/api/v1/contests/{id}/import-columns", operation_id = "preview_columns", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), LayoutQuery),
+    request_body(content((inline(Archive) = "application/octet-stream")), description = "a CSV, TSV or xlsx file"),
+    responses((status = 200, body = SheetPreview), (status = 404, body = ErrorBody)))]
+pub(crate) async fn columns(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    query: web::Query<LayoutQuery>,
+    body: web::Payload,
+) -> ApiResult {
+    system.service().may_organise(&caller)?;
+    let body = read_file(&request, body, MAX_BYTES).await?;
+    let sheet = (
+        body.bytes,
+        layout(query.columns.as_deref(), query.header_row)?,
+    );
+    let preview = system.service().preview_sheet(&caller, &id, sheet).await?;
+    Ok(HttpResponse::Ok().json(preview))
 }
 
 /// Lists what is wrong with the setup of a contest, and which teams have signed in and submitted.
@@ -195,6 +234,10 @@ pub(crate) async fn read_file(
         return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
     }
     bodies::read(request, body, most).await
+}
+
+fn layout(columns: Option<&str>, header_row: Option<usize>) -> Result<Layout, ApiError> {
+    Layout::new(columns, header_row).map_err(|reason| ApiError::new(Code::InvalidRequest, reason))
 }
 
 async fn import(

@@ -66,7 +66,7 @@ impl Session {
                  connect again, and authenticate first",
             ));
         }
-        let identity = identity(caller.clone(), matches!(grant, Grant::Open));
+        let identity = identity(&self.system, caller.clone(), matches!(grant, Grant::Open));
         ctx.text(feed::envelope("authenticated", 0, times::now(), identity));
         self.watch.set_caller(caller);
         self.grant = grant;

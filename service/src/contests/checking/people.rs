@@ -21,18 +21,37 @@ impl Service {
             .any(|it| it.settings.open_registration || it.teams.get(team).is_some())
     }
 
-    /// Describes the first teams whose id has another name in another contest of the tenant. The
-    /// accounts of that team can play for this one.
+    /// Says why teams of a contest's file were not added.
+    pub(in crate::contests) fn refused_file_teams(&self, contest: &Contest) -> Vec<String> {
+        let file = self.contests.registry.files().valid.get(&contest.id);
+        let teams = file.into_iter().flat_map(|it| it.contest.teams.iter());
+        let errors = teams.filter_map(|it| contest.teams.check_inherits_nothing(it).err());
+        errors
+            .take(NAMED)
+            .map(|it| format!("a team of the file is left out: {it}"))
+            .collect()
+    }
+
+    /// Describes the first teams whose id has another name in another contest of the tenant, and
+    /// is the tenant-wide team of an account. That account can play for both.
     pub(in crate::contests) fn reused_team_ids(
         &self,
         contest: &Contest,
-    ) -> impl Iterator<Item = String> {
+        accounts: &[&EnabledAccount],
+    ) -> std::vec::IntoIter<String> {
+        let shared: &HashSet<_> = &accounts
+            .iter()
+            .filter_map(|it| it.rights.team.as_deref())
+            .collect();
         let contests = self.contests.registry.current();
         let others = contests.by_id.values();
         let others = others.filter(|it| it.tenant == contest.tenant && it.id != contest.id);
         let reused = others.flat_map(|other| {
             other.teams.iter().filter_map(move |theirs| {
-                let ours = contest.teams.get(&theirs.id);
+                let ours = contest
+                    .teams
+                    .get(&theirs.id)
+                    .filter(|it| shared.contains(it.id.as_str()));
                 let ours =
                     ours.filter(|it| it.name.to_lowercase() != theirs.name.to_lowercase())?;
                 Some(format!(
@@ -52,6 +71,9 @@ impl Check<'_> {
         teams.retain(|it| it.status != TeamStatus::Disqualified);
         if teams.is_empty() && !contest.settings.open_registration {
             self.add(Error, "no_teams", "the contest has no teams");
+        }
+        for message in service.refused_file_teams(contest) {
+            self.add(Warning, "team_id_reused", message);
         }
         let mut seen = HashSet::new();
         let twice = teams
@@ -85,7 +107,7 @@ impl Check<'_> {
     ) -> Result<Vec<TeamReadiness>, Refusal> {
         let mut by_team = HashMap::<_, Vec<_>>::new();
         for account in accounts {
-            let team = account.rights.team.as_deref();
+            let team = account.rights.team_for(Some(&account.id), self.contest);
             by_team.entry(team).or_default().push(account);
         }
         let board = self
@@ -142,7 +164,7 @@ impl Check<'_> {
         let what = "these teams have no account, so only a service or a JWT can submit for them";
         self.add_list(Warning, "team_without_account", what, &lacking);
         let stray = own.iter().filter_map(|account| {
-            let team = TeamId(account.rights.team.clone()?);
+            let team = TeamId::from(account.rights.team_for(Some(&account.id), contest)?);
             let is_known = contest.teams.get(&team).is_some();
             let is_known = is_known || service.knows_team(&contest.tenant, &team);
             (!is_known).then(|| format!("{} (team {team})", account.name))
@@ -173,7 +195,7 @@ impl Check<'_> {
             self.add(Warning, "no_judge", message);
         }
         if teams.iter().any(|it| !it.accounts.is_empty()) && self.caller.rights.role > Role::Judge {
-            for message in service.reused_team_ids(contest) {
+            for message in service.reused_team_ids(contest, own) {
                 self.add(Warning, "team_id_reused", message);
             }
         }

@@ -59,9 +59,11 @@ pub(super) fn properties(kind: Kind, contest: &Contest, viewer: &Viewer) -> Vec<
             "id label name ordinal rgb color time_limit test_data_count max_score memory_limit \
              output_limit code_limit"
         }
-        Kind::Groups => "id name",
-        Kind::Organizations => "id name formal_name logo",
-        Kind::Teams => "id label name organization_id group_ids hidden",
+        Kind::Groups => "id icpc_id name type",
+        Kind::Organizations => {
+            "id icpc_id name formal_name country url twitter_hashtag twitter_account logo"
+        }
+        Kind::Teams => "id icpc_id label name display_name organization_id group_ids hidden",
         Kind::Submissions => {
             "id language_id problem_id team_id time contest_time entry_point files"
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use contests::contest_api::{Version, contest_time, identifier, scoreboard_rows, state};
+use contests::contest_api::{Version, contest_time, scoreboard_rows, state};
 use contests::{Contest, Phase, contest_api};
 use judging::ids::ContestId;
 use serde_json::Value;
@@ -190,9 +190,10 @@ fn group_name<'a>(contest: &'a Contest, viewer: &Viewer, id: &str) -> Result<&'a
     let teams = contest.teams.iter().filter(|team| {
         viewer.is_staff || team.status.is_public() || viewer.team.as_ref() == Some(&team.id)
     });
+    let directory = contests::Directory::new(&contest.teams);
     let found = teams
         .flat_map(|it| &it.groups)
-        .find(|name| identifier(name) == id);
+        .find(|name| directory.group_id(name) == id);
     found.ok_or_else(|| Refusal::invalid("group_id: there is no such group"))
 }
 

@@ -1,11 +1,11 @@
 //! Builds the sections with a contest's times, problems, teams and awards.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
 use actors::scoreboard::{Table, View};
 use contests::contest_api::{FIRST_TO_SOLVE, Version, identifier, seconds, without_nulls};
 use contests::logos::Logo;
-use contests::{Contest, Phase, Scoring, Team, contest_api};
+use contests::{Contest, Directory, Phase, Scoring, Team, contest_api};
 use judging::audiences::Audience::{self, Owner, Public, Staff};
 use judging::ids::{TenantId, Timestamp};
 use judging::packages::ProblemPackage;
@@ -183,39 +183,21 @@ pub(super) fn teams(
     contest: &Contest,
     logos: &mut Logos,
 ) -> Result<Vec<Object>, Refusal> {
-    let (teams, mut objects) = (contest.teams.in_order(), Vec::new());
-    let [mut groups, mut organizations]: [BTreeMap<&str, Vec<&Team>>; 2] = Default::default();
-    for team in &teams {
-        for name in &team.groups {
-            groups.entry(name).or_default().push(team);
-        }
-        if let Some(name) = &team.organization {
-            organizations.entry(name).or_default().push(team);
-        }
+    let (directory, mut objects) = (Directory::new(&contest.teams), Vec::new());
+    for (id, (data, members)) in directory.groups() {
+        objects.push(shown_with(Object::new(Kind::Groups, &id, data), &members));
     }
-    for (name, members) in groups {
-        let id = identifier(name);
-        let object = Object::new(Kind::Groups, &id, json!({"id": id, "name": name}));
-        objects.push(shown_with(object, &members));
-    }
-    for (name, members) in organizations {
-        let (id, logo) = (identifier(name), logo(service, contest, &members, logos)?);
-        let data =
-            without_nulls(json!({"id": id, "name": name, "formal_name": name, "logo": logo}));
+    for (id, (mut data, members)) in directory.organizations() {
+        if let Some(logo) = logo(service, contest, &members, logos)? {
+            data["logo"] = logo;
+        }
         objects.push(shown_with(
             Object::new(Kind::Organizations, &id, data),
             &members,
         ));
     }
-    for team in teams {
-        let data = json!({
-            "id": team.id,
-            "label": team.id,
-            "name": team.name,
-            "organization_id": team.organization.as_deref().map(identifier),
-            "group_ids": BTreeSet::from_iter(team.groups.iter().map(|it| identifier(it))),
-            "hidden": !team.status.is_ranked(),
-        });
+    for team in contest.teams.in_order() {
+        let data = directory.team(team);
         objects.push(shown_with(
             Object::new(Kind::Teams, team.id.as_str(), data),
             &[team],

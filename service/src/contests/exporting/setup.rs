@@ -1,10 +1,9 @@
 //! Writes the setup of a contest in the ICPC's contest package format, with the additional keys
 //! that [`contests::imports`] reads.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
-use contests::contest_api::identifier;
-use contests::{Contest, Scoring};
+use contests::{Contest, Directory, Scoring};
 use judging::reserve::CheckedFile;
 use judging::times::format_reltime;
 use serde_json::{Value, json};
@@ -122,29 +121,18 @@ fn settings(contest: &Contest) -> Value {
 }
 
 fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Refusal> {
-    let teams = contest.teams.in_order();
-    let groups = BTreeSet::from_iter(teams.iter().flat_map(|it| &it.groups));
-    let organizations = BTreeSet::from_iter(teams.iter().flat_map(|it| &it.organization));
-    for (path, names) in [
-        ("groups.json", groups),
-        ("organizations.json", organizations),
+    let directory = Directory::new(&contest.teams);
+    for (path, all) in [
+        ("groups.json", directory.groups()),
+        ("organizations.json", directory.organizations()),
     ] {
-        let all = names
-            .iter()
-            .map(|name| json!({"id": identifier(name), "name": name}));
-        zip.add_json(path, all.collect())?;
+        zip.add_json(path, all.into_values().map(|(data, _)| data).collect())?;
     }
-    let teams = teams.iter().map(|team| {
-        json!({
-            "id": team.id,
-            "label": team.id,
-            "name": team.name,
-            "organization_id": team.organization.as_deref().map(identifier),
-            "group_ids": Vec::from_iter(team.groups.iter().map(|it| identifier(it))),
-            "hidden": !team.status.is_ranked(),
-            "status": team.status,
-            "room": team.location,
-        })
+    let teams = contest.teams.in_order().into_iter().map(|team| {
+        let mut data = directory.team(team);
+        data["status"] = json!(team.status);
+        data["room"] = json!(team.location);
+        data
     });
     zip.add_json("teams.json", teams.collect())
 }

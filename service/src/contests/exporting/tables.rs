@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use contests::Scoring;
 use contests::scoreboards::{Medal, Row};
 use contests::sheets::as_text;
+use feruca::{Collator, Tailoring};
 
 use super::{Results, write_failed};
 use crate::Refusal;
@@ -75,7 +76,18 @@ pub(super) fn totals(row: &Row) -> Vec<String> {
 
 pub(super) fn tsv(results: &Results) -> String {
     let mut out = "results\t1\n".to_owned();
-    for row in ranked(&results.rows) {
+    // The format orders ties by the Unicode Collation Algorithm for en-US, which is CLDR's root.
+    let mut collator = Collator::new(Tailoring::default(), false, true);
+    let mut rows = ranked(&results.rows);
+    for tied in rows.chunk_by_mut(|one, other| one.rank == other.rank) {
+        tied.sort_by(|one, other| collator.collate(&*one.team_name, &*other.team_name));
+    }
+    for row in rows {
+        let team = results.contest.teams.get(&row.team_id);
+        let id = team
+            .and_then(|it| it.icpc_id.as_ref())
+            .unwrap_or(&row.team_id.0);
+        let id = id.replace(|it: char| it.is_control() || "\";".contains(it), "_");
         let last = row.problems.iter().filter_map(|cell| cell.time).max();
         let award = match row.medal {
             Some(Medal::Gold) => "Gold Medal",
@@ -89,7 +101,7 @@ pub(super) fn tsv(results: &Results) -> String {
             .iter()
             .filter(|it| it.rank == 1 && last.is_some());
         let fields = [
-            row.team_id.to_string(),
+            as_text(&id).into_owned(),
             optional(last.map(|_| row.rank)),
             award.to_owned(),
             row.num_solved.to_string(),

@@ -1,14 +1,12 @@
 //! Compares an import with what exists. All functions block, and none stores anything.
 
-use std::collections::HashSet;
-
 use contests::imports::{AccountKind, Import, ListedProblem, Notes};
-use contests::{Contest, ContestBody, MAX_TEAMS, Phase, Team};
+use contests::{Contest, ContestBody, Phase};
 use judging::ids::ProblemId;
 use judging::tenants::OPERATOR;
 
-use super::PreparedImport;
 use super::report::State;
+use super::{PreparedImport, people};
 use crate::contests::logos;
 use crate::problems::{Bundle, BundledProblem, Turn};
 use crate::views::times;
@@ -36,7 +34,8 @@ impl Service {
         import.notes = notes;
         logos::check_count(new)?;
         if !prepared.options.without_accounts && !import.accounts.is_empty() {
-            let (whose, passwords) = ((caller, &*new.tenant), prepared.options.passwords);
+            let whose = (caller, &*new.tenant, prepared.old.as_deref());
+            let passwords = prepared.options.passwords;
             let (listed, notes) = (&import.accounts, &mut import.notes);
             prepared.accounts = self
                 .access()
@@ -45,11 +44,19 @@ impl Service {
                 if let AccountKind::Team(team) = &account.kind
                     && new.teams.get(&team.as_str().into()).is_none()
                 {
+                    if new.teams.removed.contains_key(team) {
+                        notes.error(&account.place, format!("the team {team} was removed"));
+                    }
                     notes.warn(format!("{}: the contest has no team {team}", account.place));
                 }
             }
+            if let Some(warning) = self.access().shared_logins(&prepared.accounts, new) {
+                notes.warn(warning);
+            }
             if !prepared.accounts.is_empty() {
-                self.reused_team_ids(new).for_each(|it| notes.warn(it));
+                let accounts = self.access().enabled_accounts(|it| it == new.tenant)?;
+                self.reused_team_ids(new, &Vec::from_iter(&accounts))
+                    .for_each(|it| notes.warn(it));
             }
         }
         // Reading packages takes long, and their list may be what is wrong.
@@ -85,28 +92,7 @@ impl Service {
         if let Err(error) = self.check_references(caller, Some(&known), to) {
             notes.error(CONTEST, error);
         }
-        let mut seen = HashSet::new();
-        for (position, listed) in (to.teams.next_position()..).zip(&import.teams) {
-            match listed.body.clone().over(&to.teams, position, "the team's ") {
-                Err(error) => notes.error(&listed.place, error),
-                Ok(team) if !seen.insert(team.id.clone()) => {
-                    notes.error(&listed.place, "the team's id is used twice");
-                }
-                Ok(team) => {
-                    // A repeated import must not let a disqualified team back in.
-                    let was = known.teams.get(&team.id).map(|it| it.status);
-                    let kept = was.filter(|it| *it == contests::TeamStatus::Disqualified);
-                    to.teams.put(Team {
-                        logo: listed.body.logo.clone().or(team.logo.clone()),
-                        status: kept.unwrap_or(team.status),
-                        ..team
-                    });
-                }
-            }
-        }
-        if to.teams.len() > MAX_TEAMS.max(known.teams.len()) {
-            notes.error(CONTEST, format!("it can have at most {MAX_TEAMS} teams"));
-        }
+        people::apply(import, &mut to.teams, notes);
     }
 
     fn plan_problems(

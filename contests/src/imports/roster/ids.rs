@@ -1,0 +1,54 @@
+//! Makes ids from names.
+
+use judging::ids::ContentHash;
+
+use crate::teams::folded;
+
+/// Latin letters with marks, and how an id spells them.
+const LETTERS: [(&str, &str); 18] = [
+    ("àáâãäåāăą", "a"),
+    ("çćč", "c"),
+    ("ďđð", "d"),
+    ("èéêëēėęě", "e"),
+    ("ğ", "g"),
+    ("ìíîïīı", "i"),
+    ("łľ", "l"),
+    ("ñńň", "n"),
+    ("òóôõöøő", "o"),
+    ("ř", "r"),
+    ("śşšș", "s"),
+    ("ťţț", "t"),
+    ("ùúûüūůű", "u"),
+    ("ýÿ", "y"),
+    ("źżž", "z"),
+    ("ß", "ss"),
+    ("æ", "ae"),
+    ("'’", ""),
+];
+
+/// Makes an id from a name. If letters are lost, it ends with a hash of the name.
+pub(in crate::imports) fn id_from(name: &str, fallback: &str) -> String {
+    let (name, mut spelled, mut is_lossy) = (folded(name), String::new(), false);
+    for letter in name.chars() {
+        match LETTERS.iter().find(|(all, _)| all.contains(letter)) {
+            Some((_, plain)) => spelled.push_str(plain),
+            None if letter.is_ascii_alphanumeric() => spelled.push(letter),
+            // A combining accent.
+            None if ('\u{300}'..'\u{370}').contains(&letter) => {}
+            None => {
+                is_lossy |= letter.is_alphanumeric();
+                spelled.push(' ');
+            }
+        }
+    }
+    match Vec::from_iter(spelled.split_whitespace()).join("-") {
+        id if id.is_empty() => with_hash(fallback, &name),
+        id if is_lossy || id.len() > 30 => with_hash(&id, &name),
+        id => id,
+    }
+}
+
+pub(super) fn with_hash(stem: &str, text: &str) -> String {
+    let (stem, hash) = (format!("{stem:.23}"), ContentHash::of(text.as_bytes()));
+    format!("{}-{:.6}", stem.trim_end_matches('-'), hash.to_string())
+}

@@ -1,0 +1,159 @@
+//! Tests of how rows are matched with teams and accounts.
+
+use std::sync::Arc;
+
+use super::*;
+
+/// Imports a sheet, and returns `id=login` for each account. A new login is the team's id.
+fn load(known: &mut Known, text: &str) -> Result<Vec<String>, String> {
+    let import = Import::of_sheet(text.as_bytes(), &Layout::default(), known);
+    import.notes.check()?;
+    let bodies = import.teams.into_iter().map(|it| it.body).collect();
+    TeamBody::apply_all(bodies, &mut known.teams).map_err(|it| it.to_string())?;
+    let mut all = Vec::new();
+    for account in import.accounts {
+        if let AccountKind::Team(id) = account.kind {
+            let login = account.login.unwrap_or(id.clone());
+            all.push(format!("{id}={login}"));
+            if !known.without_accounts {
+                known
+                    .logins
+                    .entry(id.as_str().into())
+                    .or_default()
+                    .insert(login);
+            }
+        }
+    }
+    all.sort();
+    Ok(all)
+}
+
+fn after(text: &str) -> Known {
+    let mut known = Known::default();
+    load(&mut known, text).unwrap();
+    known
+}
+
+/// Returns an empty contest whose tenant has another one with this sheet.
+fn beside(text: &str) -> Known {
+    let other = after(text);
+    let teams = other
+        .teams
+        .iter()
+        .map(|it| (Arc::clone(it), other.logins[&it.id].clone()));
+    Known {
+        elsewhere: teams.collect(),
+        ..Known::default()
+    }
+}
+
+fn check(mut known: Known, text: &str, expected: &str) {
+    let found = load(&mut known, text).map_or_else(|error| error, |it| it.join(" "));
+    assert!(found.contains(expected), "{text:?}: {found}");
+}
+
+#[test]
+fn the_order_of_rows_changes_nothing() {
+    for text in [
+        "Team,School\nC++,\nC#,\n火,\n水,\nOwls,Kessel\nOwls,Miramar",
+        "Student,Login\nSam,s1\nKim,s2\nSam,s3",
+        "Name;Vorname\nMeier;Ada\nMeier;Bob",
+        "First name,Last name,ID number\nSam,Lee,1\nSam,Lee,27/2",
+        "Team,ICPC ID\nOwls,1\nOwls,2",
+    ] {
+        let mut lines = Vec::from_iter(text.lines());
+        lines[1..].reverse();
+        for without_accounts in [false, true] {
+            let mut known = Known {
+                without_accounts,
+                ..Known::default()
+            };
+            let first = load(&mut known, text).unwrap();
+            for mut known in [known, Known::default(), beside(text)] {
+                assert_eq!(load(&mut known, &lines.join("\n")).unwrap(), first);
+                assert_eq!(known.teams.len(), lines.len() - 1, "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn people_are_matched_by_login_or_by_name_and_organisation() {
+    let (sam, owls) = ("Name,Login\nSam,s1", "Team,School,Login\nOwls,North,n");
+    check(after(sam), "Name,Login\nSamuel,s1", "sam=s1");
+    check(after(sam), "Name,Login\nSam,s2", "sam-");
+    check(after(owls), "Team\nOWLS", "owls=n");
+    check(after(owls), "Team,School\nOwls,South", "=owls-");
+    check(after(owls), "Team,School,Login\nOwls,Nord,n", "owls=n");
+    check(beside(owls), "ID,Team,School\n7,Owls,North", "7=n");
+    check(beside(owls), "Team,School\nOwls,South", "owls=owls");
+    let mut tenant_wide = beside(owls);
+    tenant_wide.logins = after(owls).logins;
+    check(tenant_wide, "Team,School\nOwls,South", "=owls-");
+    let coached = load(
+        &mut Known::default(),
+        "Team,Login,Role\nA,c,Coach\nA,m,Contestant",
+    );
+    assert_eq!(coached.unwrap(), ["a=m"]);
+}
+
+#[test]
+fn what_is_ambiguous_is_refused() {
+    let two = "Team,School\nOwls,North\nOwls,South";
+    check(
+        Known::default(),
+        "Name\nSam\nSam",
+        "row 2 has the same name",
+    );
+    check(
+        Known::default(),
+        "Team,School\nA,North\nA,",
+        "row 2 has the same name",
+    );
+    check(after(two), "Team\nOwls", "it fits the teams");
+    check(after("Team\nOwls"), two, "fits the team owls too");
+    check(
+        beside("Name,Login\nSam,s1\nSam,s2"),
+        "Name\nSam",
+        "different accounts",
+    );
+}
+
+#[test]
+fn only_the_same_team_gets_an_id_with_a_history() {
+    let used = || Known {
+        used: ["owls".into()].into(),
+        ..Known::default()
+    };
+    let removed = || {
+        let mut known = used();
+        known
+            .teams
+            .note_removals(&after("Team,School\nOwls,North").teams, &known.used);
+        known
+    };
+    check(removed(), "Team,School\nOwls,North", "owls=");
+    check(removed(), "Team,School\nOwls,South", "owls-");
+    check(
+        removed(),
+        "ID,Team\nowls,Larks",
+        "the removed team Owls of North",
+    );
+    check(used(), "Team\nOwls", "owls-");
+}
+
+#[test]
+fn columns_can_be_assigned() {
+    let file = b"Wer;Kennung;Room\nOwls;o1;MARKED\n";
+    let layout = Layout::new(Some("team,login,password"), None).unwrap();
+    let import = Import::of_sheet(file, &layout, &Known::default());
+    assert_eq!(import.accounts[0].password.as_deref(), Some("MARKED"));
+    assert_eq!(import.teams[0].body.location, None);
+    assert!(!format!("{:?}", layout.preview(file).unwrap()).contains("MARKED"));
+    let bare = Layout::new(Some(",name"), Some(0)).unwrap();
+    let import = Import::of_sheet(b"1;Lee, Sam\n2;Kim", &bare, &Known::default());
+    assert_eq!(import.teams[0].body.name.as_deref(), Some("Lee, Sam"));
+    for wrong in ["team,team", "nome"] {
+        assert!(Layout::new(Some(wrong), None).is_err());
+    }
+}

@@ -1,0 +1,207 @@
+//! Participation as an account sees it: the teams for which it plays in single contests.
+//!
+//! **Invariant**: a commit that adds a member changes the accounts of the tenant, so it conflicts
+//! with the removal of that account.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use actors::contests::Contests;
+use contests::imports::{Known, Logins};
+use contests::records::MEMBERS;
+use contests::{Contest, Phase};
+use judging::ids::{ContestId, TeamId};
+use serde::{Deserialize, Serialize};
+use store::records::Transaction;
+use utoipa::ToSchema;
+
+use super::Access;
+use super::accounts::Account;
+use crate::contests::Part;
+use crate::views::times;
+use crate::{Caller, Refusal, Rights, Role};
+
+/// An account plays for this team in this contest.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub(crate) struct Participation {
+    pub(crate) contest: String,
+    pub(crate) team: String,
+    #[serde(skip)]
+    pub(crate) is_running: bool,
+}
+
+/// The teams for which the caller of an open connection has played so far.
+#[derive(Default)]
+pub(super) struct HeldTeams {
+    contests: Arc<Contests>,
+    teams: Vec<(ContestId, TeamId)>,
+}
+
+impl HeldTeams {
+    /// Returns whether the caller has lost a team in a contest that still exists.
+    pub(super) fn update(&mut self, caller: &Caller, contests: Arc<Contests>) -> bool {
+        if caller.account.is_none() || Arc::ptr_eq(&self.contests, &contests) {
+            return false;
+        }
+        let has_lost = self
+            .teams
+            .iter()
+            .any(|(id, team)| contests.get(id).is_some_and(|it| !caller.is_team(it, team)));
+        let all = contests.by_id.values();
+        self.teams = all
+            .filter_map(|it| Some((it.id.clone(), caller.team_in(it)?)))
+            .collect();
+        self.contests = contests;
+        has_lost
+    }
+}
+
+impl Rights {
+    /// Returns the id of the team in a contest of the own tenant. The contest may lack that team.
+    pub(crate) fn team_for<'a>(
+        &'a self,
+        account: Option<&str>,
+        contest: &'a Contest,
+    ) -> Option<&'a str> {
+        let own = account.and_then(|id| contest.teams.members.get(id));
+        own.map(TeamId::as_str).or(self.team.as_deref())
+    }
+
+    /// Fills in `team` and `role` for clients that know only one team for each account.
+    pub(super) fn shown_with(mut self, participations: &[Participation]) -> Self {
+        if let Some(first) = participations.first() {
+            self.role = self.role.max(Role::Team);
+            self.team.get_or_insert_with(|| first.team.clone());
+        }
+        self
+    }
+}
+
+impl Access {
+    /// Returns a caller's rights as responses show them. The team in a running contest comes first.
+    pub fn shown_rights(&self, caller: &Caller) -> Rights {
+        let all = caller.account.as_deref().map(|id| self.participations(id));
+        let (all, mut rights) = (all.unwrap_or_default(), caller.rights.clone());
+        rights.team.take_if(|_| all.iter().any(|it| it.is_running));
+        rights.shown_with(&all)
+    }
+
+    /// Lists those of an account: running contests, then upcoming ones, and then past ones, each
+    /// with the nearest start first.
+    pub(crate) fn participations(&self, account: &str) -> Vec<Participation> {
+        let (contests, now) = (self.registry.current(), times::now());
+        let all = contests.by_id.values().chain(contests.withheld.values());
+        let mut all =
+            Vec::from_iter(all.filter_map(|it| Some((it, it.teams.members.get(account)?))));
+        all.sort_by_key(|(it, _)| {
+            let distance = it.schedule.start.0.abs_diff(now.0);
+            (!it.is_open(now), it.phase(now) == Phase::Over, distance)
+        });
+        let all = all.into_iter().map(|(contest, team)| Participation {
+            contest: contest.id.to_string(),
+            team: team.to_string(),
+            is_running: contest.is_open(now),
+        });
+        all.collect()
+    }
+
+    /// Removes an account from those teams for which `ends` holds.
+    pub(super) fn end_participations(
+        &self,
+        tx: &mut Transaction,
+        account: &Account,
+        ends: impl Fn(&Participation) -> bool,
+    ) -> Result<(), Refusal> {
+        for one in self.participations(&account.id).into_iter().filter(ends) {
+            tx.claim(Part::Teams.of(&one.contest.as_str().into()))?;
+            tx.delete(&MEMBERS.key([&one.contest, &account.id]));
+        }
+        Ok(())
+    }
+
+    /// Returns the permanent id and the role of an account that the caller manages.
+    pub(crate) fn managed_member(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+        login: &str,
+    ) -> Result<(String, Role), Refusal> {
+        let prefix = format!("{tenant}/");
+        let name = login.strip_prefix(&prefix).unwrap_or(login);
+        let account = self.managed_account(caller, &format!("{prefix}{name}"))?;
+        Ok((account.id, account.rights.role))
+    }
+
+    /// Lists the accounts of a team, and whether each has it only as its tenant-wide team. Blocks.
+    pub(crate) fn members_of(
+        &self,
+        contest: &Contest,
+        team: &TeamId,
+    ) -> Result<Vec<(String, bool)>, Refusal> {
+        let mut all = self.accounts_of(|it| it == contest.tenant)?;
+        all.retain(|it| it.team_in(contest) == Some(team.as_str()));
+        let members = &contest.teams.members;
+        Ok(all
+            .into_iter()
+            .map(|it| (it.name, !members.contains_key(&it.id)))
+            .collect())
+    }
+
+    /// Returns what the rows of a sheet are matched with. Blocks.
+    pub(crate) fn known_people(&self, contest: &Contest) -> Result<Known, Refusal> {
+        let mut accounts = self.accounts_of(|it| it == contest.tenant)?;
+        accounts.retain(|it| it.rights.role <= Role::Team);
+        let by_id: HashMap<_, _> = accounts.iter().map(|it| (it.id.as_str(), it)).collect();
+        let mut tenant_wide = HashMap::<_, Vec<_>>::new();
+        for account in &accounts {
+            tenant_wide
+                .entry(account.rights.team.as_deref())
+                .or_default()
+                .push(account);
+        }
+        let mut known = Known {
+            teams: contest.teams.clone(),
+            used: self.records.store().teams_with_history(&contest.id)?,
+            logins: logins(contest, accounts.iter()),
+            ..Known::default()
+        };
+        let contests = self.registry.current();
+        let others = contests.by_id.values();
+        for other in others.filter(|it| it.tenant == contest.tenant && it.id != contest.id) {
+            let members = other
+                .teams
+                .members
+                .keys()
+                .filter_map(|id| by_id.get(id.as_str()));
+            let rest = other
+                .teams
+                .iter()
+                .filter_map(|it| tenant_wide.get(&Some(it.id.as_str())));
+            for (id, names) in logins(other, members.chain(rest.flatten()).copied()) {
+                known
+                    .elsewhere
+                    .extend(other.teams.get(&id).map(|it| (Arc::clone(it), names)));
+            }
+        }
+        Ok(known)
+    }
+}
+
+impl Account {
+    /// See [`Rights::team_for`].
+    pub(super) fn team_in<'a>(&'a self, contest: &'a Contest) -> Option<&'a str> {
+        self.rights.team_for(Some(&self.id), contest)
+    }
+}
+
+fn logins<'a>(contest: &Contest, accounts: impl Iterator<Item = &'a Account>) -> Logins {
+    let mut all = Logins::new();
+    for account in accounts {
+        if let Some(team) = account.team_in(contest) {
+            all.entry(team.into())
+                .or_default()
+                .insert(account.name.clone());
+        }
+    }
+    all
+}

@@ -1,0 +1,121 @@
+//! Lists and changes the accounts that play for a team in one contest.
+
+use std::sync::Arc;
+
+use contests::records::MEMBERS;
+use judging::ids::{ContestId, TeamId};
+use judging::records::Aggregate;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::aggregates::Part;
+use crate::commands::retrying;
+use crate::identities::are_bound;
+use crate::operations::audit::{self, Subject};
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+/// The accounts that play for a team.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct TeamMembers {
+    pub members: Vec<TeamMember>,
+}
+
+/// An account that plays for a team.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TeamMember {
+    /// Its name in the contest's tenant.
+    pub name: String,
+    /// Whether it plays only because the account has this `team` in all contests.
+    pub tenant_wide: bool,
+}
+
+/// A change of a team's members.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum MemberChange {
+    /// The account joins the team, and leaves any other one of the contest.
+    Add,
+    Remove,
+}
+
+impl Service {
+    /// Lists the members of a team for staff.
+    pub async fn team_members(
+        &self,
+        caller: &Caller,
+        (id, team): (&ContestId, &TeamId),
+    ) -> Result<TeamMembers, Refusal> {
+        let contest = self.staffed(caller, id, Scope::Read)?;
+        contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
+        let (access, team) = (Arc::clone(self.access()), team.clone());
+        let all = self
+            .blocking(move |_| Ok(access.members_of(&contest, &team)))
+            .await??;
+        let members = all
+            .into_iter()
+            .map(|(name, tenant_wide)| TeamMember { name, tenant_wide });
+        Ok(TeamMembers {
+            members: members.collect(),
+        })
+    }
+
+    /// Adds or removes a member. This changes no result, so it works in a final contest too.
+    pub async fn change_member(
+        &self,
+        caller: &Caller,
+        (id, team): (&ContestId, &TeamId),
+        name: &str,
+        change: MemberChange,
+    ) -> Result<(), Refusal> {
+        self.organised(caller, id)?;
+        caller.needs(Scope::Admin)?;
+        if !are_bound(&self.contests.records)? {
+            return Err(Refusal::UpgradeUnfinished(
+                "teams can have members once all gateways are upgraded; until then, set the team \
+                 of the account"
+                    .to_owned(),
+            ));
+        }
+        self.store_file(id).await?;
+        retrying(|| async {
+            let accounts = Aggregate::accounts_of(&self.organised(caller, id)?.tenant);
+            let mut tx = self
+                .contests
+                .records
+                .begin([accounts, Part::Teams.of(id)])
+                .await?;
+            tx.rely_on(Aggregate::contest(id))?;
+            let contest = self.organised(caller, id)?;
+            contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
+            let (account, role) = self
+                .access()
+                .managed_member(caller, &contest.tenant, name)?;
+            let key = MEMBERS.key([id, &account]);
+            let action = match (change, contest.teams.members.get(&account) == Some(team)) {
+                (MemberChange::Add, true) => return Ok(()),
+                (MemberChange::Add, false) if role > Role::Team => {
+                    let sentence = "only an account with the role user or team can join a team";
+                    return Err(Refusal::Conflict(sentence.to_owned()));
+                }
+                (MemberChange::Add, false) => {
+                    tx.set(&key, team);
+                    "team.join"
+                }
+                (MemberChange::Remove, true) => {
+                    tx.delete(&key);
+                    "team.leave"
+                }
+                (MemberChange::Remove, false) => return Err(Refusal::NoSuch("member")),
+            };
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Contest(id),
+                action,
+                &format!("{name}, team {team}"),
+            );
+            Ok(tx.commit().await?)
+        })
+        .await
+    }
+}

@@ -1,0 +1,174 @@
+//! Participation, the ids of removed teams, and the ids that an import keeps.
+
+use serde_json::{Value, json};
+
+use super::{Arena, WRONG};
+use crate::common::http::post_bytes;
+use crate::common::packages::zipped;
+use crate::common::people::{Caller, admin, assert_disconnected};
+use crate::common::rejudging::expect;
+
+fn upload(arena: &Arena, path: &str, file: impl AsRef<[u8]>) -> Value {
+    let (path, headers) = (format!("/api/v1/{path}"), arena.organiser.headers());
+    expect(
+        200,
+        post_bytes(
+            arena.url(),
+            &path,
+            file.as_ref(),
+            "application/octet-stream",
+            &headers,
+        ),
+    )
+}
+
+#[test]
+fn an_account_plays_for_its_team_in_one_contest() {
+    let mut arena = Arena::open();
+    arena.create(&json!({"teams": []}));
+    arena.create(
+        &json!({"id": "other", "problems": [], "teams": [{"id": "owls"}, {"id": "otters"}]}),
+    );
+    let path = "contests/final/import-teams?columns=team,login";
+    let report = upload(&arena, path, "Wer,Kennung\nOwls,ada\nOwls,otter\n```");
+    assert_eq!(report["teams"].as_array().unwrap().len(), 1);
+    let ada = Caller::of(&report["accounts"][0]);
+    let copy =
+        json!({"id": "copy", "name": "Copy", "startTime": "2999-01-01T00:00:00Z", "problems": []});
+    arena.ok(
+        &arena.operator,
+        "POST contests/final/clone?teams=true",
+        &copy,
+    );
+    arena.restart();
+    let change = |line: &str, body: Value| arena.ok(&arena.organiser, line, &body);
+    let teams = |who: &Caller| {
+        let own = |id: &str| arena.get(who, &format!("contests/{id}"))["ownTeam"].take();
+        json!(["final", "other", "copy"].map(own))
+    };
+    let user = change(
+        "PATCH admin/users/a/ada",
+        json!({"role": "team", "team": "owls"}),
+    );
+    for view in [user, arena.get(&ada, "whoami")] {
+        assert_eq!(json!([view["role"], view["team"]]), json!(["team", "owls"]));
+    }
+    assert_eq!(teams(&ada), json!(["owls", null, "owls"]));
+    assert_eq!(teams(&arena.otters), json!(["owls", "otters", "owls"]));
+
+    let source = format!(
+        "submissions/{}/source",
+        arena.judged(&arena.otters, "owls", WRONG)
+    );
+    assert_eq!(ada.get(arena.url(), &source).status, 200);
+    let mut feed = ada.feed(arena.url()).unwrap();
+    feed.follow_contest("final", 0);
+    feed.next().unwrap();
+    change("DELETE contests/final/teams/owls/members/ada", Value::Null);
+    assert_disconnected(feed);
+    assert_ne!(ada.get(arena.url(), &source).status, 200);
+    arena.offer(&ada, "owls", WRONG).refused(403, "forbidden");
+    change("DELETE admin/users/a/ada", Value::Null);
+    let namesake = Caller::of(&admin(&arena.server.data(), "user add a/ada"));
+    change("POST contests/other/teams/owls/members/ada", Value::Null);
+    assert_eq!(teams(&namesake), json!([null, "owls", null]));
+    change("PATCH admin/users/a/ada", json!({"team": "otters"}));
+    assert_eq!(teams(&namesake), json!([null, "otters", null]));
+
+    change("DELETE contests/final/teams/owls", Value::Null);
+    change("POST contests/final/teams", json!({"id": "owls"}));
+    assert_eq!(
+        change("GET contests/final/teams/owls/members", Value::Null),
+        json!({"members": []})
+    );
+}
+
+#[test]
+fn a_different_team_cannot_take_an_id_that_has_a_history() {
+    let mut arena = Arena::open();
+    let file = |teams: &str| {
+        format!(
+            "id: final\ntenant: a\nstart_time: now-1:00:00\nduration: 5h\nproblems: [{{id: sum}}]\nteams: [{teams}]"
+        )
+    };
+    arena.restart_with(&file("{id: otters, name: Otters}, {id: newts}, {id: idle}"));
+    arena.judged(&arena.otters, "otters", WRONG);
+    arena.ok(
+        &arena.newts,
+        "POST contests/final/clarifications",
+        &json!({"text": "Why?"}),
+    );
+    arena.restart_with(&file("{id: newts}, {id: idle}"));
+    arena.restart_with(&file("{id: otters, name: Larks}, {id: newts}, {id: idle}"));
+    let warnings = arena.get(&arena.operator, "contests")["warnings"].to_string();
+    assert!(warnings.contains("the removed team Otters"), "{warnings}");
+    arena.edit(&json!({"teams": []}));
+    for (id, statuses) in [
+        ("otters", [409; 2]),
+        ("newts", [409; 2]),
+        ("idle", [201, 200]),
+    ] {
+        let (who, team) = (&arena.organiser, json!({"id": id, "name": "Larks"}));
+        let added = arena.send(who, "POST contests/final/teams", &team);
+        let listed = arena.send(who, "PATCH contests/final", &json!({"teams": [team]}));
+        assert_eq!([added.status, listed.status], statuses, "{id}");
+    }
+    let report = upload(
+        &arena,
+        "contests/final/import-teams",
+        "Team,School\nOtters,South",
+    );
+    assert_ne!(report["teams"][0]["id"], "otters");
+    let restored = arena.edit(&json!({"teams": [{"id": "otters"}]}));
+    assert_eq!(restored["teams"][0]["name"], "Otters");
+}
+
+#[test]
+fn imported_ids_come_out_of_the_contest_api_and_the_results() {
+    let (arena, dir) = (Arena::open(), tempfile::tempdir().unwrap());
+    let team = |id: &str, name: &str| {
+        json!({"id": id, "icpc_id": format!("87{id}"), "label": format!("L{id}"), "name": "Otters",
+            "display_name": name, "organization_id": format!("I-{id}"), "group_ids": [id], "hidden": false})
+    };
+    let organization = |id| json!({"id": id, "icpc_id": "5", "name": "KU", "formal_name": "Kessel", "country": "NLD"});
+    let group = |id| json!({"id": id, "icpc_id": id, "name": "South West", "type": "site"});
+    let lists = [
+        ("teams", json!([team("1", "zero"), team("2", "Ärger")])),
+        (
+            "organizations",
+            json!([organization("I-1"), organization("I-2")]),
+        ),
+        ("groups", json!([group("1"), group("2")])),
+        (
+            "contest",
+            json!({"name": "C", "start_time": "2020-01-01T09:00:00Z", "duration": "5h"}),
+        ),
+    ];
+    for (name, data) in &lists {
+        std::fs::write(dir.path().join(format!("{name}.json")), data.to_string()).unwrap();
+    }
+    let report = upload(&arena, "contest-imports", zipped(dir.path(), ""));
+    assert_eq!(report["warnings"], json!([]));
+    let id = report["contest"].as_str().unwrap();
+    let get = |path: &str| {
+        let line = format!("GET /api/contests/{id}/{path}");
+        expect(200, arena.organiser.send(arena.url(), &line, &Value::Null))
+    };
+    for (name, data) in &lists[..3] {
+        assert_eq!(get(name), *data);
+    }
+    assert_eq!(
+        get("scoreboard?group_id=2")["rows"]
+            .as_array()
+            .unwrap()
+            .len(),
+        1
+    );
+    get("awards/group-winner-2");
+    let tsv = arena
+        .organiser
+        .get(arena.url(), &format!("contests/{id}/exports/results.tsv"))
+        .text;
+    let ids = Vec::from_iter(tsv.lines().filter_map(|it| it.split('\t').next()));
+    assert_eq!(ids, ["results", "872", "871"]);
+}
