@@ -1,10 +1,11 @@
 //! `gavel user`: shows the progress of users, and exports or erases their data.
 
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anstream::println;
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use comfy_table::Table;
 use gavel_api::Identity;
 use gavel_service::access::user_data::{
@@ -96,6 +97,15 @@ fn tenant_parameter(tenant: Option<&str>) -> String {
     tenant
         .map(|it| format!("tenant={}", encoded(it)))
         .unwrap_or_default()
+}
+
+/// Looks for the last line. A proxy that uses HTTP/1.0 passes a broken stream on as a whole one.
+fn is_whole_export(path: &Path) -> io::Result<bool> {
+    let (mut file, mut tail) = (std::fs::File::open(path)?, Vec::new());
+    let start = file.metadata()?.len().saturating_sub(256);
+    file.seek(SeekFrom::Start(start))?;
+    file.read_to_end(&mut tail)?;
+    Ok(String::from_utf8_lossy(&tail).contains(r#""type":"end""#))
 }
 
 fn warn_if_incomplete(totals: &ProgressTotals) {
@@ -198,7 +208,12 @@ impl Place {
 
     fn export(&self, name: &str, file: &Path) -> anyhow::Result<()> {
         let (api, path) = (self.server.api()?, self.path(name, "export")?);
-        api.save(&path, file)
+        api.save(&path, file)?;
+        if file != Path::new("-") && !is_whole_export(file)? {
+            std::fs::remove_file(file)?;
+            bail!("the export was cut off; try again");
+        }
+        Ok(())
     }
 
     fn erase(&self, name: &str) -> anyhow::Result<()> {
@@ -219,5 +234,21 @@ impl Place {
             println!("The server is still deleting, and continues by itself.");
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_export_needs_its_last_line() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let whole = "{\"type\":\"run\"}\n".repeat(99) + "{\"data\":{},\"type\":\"end\"}\n";
+        for length in [0, 15, whole.len() - 9, whole.len()] {
+            std::fs::write(&file, &whole[..length]).unwrap();
+            assert_eq!(
+                super::is_whole_export(file.path()).unwrap(),
+                length == whole.len()
+            );
+        }
     }
 }

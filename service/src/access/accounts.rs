@@ -78,6 +78,9 @@ pub struct UserView {
     /// The login name: the account's name, or `TENANT/NAME` if an older account has the same name.
     /// The long form always works.
     pub login: String,
+    /// Names the rights that have no effect with this role.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     #[serde(flatten)]
     rights: Rights,
     /// Its teams in single contests. Without a tenant-wide team, `team` shows the first of these.
@@ -401,7 +404,10 @@ impl Access {
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
         let participations = self.participations(&account.id);
+        let is_idle = account.rights.role < Role::Judge && !account.rights.judge_of.is_empty();
+        let warning = is_idle.then(|| "judgeOf has no effect without the role judge".to_owned());
         Ok(UserView {
+            warnings: Vec::from_iter(warning),
             login: self.login_of(&account)?,
             signed_in_at: self.signed_in_at(&account)?.map(times::iso),
             disabled: account.disabled,

@@ -24,6 +24,14 @@ pub(super) fn answer(
         println!("{answer}");
         return Ok(());
     }
+    if matches!(
+        request,
+        AdminRequest::AddUser(_) | AdminRequest::SetUser(..)
+    ) {
+        for warning in parse::<UserView>(answer)?.warnings {
+            eprintln!("warning: {}", plain(&warning));
+        }
+    }
     match request {
         AdminRequest::Tenants | AdminRequest::AddTenant(_) | AdminRequest::SetTenant(_) => {
             table(answer, &["name", "brokerUsers"])

@@ -1,5 +1,7 @@
 //! Operator errors when managing access.
 
+use serde_json::json;
+
 use super::Site;
 use crate::common::people::gavel;
 
@@ -37,4 +39,39 @@ fn what_could_mean_something_else_is_refused() {
     }
     site.admin("user set a/zed --judge-of open");
     assert_eq!(site.who("password a/zed").role(site.url()), "judge");
+}
+
+#[test]
+fn a_patch_of_an_account_or_of_retention_leaves_the_other_fields() {
+    let site = Site::open(&["pools.judging=false"]).closed();
+    let operator = site.who("user add operator/olga --role operator");
+    site.admin("user add a/zed");
+    let user = [
+        json!({"role": "judge", "team": "otters", "judgeOf": ["open"]}),
+        json!({"role": "user", "team": "newts", "judgeOf": ["past"]}),
+    ];
+    let periods = [
+        json!({"practice": "1d", "contests": "2d", "outputs": "3d"}),
+        json!({"practice": "forever", "contests": "forever", "outputs": "forever"}),
+    ];
+    for (path, part, [old, new]) in [
+        ("users/a/zed", "", user),
+        ("tenants/a/retention", "/tenants/0", periods),
+    ] {
+        let request = format!("PATCH /api/v1/admin/{path}");
+        let fields = new.as_object().unwrap();
+        for (field, value) in fields {
+            let [mut expected, found] = [old.clone(), json!({field: value})].map(|body| {
+                let response = operator.send(site.url(), &request, &body);
+                assert_eq!(response.status, 200, "{response:?}");
+                response.json().pointer(part).unwrap().clone()
+            });
+            expected[field] = value.clone();
+            assert!(
+                fields.keys().all(|it| found[it] == expected[it]),
+                "{field}: {found}"
+            );
+            assert_eq!(found["warnings"].is_array(), field == "role");
+        }
+    }
 }
