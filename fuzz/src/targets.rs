@@ -20,13 +20,16 @@ use crate::importer;
 pub type Target = fn(&[u8]);
 
 /// All targets with their names, in the order in which `brief` runs them.
-pub const TARGETS: [(&str, Target); 11] = [
+pub const TARGETS: [(&str, Target); 14] = [
     ("problem_yaml", problem_yaml),
     ("groups", groups),
     ("archives", archives),
     ("tokens", tokens),
     ("test_reports", test_reports),
     ("event_feed", event_feed),
+    ("statements", crate::statement),
+    ("contest_imports", crate::contest_import),
+    ("spreadsheets", crate::spreadsheet),
     ("polygon", |data| importer("polygon", data)),
     ("cms", |data| importer("cms", data)),
     ("tps", |data| importer("tps", data)),

@@ -4,7 +4,7 @@
 //! If a target panics or takes longer than [`SLOW`], the program saves the input in
 //! `fuzz/failures/` and exits with code 1.
 //!
-//! Usage: `brief [SECONDS PER TARGET] [SEED]`. Each importer gets a quarter of that time.
+//! Usage: `brief [SECONDS PER TARGET] [SEED]`. Importers and documents get a quarter of that time.
 
 use std::fs;
 use std::panic::catch_unwind;
@@ -112,6 +112,8 @@ fn main() -> ExitCode {
         let is_importer = fuzz::IMPORTERS.contains(&name);
         if is_importer {
             fuzz::write_seeds(name, &seeds);
+        }
+        if is_importer || fuzz::DOCUMENTS.contains(&name) {
             time /= 4;
         }
         let corpus = corpus(&seeds);
