@@ -56,7 +56,7 @@ fn a_patch_of_an_account_or_of_retention_leaves_the_other_fields() {
     ];
     for (path, part, [old, new]) in [
         ("users/a/zed", "", user),
-        ("tenants/a/retention", "/tenants/0", periods),
+        ("tenants/a/retention", "/tenants/0/periods", periods),
     ] {
         let request = format!("PATCH /api/v1/admin/{path}");
         let fields = new.as_object().unwrap();

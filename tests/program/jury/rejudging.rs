@@ -183,6 +183,7 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
 
     let event = own.next().unwrap();
     let payload = json!({"submissionId": ids[2], "generation": 2, "verdict": "WA", "score": null,
+        "maxScore": null, "solved": false,
         "previousVerdict": "AC", "ignored": false, "message": "wrong answer"});
     assert_eq!(
         [&event["type"], &event["payload"]],
