@@ -55,6 +55,7 @@ mod sources_check;
 mod testcase_limits;
 #[cfg(test)]
 mod tests;
+pub mod tools;
 mod traces;
 mod validator;
 

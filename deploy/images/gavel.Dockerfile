@@ -4,7 +4,7 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN deploy/page && cargo build --profile dist --locked && testdata/generate
+RUN deploy/page && deploy/testlib && cargo build --profile dist --locked && testdata/generate
 
 FROM debian:bookworm-slim
 COPY deploy/languages deploy/machine.sh /src/deploy/

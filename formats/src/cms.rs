@@ -23,11 +23,18 @@ use super::source::Source;
 const TASK_MAKER: &str = "task.yaml.orig";
 /// The maximum number of attachments whose names are tried as the name of the task.
 const MAX_TEMPLATES: usize = 20;
+/// The keys that are read, and those that task-maker writes for booklets and controllers.
+const KEYS: &str = "name title primary_language time_limit memory_limit infile outfile n_input \
+    output_only score_type score_type_parameters total_value task_type num_processes user_io \
+    output_only_testcases output_optional_testcases difficulty syllabuslevel \
+    controller_time_limit controller_wall_time_limit controller_memory_limit \
+    controller_process_limit interactive_concurrent";
 
 pub(crate) fn read(source: &Source) -> Result<Problem> {
     let task = settings(source)?;
     refuse_other_types(&task)?;
     task.warn_of_contest_rules();
+    task.warn_unknown(KEYS);
     let mut problem = olympiad::problem();
     problem.output_only = task.flag("output_only")?.unwrap_or(false);
     if !problem.output_only {
@@ -39,7 +46,8 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
     let outline = outline::read(&task)?;
     problem.scoring.subtasks = scores::subtasks(&task, &outline)?;
     problem.solutions = solutions::read(source, &problem)?;
-    testcases::add(source, &outline, &mut problem)?;
+    let name = task.text("name")?.unwrap_or_default();
+    testcases::add(source, &name, &outline, &mut problem)?;
     olympiad::replace_output_only_solutions(source, &mut problem);
     Ok(problem)
 }
@@ -67,6 +75,10 @@ fn settings(source: &Source) -> Result<Settings<'_>> {
 
 fn refuse_other_types(task: &Settings<'_>) -> Result<()> {
     let source = task.source;
+    if task.get("max_score").is_some() && source.is_dir("managers") {
+        let reason = "Terry tasks, which make a new input for each attempt, are not supported";
+        return Err(source.unsupported(task.path, reason));
+    }
     if let Some(path) = programs::find(source, &["check/controller", "cor/controller"]) {
         return Err(source.unsupported(&path, "tasks with a controller are not supported"));
     }

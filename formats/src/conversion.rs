@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use judging::packages::archives::Bounds;
+use judging::packages::report::Origin;
 use judging::packages::{PackageError, PackageWarning};
 
 use crate::detection::SourceFormat;
 use crate::plan::BuildPlan;
 use crate::source::Source;
-use crate::{detection, writer};
+use crate::{detection, leftovers, limits, pass_fail, writer};
 
 /// The directory of an unfinished package that holds generators and validators.
 pub const WORK_DIR: &str = "import_work";
@@ -20,7 +21,7 @@ pub(crate) const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(2);
 /// The settings of a conversion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Sets or replaces the problem's CPU limit. Tests with their own limit keep it.
+    /// Sets or replaces the problem's CPU limit. Tests keep their own only if it has none.
     pub time_limit: Option<Duration>,
     /// Sets or replaces the problem's memory limit in the same way.
     pub memory_bytes: Option<u64>,
@@ -30,6 +31,8 @@ pub struct Options {
     pub linked: Vec<PathBuf>,
     /// Whether the plan runs the input validators even if the problem contains all its tests.
     pub validates_given_tests: bool,
+    /// Whether points are dropped, so that a submission must pass every test.
+    pub pass_fail: bool,
 }
 
 impl Default for Options {
@@ -40,6 +43,7 @@ impl Default for Options {
             max_bytes: Bounds::default().bytes,
             linked: Vec::new(),
             validates_given_tests: false,
+            pass_fail: false,
         }
     }
 }
@@ -53,6 +57,8 @@ pub struct Converted {
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,
+    /// What was not used. Call [`Origin::refuse_leftovers`] unless the user has waived them.
+    pub origin: Origin,
 }
 
 /// Writes the problem in `dir` as an unfinished package into `target`, which must be missing or
@@ -64,8 +70,10 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     let (dir, format) = detection::find_one(dir)?;
     let source = Source::open(&dir, &options.linked)?;
     let mut problem = format.read(&source)?;
-    problem.time_limit = options.time_limit.or(problem.time_limit);
-    problem.memory_bytes = options.memory_bytes.or(problem.memory_bytes);
+    limits::apply(&source, &mut problem, options);
+    if options.pass_fail {
+        pass_fail::apply(&source, &mut problem)?;
+    }
     if problem.time_limit.is_none() && !problem.output_only {
         let seconds = DEFAULT_TIME_LIMIT.as_secs();
         let message = format!("has no time limit and none was given, so it gets {seconds} s");
@@ -76,13 +84,17 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
         source.warn("", message);
     }
     problem.time_limit.get_or_insert(DEFAULT_TIME_LIMIT);
+    let possible = leftovers::possible_losses(&problem);
     let mut plan = writer::write(problem, &source, target, options.max_bytes)?;
     if !plan.makes_files() && !options.validates_given_tests {
         plan = BuildPlan::default();
     }
+    let unused = leftovers::find(&source, format, &possible)?;
+    let warnings = source.into_warnings();
     Ok(Converted {
         format,
         plan,
-        warnings: source.into_warnings(),
+        origin: Origin::new(format.name(), unused, &warnings),
+        warnings,
     })
 }

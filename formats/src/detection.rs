@@ -23,7 +23,7 @@ const PCMS_REFUSAL: &str =
 const MISSING_TASK: &str = "is missing, but the directory has the files of a CMS task; move the \
     task's settings, such as ../NAME.yaml, to task.yaml";
 const TOML_REFUSAL: &str = "task-maker's task.toml is not supported; build the task with \
-    task-maker, and import it with the task.yaml that this writes";
+    task-maker, and import it with the task.yaml, input/ and output/ that this writes";
 
 /// The number of bytes at the start of a file by which it is recognised.
 const SNIFFED_BYTES: u64 = 64 << 10;
@@ -236,7 +236,12 @@ fn is_hydro(source: &Source) -> bool {
     if source.is_file("problem.yaml") {
         source.is_dir("testdata") || has_key("problem.yaml", "pid nSubmit")
     } else {
-        matches!(source.find("testdata/config.yaml"), Ok(Some(_))) || has_key("config.yaml", CONFIG)
+        ["config.yaml", "config.yml", "Config.yaml", "Config.yml"]
+            .into_iter()
+            .any(|name| {
+                matches!(source.find(&format!("testdata/{name}")), Ok(Some(_)))
+                    || has_key(name, CONFIG)
+            })
     }
 }
 

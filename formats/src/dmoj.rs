@@ -38,7 +38,7 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
     checkers::refuse_module(&root)?;
     let archive = root
         .text("archive")?
-        .map(|path| source.archive(&path))
+        .map(|path| source.data_archive(&path))
         .transpose()?;
     let found = match root.value("test_cases") {
         Some(Value::Array(_)) => None,

@@ -152,13 +152,8 @@ impl<'a> Node<'a> {
 
     /// Warns about the keys that are in none of `known`, which are lists of words.
     pub(crate) fn warn_unknown(&self, known: &[&str]) {
-        for key in self.keys() {
-            let mut words = known.iter().flat_map(|list| list.split(' '));
-            if !words.any(|word| word == key) {
-                let message = format!("the unknown key \"{key}\" is ignored");
-                self.source().warn(&self.document.path, message);
-            }
-        }
+        self.source()
+            .warn_unknown(&self.document.path, self.keys(), known);
     }
 
     pub(crate) fn warn(&self, key: &str, message: &str) {

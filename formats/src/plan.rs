@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 
 use super::model::DataKind;
 
+/// The base name of the directory in which generators and validators run.
+pub const WORKING_DIRECTORY: &str = "here";
 /// The maximum number of generators and validators of one test.
 const MAX_COMMANDS: usize = 256;
 /// The maximum size of the arguments and variables of one command.

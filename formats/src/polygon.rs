@@ -42,6 +42,7 @@ pub(crate) fn read(source: &Source) -> Result<Problem, PackageError> {
         root: root.map_err(|reason| source.error(descriptor, reason))?,
     };
     package.check_supported()?;
+    package.warn_unknown();
     let testset = package.testset()?;
     let resources = Resources::read(&package)?;
     let mut problem = Problem {
@@ -103,6 +104,25 @@ impl Package<'_> {
         match assets.find(|it| !known.contains(&it.name.as_str()) && !it.children.is_empty()) {
             Some(it) => Err(self.unsupported(format!("the asset <{}> is not supported", it.name))),
             None => Ok(()),
+        }
+    }
+
+    /// Warns about the elements that may have rules and are not read.
+    fn warn_unknown(&self) {
+        const TOP: &str = "names statements tutorials judging files assets properties stresses \
+            tags documents materials";
+        const TESTSET: &str = "time-limit memory-limit test-count input-path-pattern \
+            output-path-pattern answer-path-pattern tests groups";
+        for (parents, known) in [
+            (vec![&self.root], TOP),
+            (self.root.all("judging"), "testset"),
+            (self.root.all("judging/testset"), TESTSET),
+        ] {
+            let names = parents
+                .iter()
+                .flat_map(|it| &it.children)
+                .map(|it| it.name.as_str());
+            self.source.warn_unknown(self.descriptor, names, &[known]);
         }
     }
 

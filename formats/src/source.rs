@@ -6,10 +6,12 @@
 mod archive;
 mod content;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use judging::packages::archives::foreign::is_dispensable;
+use judging::packages::archives::foreign::{is_dispensable, is_echo};
+use judging::packages::leftovers::{self, Leftover};
 use judging::packages::tree::{Dir, Entry, Tree};
 use judging::packages::{Leniency, PackageError, PackageWarning};
 use judging::{text, yaml};
@@ -34,6 +36,14 @@ pub struct Source {
     tree: Tree,
     warnings: Cell<usize>,
     text_bytes: Cell<u64>,
+    dir: PathBuf,
+    linked: Vec<PathBuf>,
+    /// The identities of the files that were parsed or copied.
+    used: RefCell<HashSet<PathBuf>>,
+    /// The paths of the members of archives with test data.
+    members: RefCell<Vec<String>>,
+    /// The paths of the files that the problem's own settings leave out.
+    excused: RefCell<HashSet<String>>,
 }
 
 impl Source {
@@ -47,6 +57,11 @@ impl Source {
             tree: Tree::open(dir, &leniency)?,
             warnings: Cell::new(0),
             text_bytes: Cell::new(0),
+            dir: dir.to_owned(),
+            linked: linked.to_vec(),
+            used: RefCell::default(),
+            members: RefCell::default(),
+            excused: RefCell::default(),
         })
     }
 
@@ -133,6 +148,7 @@ impl Source {
 
     /// Reads `content` as text. Bytes that are neither UTF-8 nor UTF-16 are replaced.
     pub fn text_of(&self, content: &Content) -> Result<String, PackageError> {
+        self.mark_used(content);
         let path = Path::new(content.path());
         let bytes = content.start(MAX_TEXT_BYTES + 1);
         let bytes = bytes.map_err(|cause| self.tree.failed("read", path, cause))?;
@@ -168,6 +184,53 @@ impl Source {
             Some(Entry::File(_, file)) => Archive::open(&file).map_err(|why| self.error(path, why)),
             _ => Err(self.error(path, "the archive is missing")),
         }
+    }
+
+    /// Opens the zip archive `path`, whose members count as files of the problem.
+    pub(crate) fn data_archive(&self, path: &str) -> Result<Archive, PackageError> {
+        let archive = self.archive(path)?;
+        self.mark_used(&self.file(path)?);
+        let members = archive.names().filter_map(|name| archive.find(name));
+        self.members
+            .borrow_mut()
+            .extend(members.map(|it| it.path().to_owned()));
+        Ok(archive)
+    }
+
+    /// Records that a file has an effect on the package.
+    pub(crate) fn mark_used(&self, content: &Content) {
+        self.used.borrow_mut().extend(content.identity());
+    }
+
+    /// Records that the original system does not use the file `path` either.
+    pub(crate) fn excuse(&self, path: &str) {
+        self.excused.borrow_mut().insert(path.to_owned());
+    }
+
+    pub(crate) fn is_excused(&self, path: &str) -> bool {
+        self.excused.borrow().contains(path)
+    }
+
+    /// Returns the files that were neither parsed nor copied.
+    pub(crate) fn leftovers(&self) -> Result<Vec<Leftover>, PackageError> {
+        let used = self.used.borrow();
+        let mut found = leftovers::find(&self.dir, &self.linked, |it| used.contains(it))?;
+        found.retain(|it| !(it.is_in("gen") && self.is_echo(&it.path)));
+        for path in self.members.take() {
+            if !used.contains(Path::new(&path)) && !path.split('/').any(leftovers::is_harmless) {
+                found.push(Leftover { path, real: None });
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns whether the generator `path` is a link to `echo`, or a file that stands for one.
+    pub(crate) fn is_echo(&self, path: &str) -> bool {
+        let target = match std::fs::read_link(self.dir.join(path)) {
+            Ok(target) => Some(target.into_os_string().into_encoded_bytes()),
+            Err(_) => self.file(path).ok().and_then(|it| it.start(32).ok()),
+        };
+        target.is_some_and(|it| is_echo(path, String::from_utf8_lossy(&it).trim()))
     }
 
     /// Returns the error for a fault in the file `path`.
@@ -211,6 +274,22 @@ impl Source {
         }
     }
 
+    /// Warns about those `keys` of the file `path` that are in none of `known`, which are lists of
+    /// words. The report of the import lists them.
+    pub(crate) fn warn_unknown<'k>(
+        &self,
+        path: &str,
+        keys: impl Iterator<Item = &'k str>,
+        known: &[&str],
+    ) {
+        for key in keys {
+            let mut words = known.iter().flat_map(|list| list.split(' '));
+            if !words.any(|word| word == key) {
+                self.warn(path, format!("the unknown key \"{key:.200}\" is ignored"));
+            }
+        }
+    }
+
     /// Returns the warnings.
     pub fn into_warnings(self) -> Vec<PackageWarning> {
         self.tree.into_findings().0
@@ -239,6 +318,7 @@ impl Source {
         for name in names {
             let path = dir.path.join(&name).to_string_lossy().into_owned();
             match self.tree.find(dir, &name) {
+                Err(PackageError::EscapingLink { .. }) if self.is_echo(&path) => {}
                 Err(PackageError::EscapingLink { .. }) if is_dispensable(&path) => {
                     self.warn(&path, "is a link out of the problem and is left out");
                 }

@@ -1,5 +1,6 @@
 //! Tests of what all importers share: detection, access to files, the writer and finishing.
 
+mod reports;
 mod variants;
 
 use std::fs;
@@ -39,6 +40,7 @@ fn formats_are_recognised_but_never_in_a_kattis_package() {
         ("init.yml", "", Dmoj),
         ("testdata/config.yaml", "", Hydro),
         ("config.yaml", "time: 1s", Hydro),
+        ("config.yml", "time: 1s", Hydro),
         ("problem.yaml", "pid: P1", Hydro),
     ] {
         for path in [name.to_owned(), format!("a/b/{name}")] {

@@ -19,10 +19,18 @@ use super::olympiad::settings::MIB;
 use super::olympiad::{self, Result, graders, programs};
 use super::source::Source;
 
+/// The keys of `problem.json` that are read, or that only the scripts of TPS need.
+const KEYS: &str = "name code title type task_type task_type_params task_type_parameters \
+    type_params time_limit memory_limit score_type has_grader has_manager has_checker \
+    ignore_checker grader_name public_grader_name num_processes user_io io_0_inputfile \
+    io_1_outputfile cpp_enabled java_enabled pascal_enabled python_enabled go_enabled \
+    protocol_version tps_web_url";
+
 pub(crate) fn read(source: &Source) -> Result<Problem> {
     let task = Task::read(source)?;
     let settings = &task.settings;
     settings.warn_of_contest_rules();
+    settings.warn_unknown(KEYS);
     if let Some(kind) = settings
         .text("score_type")?
         .filter(|kind| kind != "GroupMin")

@@ -15,6 +15,7 @@ mod imports;
 mod listing;
 pub(crate) mod parts;
 mod quota;
+mod reporting;
 mod scoring;
 mod sources;
 pub(crate) mod statements;
@@ -36,6 +37,7 @@ pub use imports::{
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
+pub use reporting::ImportChoices;
 pub use sources::{ReceivedArchive, Source};
 pub use uploading::{PendingVersion, UploadedView};
 pub(crate) use uploading::{Turn, blocking};

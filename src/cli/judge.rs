@@ -1,9 +1,11 @@
 //! `gavel judge`: judges files locally, using the same actors as a server and a temporary store.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use actors::judge::tools::Tools;
 use actors::judge::{JudgingOptions, Transcripts};
 use anyhow::{Context, anyhow, bail};
 use gavel_config::layers;
@@ -21,6 +23,7 @@ use judging::drafts::{Body, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
 use judging::packages::is_package;
+use judging::packages::report::ProblemReport;
 use judging::submissions::SourceFile;
 use serde::Serialize;
 
@@ -28,6 +31,7 @@ use super::cache::Cache;
 use super::commands::{INTERRUPTED, OWN_FAILURE};
 use super::importing::Importer;
 use super::plain::{Located, Opening, PlainArgs, Validating};
+use super::reporting::{self, PendingReport};
 use super::table::{self, Progress};
 use super::watch;
 use crate::process::logging;
@@ -58,7 +62,7 @@ pub(crate) struct Args {
     #[arg(long, visible_alias = "wall", value_enum)]
     backend: Option<BackendKind>,
     /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms [default for a plain
-    /// folder: 2s]
+    /// folder: 1s]
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
     /// Cache directory for compiled programs, built tests and measured time limits [default:
@@ -97,6 +101,7 @@ struct Judged {
     testcase_count: Option<u32>,
     compile: CompileView,
     runs: Vec<RunView>,
+    report: Option<ProblemReport>,
 }
 
 /// Judges the files. The exit code is 0 for AC, 1 for another verdict and 2 if judging failed.
@@ -123,12 +128,16 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     };
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
     let judging = judge(args, &config, cache.path(), &located, files);
-    let Some(done) = actix::System::new().block_on(judging)? else {
+    let Some((done, report)) = actix::System::new().block_on(judging)? else {
         return Ok(ExitCode::from(INTERRUPTED));
     };
     if args.json {
         let code = exit_code(&done);
-        anstream::println!("{}", serde_json::to_string(&Judged::from(done))?);
+        let judged = Judged {
+            report,
+            ..Judged::from(done)
+        };
+        anstream::println!("{}", serde_json::to_string(&judged)?);
         return Ok(code);
     }
     watch::report(&done);
@@ -210,7 +219,7 @@ async fn judge(
     cache: &Path,
     located: &Located,
     files: Vec<SourceFile>,
-) -> anyhow::Result<Option<SubmissionView>> {
+) -> anyhow::Result<Option<(SubmissionView, Option<ProblemReport>)>> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
     let launch = Launch {
         judge0_callback: gavel_api::compat::judge0::callback,
@@ -222,6 +231,7 @@ async fn judge(
     };
     let system = System::start(config, launch).await?;
     let judged = async {
+        let pending = PendingReport::new(Tools::of(&system.expect_judging().environment), located);
         if let Some(converted) = &located.converted {
             let importer = Importer::new(cache, &args.plain, args.json);
             let built = importer.complete(
@@ -235,7 +245,8 @@ async fn judge(
             }
             system.problems.insert(Arc::new(package));
         }
-        through(&system, args, files).await
+        let report = describe(&system, args, pending)?;
+        anyhow::Ok((through(&system, args, files).await?, report))
     };
     let (outcome, drain) = tokio::select! {
         outcome = judged => (outcome.map(Some), config.shutdown.drain.0),
@@ -243,6 +254,29 @@ async fn judge(
     };
     system.stop(drain).await;
     outcome
+}
+
+/// Returns the report of the problem, if it could be loaded. A package without findings is judged
+/// as it is, so its report is only in the JSON.
+fn describe(
+    system: &System,
+    args: &Args,
+    pending: PendingReport,
+) -> anyhow::Result<Option<ProblemReport>> {
+    let packages = system.problems.list();
+    let Some(package) = packages.first() else {
+        return Ok(None);
+    };
+    let mut report = pending.finish(package)?;
+    if let Some(limit) = args.time_limit {
+        let own = package.testcase_limits.iter();
+        let times = own.map(|it| package.testcase_time_limit(*it, limit.0).as_millis() as u64);
+        report.time_limits_ms = Vec::from_iter(BTreeSet::from_iter(times));
+    }
+    if !args.json && (report.format != "kattis" || report.unused_count > 0) {
+        reporting::print(package.id.as_str(), &report);
+    }
+    Ok(Some(report))
 }
 
 async fn through(
@@ -363,6 +397,7 @@ impl From<SubmissionView> for Judged {
             testcase_count: done.testcase_count,
             compile: done.compile.unwrap_or_default(),
             runs: done.runs,
+            report: None,
         }
     }
 }

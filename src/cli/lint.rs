@@ -1,39 +1,48 @@
-//! `gavel lint`: lists deviations from the problem package format. For a problem of another
-//! system, it lists what prevents the import.
+//! `gavel lint`: lists deviations from the problem package format. For a plain folder or a problem
+//! of another system, it lists what prevents the import.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use actors::judge::tools::Tools;
 use anyhow::{Context, anyhow};
+use gavel_config::layers::{self, Sources};
 use gavel_config::units::{Span, parse_span};
-use gavel_server::system::linking_to;
+use gavel_server::system::{definitions, linking_to};
 use judging::packages::archives::{Bounds, is_archive, unpack_file};
-use judging::packages::{Deviation, Leniency, PackageError, lint, load_with};
+use judging::packages::report::ProblemReport;
+use judging::packages::{Deviation, Leniency, ProblemPackage, lint, load_with, plain};
+use sandboxes::root::Host;
 use serde::Serialize;
 use statements::{ConverterError, Job, Statements};
 
-use super::plain::{memory_limit, name_of, refuse_fps};
+use super::plain::{
+    Located, OpenError, Opening, PlainArgs, Validating, name_of, only_for_plain_folders, refuse_fps,
+};
+use super::reporting::{self, PendingReport};
 use super::{built_in, table};
 
 /// Arguments of `gavel lint`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Problem packages (Kattis, Polygon, CMS, TPS, DMOJ, Hydro): directories, archives (.zip,
-    /// .kpp) or ids of built-in problems
+    /// Problem packages (Kattis, Polygon, CMS, TPS, DMOJ, Hydro) or plain folders of testcases:
+    /// directories, archives (.zip, .kpp) or ids of built-in problems
     #[arg(required = true, value_name = "PROBLEM")]
     problems: Vec<PathBuf>,
     /// Prints a JSON object per deviation and nothing else
     #[arg(long)]
     json: bool,
+    /// Also prints a JSON object with the report of each problem
+    #[arg(long, requires = "json")]
+    report: bool,
     /// Directory outside the package that its symbolic links may point to; may be repeated
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
-    /// CPU time limit for a problem of another system: 1s, 2500ms
+    /// CPU time limit for a plain folder or a problem of another system: 1s, 2500ms
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
-    /// Memory limit for a problem of another system: 256MiB
-    #[arg(long, value_name = "SIZE", value_parser = memory_limit)]
-    memory_limit: Option<u64>,
+    #[command(flatten)]
+    plain: PlainArgs,
 }
 
 /// A deviation as `--json` prints it.
@@ -44,6 +53,13 @@ struct Line<'a> {
     deviation: &'a Deviation,
 }
 
+/// What all problems are linted with.
+struct Linter<'a> {
+    args: &'a Args,
+    leniency: Leniency,
+    tools: Tools,
+}
+
 /// Lints the packages. The exit code is 0 if all conform, 1 if there are deviations and 2 if one
 /// cannot be read.
 ///
@@ -52,14 +68,10 @@ struct Line<'a> {
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let mut clean = true;
     let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
-    let leniency = linking_to(&args.linked)?;
+    let linter = Linter::new(args)?;
     for problem in &args.problems {
         refuse_fps(problem).map_err(|refusal| anyhow!(refusal.message))?;
-        let deviations = deviations(
-            args,
-            &built_in::resolve(problem, scratch.path())?,
-            &leniency,
-        )?;
+        let deviations = linter.deviations(&built_in::resolve(problem, scratch.path())?)?;
         clean &= deviations.is_empty();
         for deviation in &deviations {
             if args.json {
@@ -85,93 +97,151 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(u8::from(!clean)))
 }
 
-/// Prints notes about issues that are not format deviations: a statement that does not convert
-/// fully to HTML, or a testlib that is not installed. This command has no sandbox, so it runs no
-/// converter.
-fn say_what_is_missing_here(problem: &Path, leniency: &Leniency) {
-    let Ok(package) = load_with(problem, leniency) else {
-        return;
-    };
-    let why = "it needs a sandbox; gavel verify checks this part";
-    let mut convert = |_: Job| Err(ConverterError::Unavailable(why.to_owned()));
-    match Statements::of(&package, "", &mut convert) {
-        Ok(all) => all
-            .warnings()
-            .for_each(|it| anstream::eprintln!("note: {}: {it}", package.id)),
-        Err(error) => anstream::eprintln!("note: {}: {error}", package.id),
+impl<'a> Linter<'a> {
+    fn new(args: &'a Args) -> anyhow::Result<Self> {
+        let config = layers::load(&Sources {
+            environment: std::env::vars().collect(),
+            ..Sources::default()
+        })?;
+        let tools = Tools {
+            catalogue: definitions(&config)?,
+            host: Host::this(),
+            testlib: Some(config.judging.testlib.clone()).filter(|it| !it.as_os_str().is_empty()),
+        };
+        Ok(Self {
+            args,
+            leniency: linking_to(&args.linked)?,
+            tools,
+        })
     }
-    let configured = std::env::var_os("GAVEL_JUDGING_TESTLIB").map(PathBuf::from);
-    if let Some(missing) = actors::judge::misses_testlib(configured.as_deref(), &package) {
-        anstream::eprintln!("note: {}: {missing}", package.id);
-    }
-}
 
-/// Lints a directory or an archive. An archive that cannot be unpacked safely is a deviation too.
-fn deviations(args: &Args, problem: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviation>> {
-    if !is_archive(problem) || problem.is_dir() {
-        return lint_directory(args, problem, leniency)
-            .with_context(|| format!("failed to read {}", problem.display()));
-    }
-    std::fs::metadata(problem).with_context(|| format!("failed to read {}", problem.display()))?;
-    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
-    match unpack_file(problem, scratch.path(), Bounds::default()) {
-        Ok(root) => lint_directory(args, &root, leniency)
-            .with_context(|| format!("failed to read {}", problem.display())),
-        Err(error) => Ok(vec![Deviation {
-            file: problem.file_name().unwrap_or_default().into(),
-            rule: error.code(),
-            message: error.to_string(),
-        }]),
-    }
-}
-
-fn lint_directory(args: &Args, dir: &Path, leniency: &Leniency) -> anyhow::Result<Vec<Deviation>> {
-    let found = formats::find(dir);
-    if found.is_empty() {
-        say_what_is_missing_here(dir, leniency);
-        return Ok(lint(dir, leniency)?);
-    }
-    let options = formats::Options {
-        time_limit: args.time_limit.map(|limit| limit.0),
-        memory_bytes: args.memory_limit,
-        linked: leniency.linked.clone(),
-        ..formats::Options::default()
-    };
-    let mut deviations = Vec::new();
-    for (problem, _) in found {
-        if let Err(error) = try_import(&problem, &options) {
-            let error: PackageError = error.downcast()?;
-            deviations.push(Deviation {
-                file: name_of(&problem).into(),
+    /// Lints a directory or an archive. An archive that cannot be unpacked safely is a deviation.
+    fn deviations(&self, problem: &Path) -> anyhow::Result<Vec<Deviation>> {
+        let failed = || format!("failed to read {}", problem.display());
+        if !is_archive(problem) || problem.is_dir() {
+            return self.directory(problem).with_context(failed);
+        }
+        std::fs::metadata(problem).with_context(failed)?;
+        let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+        match unpack_file(problem, scratch.path(), Bounds::default()) {
+            Ok(root) => self.directory(&root).with_context(failed),
+            Err(error) => Ok(vec![Deviation {
+                file: problem.file_name().unwrap_or_default().into(),
                 rule: error.code(),
-                message: table::plain(&actors::in_full(&error)).into_owned(),
-            });
+                message: error.to_string(),
+            }]),
         }
     }
-    Ok(deviations)
+
+    fn directory(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
+        let mut problems = Vec::from_iter(formats::find(dir).into_iter().map(|it| it.0));
+        if problems.is_empty() {
+            if !plain::is_plain(dir) {
+                return self.package(dir);
+            }
+            problems.push(dir.to_owned());
+        }
+        let mut deviations = Vec::new();
+        for problem in problems {
+            let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+            if let Err(OpenError { code, message }) = self.try_import(&problem, scratch.path()) {
+                deviations.push(Deviation {
+                    file: name_of(&problem).into(),
+                    rule: code,
+                    message: table::plain(&message).into_owned(),
+                });
+            }
+        }
+        Ok(deviations)
+    }
+
+    fn package(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
+        anyhow::ensure!(
+            !self.args.plain.sets_rules(),
+            only_for_plain_folders(dir).message
+        );
+        if let Ok(package) = load_with(dir, &self.leniency) {
+            let located = Located {
+                root: dir.to_owned(),
+                origin: None,
+                converted: None,
+            };
+            self.show(
+                &package,
+                &PendingReport::new(self.tools.clone(), &located).finish(&package)?,
+            );
+        }
+        Ok(lint(dir, &self.leniency)?)
+    }
+
+    /// Converts and loads a problem without building its tests, and prints its report.
+    fn try_import(&self, problem: &Path, scratch: &Path) -> Result<(), OpenError> {
+        let opening = Opening {
+            args: self.args.plain.clone(),
+            time_limit: self.args.time_limit.map(|limit| limit.0),
+            solutions: Vec::new(),
+            linked: self.leniency.linked.clone(),
+            validating: Validating::WhileBuilding,
+        };
+        let (name, located) = (
+            name_of(problem),
+            opening.locate_with_leftovers(problem, scratch)?,
+        );
+        let pending = PendingReport::new(self.tools.clone(), &located);
+        let missing = Vec::from_iter(pending.missing.iter().cloned()).join(", ");
+        if let Some(converted) = &located.converted {
+            for warning in &converted.warnings {
+                note(&warning.to_string());
+            }
+            if converted.plan.makes_files() {
+                note(&format!(
+                    "{name}: building its tests needs a sandbox; gavel verify checks this part"
+                ));
+            }
+            let written = converted.plan.write_placeholders(&located.root);
+            written.map_err(|error| OpenError {
+                code: "package_unreadable",
+                message: error.to_string(),
+            })?;
+            formats::finish(&located.root)?;
+        }
+        let package = load_with(&located.root, &Leniency::default())?;
+        self.show(&package, &pending.finish(&package)?);
+        if let Some(origin) = located.origin.filter(|_| !self.args.plain.ignore_leftovers) {
+            origin.refuse_leftovers(&name)?;
+        }
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let message = format!("building its tests needs what is not installed: {missing}");
+        Err(OpenError {
+            code: "package_unsupported",
+            message,
+        })
+    }
+
+    /// Prints the report, and notes about a statement that does not convert fully to HTML. This
+    /// command has no sandbox, so it runs no converter.
+    fn show(&self, package: &ProblemPackage, report: &ProblemReport) {
+        let id = package.id.as_str();
+        if self.args.report {
+            anstream::println!("{}", serde_json::json!({"problem": id, "report": report}));
+        } else {
+            reporting::print(id, report);
+        }
+        let why = "it needs a sandbox; gavel verify checks this part";
+        let mut convert = |_: Job| Err(ConverterError::Unavailable(why.to_owned()));
+        match Statements::of(package, "", &mut convert) {
+            Ok(all) => all.warnings().for_each(|it| note(&format!("{id}: {it}"))),
+            Err(error) => note(&format!("{id}: {error}")),
+        }
+        if let Some(missing) = actors::judge::misses_testlib(self.tools.testlib.as_deref(), package)
+        {
+            note(&format!("{id}: {missing}"));
+        }
+    }
 }
 
-/// Converts and loads a problem of another system without building its tests, and prints notes.
-fn try_import(problem: &Path, options: &formats::Options) -> anyhow::Result<()> {
-    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
-    let name = name_of(problem);
-    let root = scratch
-        .path()
-        .join(judging::packages::archives::foreign::id_from_name(&name));
-    let converted = formats::convert(problem, &root, options)?;
-    let note = |text: String| anstream::eprintln!("note: {}", table::plain(&text));
-    converted
-        .warnings
-        .iter()
-        .for_each(|it| note(it.to_string()));
-    if converted.plan.makes_files() {
-        note(format!(
-            "{name}: building its tests needs a sandbox; gavel verify checks this part"
-        ));
-    }
-    converted.plan.write_placeholders(&root)?;
-    formats::finish(&root)?;
-    load_with(&root, &Leniency::default())?;
-    say_what_is_missing_here(&root, &Leniency::default());
-    Ok(())
+fn note(text: &str) {
+    anstream::eprintln!("note: {}", table::plain(text));
 }

@@ -25,6 +25,7 @@ mod plain;
 mod problem;
 mod race;
 mod rejudge;
+mod reporting;
 mod run;
 mod scoreboard;
 pub(crate) mod serve;

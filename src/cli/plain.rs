@@ -12,13 +12,11 @@ use actors::in_full;
 use formats::Converted;
 use gavel_config::units::{Size, parse_size, parse_span};
 use judging::packages::plain::{self, Options};
+use judging::packages::report::Origin;
 use judging::packages::{FILE_NAME_RULE, PackageError, archives, is_file_name, is_package};
 use judging::validation::Tolerance;
 
 use super::built_in;
-
-/// The time limit of a plain folder if none is given.
-const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// The settings that a plain folder or the problem of another system does not contain.
 #[derive(Clone, Debug, Default, PartialEq, clap::Args)]
@@ -46,6 +44,12 @@ pub(super) struct PlainArgs {
     /// The file that programs write instead of standard output
     #[arg(long, value_name = "NAME", value_parser = file_name)]
     output_file: Option<String>,
+    /// Drops the points of a scored problem, so that a submission must pass every test
+    #[arg(long)]
+    pass_fail: bool,
+    /// Accepts unused files that look like tests, settings or a checker, and joins folders of tests
+    #[arg(long)]
+    pub(super) ignore_leftovers: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -97,8 +101,8 @@ impl From<PackageError> for OpenError {
 /// The directory of a package.
 pub(super) struct Located {
     pub(super) root: PathBuf,
-    /// Whether it was converted from a plain folder.
-    pub(super) was_plain: bool,
+    /// Set if it was converted, from a plain folder or from another system.
+    pub(super) origin: Option<Origin>,
     /// Set if it came from another system. The package is then unfinished.
     pub(super) converted: Option<Converted>,
 }
@@ -106,6 +110,23 @@ pub(super) struct Located {
 impl Opening {
     /// Returns the package for `problem`, which is written below `scratch` if necessary. Blocks.
     pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, OpenError> {
+        let located = self.locate_with_leftovers(problem, scratch)?;
+        if let Some(origin) = located
+            .origin
+            .as_ref()
+            .filter(|_| !self.args.ignore_leftovers)
+        {
+            origin.refuse_leftovers(&name_of(problem))?;
+        }
+        Ok(located)
+    }
+
+    /// Like [`Self::locate`], but accepts all leftovers.
+    pub(super) fn locate_with_leftovers(
+        &self,
+        problem: &Path,
+        scratch: &Path,
+    ) -> Result<Located, OpenError> {
         refuse_fps(problem)?;
         let is_packed = problem.is_file() && archives::is_archive(problem);
         let (dir, linked) = if is_packed {
@@ -121,25 +142,25 @@ impl Opening {
         if !formats::find(&dir).is_empty() {
             return self.import(&dir, linked, scratch);
         }
-        let was_plain = plain::is_plain(&dir);
+        if plain::is_plain(&dir) {
+            return self.convert(&dir, linked, scratch);
+        }
         let shown = problem.display();
-        let root = if was_plain {
-            self.convert(&dir, linked, scratch)?
-        } else if !is_packed && !is_package(&dir) {
+        if !is_packed && !is_package(&dir) {
             let why = built_in::why_no_package(problem);
             let message = format!("{shown} is not a problem package: {why}");
             return Err(refusal("package_not_found", message));
-        } else if self.args.sets_rules()
+        }
+        if self.args.sets_rules()
+            || self.args.pass_fail
             || self.args.memory_limit.is_some()
             || !self.solutions.is_empty()
         {
             return Err(only_for_plain_folders(problem));
-        } else {
-            dir
-        };
+        }
         Ok(Located {
-            root,
-            was_plain,
+            root: dir,
+            origin: None,
             converted: None,
         })
     }
@@ -159,6 +180,7 @@ impl Opening {
             memory_bytes: self.args.memory_limit,
             linked: linked.to_vec(),
             validates_given_tests: self.validating == Validating::Always,
+            pass_fail: self.args.pass_fail,
             ..formats::Options::default()
         };
         let mut converted = formats::convert(dir, &root, &options)?;
@@ -172,7 +194,7 @@ impl Opening {
         self.add_solutions(&root)?;
         Ok(Located {
             root,
-            was_plain: false,
+            origin: Some(converted.origin.clone()),
             converted: Some(converted),
         })
     }
@@ -182,18 +204,22 @@ impl Opening {
         dir: &Path,
         linked: &[PathBuf],
         scratch: &Path,
-    ) -> Result<PathBuf, OpenError> {
+    ) -> Result<Located, OpenError> {
         let root = scratch.join("plain").join(name_of(dir));
         let options = Options {
             memory_bytes: self.args.memory_limit,
             validator_flags: self.args.validator_flags(),
             input_file: self.args.input_file.clone(),
             output_file: self.args.output_file.clone(),
-            ..Options::new(self.time_limit.unwrap_or(DEFAULT_TIME_LIMIT))
+            ..Options::new(self.time_limit.unwrap_or(plain::DEFAULT_TIME_LIMIT))
         };
-        plain::write_package(dir, linked, &root, &options)?;
+        let origin = plain::write_package(dir, linked, &root, &options)?;
         self.add_solutions(&root)?;
-        Ok(root)
+        Ok(Located {
+            root,
+            origin: Some(origin),
+            converted: None,
+        })
     }
 
     fn add_solutions(&self, root: &Path) -> Result<(), OpenError> {
@@ -209,10 +235,12 @@ impl Opening {
 
 impl PlainArgs {
     /// Whether an option is given that only a plain folder takes.
-    fn sets_rules(&self) -> bool {
+    pub(super) fn sets_rules(&self) -> bool {
         let limits = Self {
             memory_limit: self.memory_limit,
             build_time_limit: self.build_time_limit,
+            pass_fail: self.pass_fail,
+            ignore_leftovers: self.ignore_leftovers,
             ..Self::default()
         };
         *self != limits
@@ -293,7 +321,7 @@ fn build_time_limit(text: &str) -> Result<Duration, String> {
     is_valid.then_some(time).ok_or_else(invalid)
 }
 
-pub(super) fn memory_limit(text: &str) -> Result<u64, String> {
+fn memory_limit(text: &str) -> Result<u64, String> {
     let Size(bytes) = parse_size(text)?;
     let is_valid = (1 << 20..=1 << 40).contains(&bytes);
     let invalid = || "expected a size from 1MiB to 1024GiB, such as 256MiB".to_owned();

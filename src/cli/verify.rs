@@ -102,7 +102,7 @@ pub(crate) struct Args {
     seed: u64,
     #[command(flatten)]
     plain: PlainArgs,
-    /// CPU time limit per testcase: 1s, 2500ms [default: the problem's, or 2s]
+    /// CPU time limit per testcase: 1s, 2500ms [default: the problem's; 1s for a plain folder]
     #[arg(long, value_parser = parse_span)]
     time_limit: Option<Span>,
     /// A source file that must be accepted; may be repeated
@@ -286,6 +286,7 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
         shown,
         unpacked,
         built,
+        report,
     } = opened;
     show.opened(&package, &bench.wishes);
     bench.system.problems.insert(package.clone());
@@ -303,6 +304,11 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
         let _ = supervision::blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     let mut done = done?;
+    done.report = Some(report);
+    if done.counts.as_promised + done.counts.violated == 0 && !package.kind.submit_answer {
+        done.warnings
+            .push("no submission with an expected result was judged".to_owned());
+    }
     done.warnings.splice(..0, built.warnings);
     let invalid = built.rejected.into_iter().map(InvalidInput::from);
     done.inputs.invalid_inputs.extend(invalid);
@@ -353,7 +359,9 @@ fn sum_up(
         counts.add_all(&done.counts);
     }
     // If nothing was judged, the exit code must not suggest that the package is valid.
-    let nothing = broken.is_empty() && counts.submissions == counts.skipped;
+    let is_filtered = !bench.wishes.languages.is_empty() || !bench.wishes.submissions.is_empty();
+    let untested = verified.iter().find(|it| !is_filtered && it.is_untested());
+    let nothing = broken.is_empty() && (counts.submissions == counts.skipped || untested.is_some());
     let all_ok = verified.iter().all(Verified::is_ok);
     let summary = Summary {
         summary: true,
@@ -373,7 +381,8 @@ fn sum_up(
         () if !all_ok => 1,
         () if nothing => {
             anstream::eprintln!(
-                "gavel: {}",
+                "gavel: {}{}",
+                untested.map_or_else(String::new, |it| format!("{}: ", it.problem)),
                 match counts.submissions {
                     0 => "there is no such submission",
                     _ => "no submission could be judged here",

@@ -161,6 +161,7 @@ test("archives and JSON files are uploaded, found in the list, and deleted", asy
   await field(page, "Comparison").selectOption("lines");
   await button(page, "Upload").click();
   await expect(named(page, "Warnings")).toContainText("a plain folder has no time limit");
+  await expect(named(page, "Import report")).toContainText("Format: plain, pass-fail");
   await expect(field(page, "Comparison")).toHaveValue("lines");
   await link(page, "Preview").click();
   await expect(page.getByText("Input file sum.in")).toBeVisible();

@@ -153,7 +153,9 @@ pub async fn build_tests_with_cache(
         skipped: Mutex::default(),
         rejected: Mutex::default(),
     };
-    Box::pin(builder.build()).await?;
+    if let Err(failure) = Box::pin(builder.build()).await {
+        return Err(builder.with_missing_tools(failure).await);
+    }
     let mut rejected = builder.rejected.into_inner();
     rejected.sort_by(|a, b| a.testcase.cmp(&b.testcase));
     let skipped = Vec::from_iter(builder.skipped.into_inner().into_values());
@@ -191,6 +193,24 @@ impl Builder<'_> {
             futures_util::future::try_join(self.compile_for(&pending), tests).await?;
         }
         self.with_files(Files::install).await
+    }
+
+    /// Adds all that this machine lacks to a failure, so that one attempt reveals every need.
+    async fn with_missing_tools(&self, mut failure: BuildFailure) -> BuildFailure {
+        let tools = super::tools::Tools::of(self.env);
+        let missing = self.with_files(move |files| {
+            let of_plan = tools.missing_for_plan(&files.plan, &files.work);
+            Ok(Vec::from_iter(
+                &of_plan | &tools.missing_for_package(&files.package),
+            ))
+        });
+        let missing = missing.await.unwrap_or_default().join(", ");
+        if let BuildFailure::Problem(why) | BuildFailure::Unavailable(why) = &mut failure
+            && !missing.is_empty()
+        {
+            *why = format!("{why}; not installed: {missing:.2000}");
+        }
+        failure
     }
 
     async fn build_batch(&self, batch: Vec<usize>) -> Result<(), BuildFailure> {

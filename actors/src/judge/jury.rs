@@ -29,6 +29,8 @@ use crate::toolchains::{NoToolchain, ToolchainState};
 const TESTLIB: &str = "testlib.h";
 /// The paths where compilers find testlib if it is installed on the host.
 const INSTALLED: [&str; 2] = ["/usr/include/testlib.h", "/usr/local/include/testlib.h"];
+/// The header that `build.rs` puts into a release build. It is empty in other builds.
+static BUILT_IN: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/testlib.h"));
 /// What to do if testlib is missing.
 const TESTLIB_ADVICE: &str = "set judging.testlib to its path (or GAVEL_JUDGING_TESTLIB) on every \
     machine that judges, or add it to the problem beside that program's source. You can download \
@@ -218,14 +220,15 @@ pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Op
     })
 }
 
-/// Returns the path of testlib's header: the configured one, or else the installed one.
+/// Returns the path of testlib's header: the configured one, the installed one, or `built in`.
 ///
 /// # Errors
 /// A message if the configured header cannot be read, or if none is configured or installed.
 pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
     let Some(path) = configured else {
         let mut installed = INSTALLED.iter().map(PathBuf::from);
-        return installed.find(|path| path.exists()).ok_or_else(|| {
+        let built_in = (!BUILT_IN.is_empty()).then(|| PathBuf::from("built in"));
+        return installed.find(|path| path.exists()).or(built_in).ok_or_else(|| {
             format!("{TESTLIB} is not installed: checkers and interactors that include it but do not ship it cannot be compiled")
         });
     };
@@ -263,8 +266,14 @@ pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Resu
     })
 }
 
+pub(super) fn includes_testlib(file: &SourceFile) -> bool {
+    let text = String::from_utf8_lossy(&file.content);
+    text.lines()
+        .any(|line| line.contains("include") && line.contains(TESTLIB))
+}
+
 /// Makes testlib available to a program that does not ship it. The configured header takes
-/// precedence over the installed one.
+/// precedence over the installed one, and that over the built-in one.
 pub(super) fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> Result<(), String> {
     let is_testlib =
         |file: &SourceFile| file.name == TESTLIB || file.name.ends_with(&format!("/{TESTLIB}"));
@@ -273,6 +282,10 @@ pub(super) fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> R
     }
     let Some(path) = configured else {
         let installed = INSTALLED.iter().any(|path| Path::new(path).exists());
+        if !installed && !BUILT_IN.is_empty() {
+            sources.files.push(SourceFile::new(TESTLIB, BUILT_IN));
+            return Ok(());
+        }
         return installed.then_some(()).ok_or_else(|| {
             format!("includes {TESTLIB}, which is neither in the package nor installed: {TESTLIB_ADVICE}")
         });
@@ -321,7 +334,7 @@ mod tests {
             check(&["check.cpp", TESTLIB], Some(&path)).unwrap().len(),
             2
         );
-        if !INSTALLED.iter().any(|path| Path::new(path).exists()) {
+        if BUILT_IN.is_empty() && !INSTALLED.iter().any(|path| Path::new(path).exists()) {
             let refused = check(&["check.cpp"], None).unwrap_err();
             assert!(refused.contains("GAVEL_JUDGING_TESTLIB"), "{refused}");
         }

@@ -46,7 +46,13 @@ impl Import {
 
     pub(super) fn read_contest(&mut self, file: &str, bytes: &[u8], overrides: &Overrides) {
         let notes = &mut self.notes;
+        if judging::text::strip_bom(bytes).starts_with(b"<?xml") {
+            return notes.error(file, foreign_advice(formats::SourceFormat::Polygon));
+        }
         let mut entry = match entries::decode(bytes).and_then(|it| entries::parse(file, &it)) {
+            Ok(Value::Object(map)) if map.contains_key("tasks") || map.contains_key("problemi") => {
+                return notes.error(file, foreign_advice(formats::SourceFormat::Cms));
+            }
             Ok(Value::Object(map)) if !map.is_empty() => Entry::new(file, file.to_owned(), map),
             Ok(_) => return notes.error(file, "expected keys such as name and start_time"),
             Err(reason) => return notes.error(file, reason),
@@ -66,6 +72,14 @@ impl Import {
         }
         entry.finish(&[], notes);
     }
+}
+
+/// Says what to do with a contest of another system.
+pub(super) fn foreign_advice(format: formats::SourceFormat) -> String {
+    format!(
+        "{format} contests cannot be imported, but `gavel problem upload` takes all problems of \
+         such a directory or archive; then create the contest"
+    )
 }
 
 fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> ContestBody {

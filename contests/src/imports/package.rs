@@ -168,7 +168,14 @@ impl Package {
             roots.sort();
             roots.dedup();
         }
-        notes.error("the archive", "it has no contest.yaml or contest.json");
+        let advice = match formats::find(&top).first() {
+            Some((_, format)) => format!("; {}", super::contest_yaml::foreign_advice(*format)),
+            None => String::new(),
+        };
+        notes.error(
+            "the archive",
+            format!("it has no contest.yaml or contest.json{advice}"),
+        );
         None
     }
 

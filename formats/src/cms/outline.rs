@@ -30,6 +30,8 @@ pub(super) struct Case {
 pub(super) enum Origin {
     Copied(String),
     Generated(Call),
+    /// What a generator that is a link to `echo` prints.
+    Literal(String),
     /// The task has no generator.
     Unknown,
 }
@@ -106,6 +108,7 @@ fn from_inputs(task: &Settings<'_>, count: Option<usize>) -> Result<Outline> {
 
 fn from_gen(task: &Settings<'_>) -> Result<Outline> {
     let generator = programs::find(task.source, &["gen/generator", "gen/generatore"]);
+    let is_echo = generator.as_ref().is_some_and(|it| task.source.is_echo(it));
     let validator = programs::find(task.source, &["gen/validator", "gen/valida"]);
     let mut outline = Outline {
         path: GEN,
@@ -128,6 +131,7 @@ fn from_gen(task: &Settings<'_>) -> Result<Outline> {
             ("", "COPY") => Origin::Copied(value.to_owned()),
             ("", _) => return Ok(()),
             (_, "ST" | "COPY") => return Err(format!("#{command} needs a line of its own")),
+            _ if is_echo => Origin::Literal(echoed(args)?),
             _ => generator.clone().map_or(Origin::Unknown, |path| {
                 let args = args.split_whitespace().map(str::to_owned).collect();
                 Origin::Generated(Call { path, args })
@@ -140,6 +144,13 @@ fn from_gen(task: &Settings<'_>) -> Result<Outline> {
         outline.add_test(origin, validator.clone().map(|path| Call { path, args }))
     })?;
     Ok(outline)
+}
+
+fn echoed(args: &str) -> Result<String, String> {
+    if ["-n", "-e", "-E"].iter().any(|it| args.starts_with(it)) {
+        return Err("the options of echo are not supported".to_owned());
+    }
+    Ok(Vec::from_iter(args.split_whitespace()).join(" ") + "\n")
 }
 
 impl Outline {

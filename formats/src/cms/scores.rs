@@ -11,6 +11,13 @@ use crate::olympiad::settings::Settings;
 use crate::olympiad::{MAX_SUBTASKS, Result, even_shares, is_points, remove_empty, subtask};
 
 const PARAMETERS: &str = "score_type_parameters";
+/// The keys of a subtask that is a map, in the order of one that is a list.
+const FIELDS: [&str; 4] = [
+    "max_score",
+    "testcases",
+    "threshold",
+    "always_show_testcases",
+];
 /// The limits of a pattern. It is matched against names of three or four digits.
 const MAX_PATTERN_BYTES: usize = 16 << 10;
 const MAX_COMPILED_BYTES: usize = 1 << 20;
@@ -99,7 +106,10 @@ fn dependencies(outline: &Outline) -> Result<Vec<Vec<usize>>, String> {
     let mut edges = Vec::new();
     for group in &outline.groups {
         let mut targets = Vec::new();
-        for name in &group.includes {
+        if group.includes.iter().any(|name| name == "*") {
+            targets.extend(0..outline.groups.len());
+        }
+        for name in group.includes.iter().filter(|name| *name != "*") {
             let found = outline
                 .groups
                 .iter()
@@ -161,9 +171,18 @@ fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Su
     let (mut subtasks, mut next) = (Vec::new(), 0);
     for (row, name) in rows.iter().zip(names(outline, rows.len())) {
         let wrong = |why: &str| task.error(format!("{} in {PARAMETERS} {why}", yaml::shown(row)));
-        let number = |index: usize| yaml::number(&row[index]).filter(is_points);
-        let points = number(0).ok_or_else(|| wrong("must begin with its points"))?;
-        let tests = members(&row[1], &mut next, count).map_err(wrong)?;
+        // A row is a list or a map.
+        let field = |index: usize| row.get(FIELDS[index]).unwrap_or(&row[index]);
+        let keys = row
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(key, _)| key.as_str());
+        task.source.warn_unknown(task.path, keys, &FIELDS);
+        let number = |index: usize| yaml::number(field(index)).filter(is_points);
+        let points =
+            number(0).ok_or_else(|| wrong("must begin with its points, or have max_score"))?;
+        let tests = members(field(1), &mut next, count).map_err(wrong)?;
         let aggregation = match kind {
             "GroupThreshold" => {
                 Aggregation::Threshold(number(2).ok_or_else(|| wrong("has no threshold"))?)

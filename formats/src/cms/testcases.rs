@@ -6,7 +6,12 @@ use crate::olympiad::Result;
 use crate::olympiad::tools::Tools;
 use crate::source::Source;
 
-pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> Result<()> {
+pub(super) fn add(
+    source: &Source,
+    task: &str,
+    outline: &Outline,
+    problem: &mut Problem,
+) -> Result<()> {
     let input_path = |index| format!("input/input{index}.txt");
     // An incomplete directory may be left from another list of tests.
     let is_complete = (0..outline.tests.len()).all(|index| source.is_file(&input_path(index)));
@@ -14,6 +19,7 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
     for (index, case) in outline.tests.iter().enumerate() {
         let input = match &case.origin {
             Origin::Copied(path) if !is_complete => Input::Given(source.file(path)?),
+            Origin::Literal(text) if !is_complete => Input::Given(Content::bytes(text.as_str())),
             Origin::Generated(Call { path, args }) if !is_complete => {
                 Input::Generated(Generation {
                     generator: generators.call(source, path, args)?,
@@ -28,6 +34,9 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
                 )
             })?),
         };
+        if let Origin::Copied(path) = &case.origin {
+            source.excuse(path);
+        }
         let answer = answer(source, problem, index, is_complete)?;
         let mut test = Test::new(format!("{index:03}"), input, answer);
         if let Some(Call { path, args }) = &case.validator
@@ -55,8 +64,8 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
         }
         problem.tests.push(test);
     }
-    problem.generators = generators.read(source, true)?;
-    problem.validators = validators.read(source, true)?;
+    problem.generators = generators.read(source, Some(task))?;
+    problem.validators = validators.read(source, Some(task))?;
     Ok(())
 }
 

@@ -23,10 +23,11 @@ impl Files<'_> {
     }
 
     fn find(&self, path: &str) -> Result<Option<Content>> {
-        Ok(self
-            .source
-            .find(path)?
-            .or_else(|| self.archive.as_ref()?.find(path)))
+        let member = self.archive.as_ref().and_then(|it| it.find(path));
+        if let Some(member) = &member {
+            self.source.excuse(member.path());
+        }
+        Ok(self.source.find(path)?.or(member))
     }
 
     fn file(&self, path: &str) -> Result<Content> {

@@ -61,8 +61,8 @@ fn of_directory(source: &Source, name: &str, problem: &Problem) -> Result<Vec<So
     if expected.required.contains(&Mle)
         && let Some(kib) = settings.whole("memory")?
     {
-        let message = format!("is ignored, so MLE may need a memory limit of {kib} KiB");
-        settings.warn("memory", &message);
+        let message = format!("gives it its own limit of {kib} KiB, which it must exceed");
+        return Err(settings.error("memory", &message));
     }
     let solution = |path: &String| {
         let content = source.file(&format!("tests/{name}/{path}"))?;

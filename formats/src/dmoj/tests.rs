@@ -162,6 +162,7 @@ fn solutions_keep_their_expected_verdicts() {
 #[test]
 fn solutions_that_need_another_environment_are_reported() {
     for (settings, count, expected) in [
+        ("arch: [amd64, arm64]\nmemory: 8192", 1, "[]"),
         ("arch: [arm]", 0, "arch does not include"),
         (
             "feedback: ca.dmoj.java.BigIntegerDisallowedException",
@@ -170,7 +171,7 @@ fn solutions_that_need_another_environment_are_reported() {
         ),
         (
             "arch: [amd64, arm64]\nexpect: MLE\nmemory: 8192",
-            1,
+            0,
             "limit of 8192 KiB",
         ),
     ] {

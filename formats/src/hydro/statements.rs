@@ -25,6 +25,7 @@ pub(super) fn read(source: &Source, kind: Kind, problem: &mut Problem) -> Result
     };
     let document = Document::new(source, PATH, map);
     let about = document.root();
+    about.warn_unknown(&["title tag content limits pid owner nSubmit nAccept difficulty hidden"]);
     let title = about.text("title")?.map(|it| it.trim().to_owned());
     problem.keywords = about.texts("tag")?;
     if about.mentions("limits") {

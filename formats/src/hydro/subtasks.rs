@@ -59,6 +59,10 @@ pub(super) fn add(
         }
         if is_judged(config, group, id, score)? {
             judged.push((id, tests.subtask(group, id, score)?));
+        } else {
+            for input in group.cases.iter().filter_map(|it| it.input.as_ref()) {
+                data.source.excuse(&data.path(input));
+            }
         }
     }
     for id in groups.iter().flat_map(|it| &it.requires) {

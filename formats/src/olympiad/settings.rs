@@ -12,6 +12,12 @@ use crate::source::Source;
 /// The number of bytes in a MiB.
 pub(crate) const MIB: f64 = 1_048_576.0;
 
+const CONTEST_RULES: &str =
+    "score_mode score_precision max_submission_number min_submission_interval";
+/// The keys for what the web site of CMS shows and offers, besides those for tokens.
+const OF_THE_SITE: &str = "feedback_level public_testcases risultati max_user_test_number \
+    min_user_test_interval version description";
+
 /// A map in the file `path`.
 pub(crate) struct Settings<'a> {
     pub(crate) source: &'a Source,
@@ -108,8 +114,7 @@ impl<'a> Settings<'a> {
 
     /// Warns of the keys that set rules of a contest, which a problem does not have.
     pub(crate) fn warn_of_contest_rules(&self) {
-        let keys = "score_mode score_precision max_submission_number min_submission_interval";
-        let found: Vec<_> = keys
+        let found: Vec<_> = CONTEST_RULES
             .split(' ')
             .filter(|key| self.get(key).is_some())
             .collect();
@@ -119,6 +124,14 @@ impl<'a> Settings<'a> {
                 found.join(", ")
             ));
         }
+    }
+
+    /// Warns about the keys that are neither among the words of `known` nor rules of a contest.
+    pub(crate) fn warn_unknown(&self, known: &str) {
+        let keys = self.map.keys().map(String::as_str);
+        let keys = keys.filter(|key| self.get(key).is_some() && !key.starts_with("token_"));
+        self.source
+            .warn_unknown(self.path, keys, &[known, CONTEST_RULES, OF_THE_SITE]);
     }
 
     pub(crate) fn warn(&self, message: impl Into<String>) {

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::{Result, programs, split_extension};
 use crate::model::{NamedFile, Program};
+use crate::plan::WORKING_DIRECTORY;
 use crate::source::Source;
 use crate::writer::is_path;
 
@@ -52,16 +53,19 @@ impl Tools {
     }
 
     /// Reads the programs. Each gets the files and directories beside it that its sources or
-    /// arguments name. If `from_root` is set, it also gets those of the task's root.
-    pub(crate) fn read(self, source: &Source, from_root: bool) -> Result<Vec<Program>> {
+    /// arguments name. With the name of a `task`, it also gets those of the task's root.
+    pub(crate) fn read(self, source: &Source, task: Option<&str>) -> Result<Vec<Program>> {
         let read = |(path, mut text): (String, String)| {
             let mut program = programs::read(source, &path, &[])?;
             for file in program.files.iter().filter(|file| file.name != "testlib.h") {
                 text += &source.text_of(&file.content)?;
             }
             let mut data = named_in(source, &format!("{path}/.."), &text)?;
-            if from_root {
+            if let Some(task) = task {
                 data.extend(named_in(source, "", &text)?);
+                if text.contains("cwd(") {
+                    data.extend(named_after_working_directory(&data, task));
+                }
             }
             let mut taken: HashSet<_> = program.files.iter().map(|it| it.name.clone()).collect();
             taken.insert(split_extension(&program.main).0.to_owned());
@@ -71,6 +75,22 @@ impl Tools {
         };
         self.called.into_iter().map(read).collect()
     }
+}
+
+/// A program may take the name of its working directory for that of the task. Returns the files
+/// that are named after the task, under the names that such a program asks for.
+fn named_after_working_directory(files: &[NamedFile], task: &str) -> Vec<NamedFile> {
+    let renamed = files.iter().filter_map(|file| {
+        let (dir, name) = file
+            .name
+            .split_at(file.name.rfind('/').map_or(0, |at| at + 1));
+        let rest = name.strip_prefix(task)?.strip_prefix('.')?;
+        Some(NamedFile::new(
+            format!("{dir}{WORKING_DIRECTORY}.{rest}"),
+            file.content.clone(),
+        ))
+    });
+    renamed.collect()
 }
 
 /// Returns the files of `dir` that `text` names, and those below the directories that it names in

@@ -10,7 +10,7 @@ use zip::write::SimpleFileOptions;
 
 use crate::testing::{example, import};
 
-type Files = BTreeMap<String, Vec<u8>>;
+pub(super) type Files = BTreeMap<String, Vec<u8>>;
 type Encode = fn(&str) -> Vec<u8>;
 
 /// The name of each variant, its wrapping folder, its path separator, and how it saves text.
@@ -71,7 +71,7 @@ fn crlf(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\n', "\r\n")
 }
 
-fn files(root: &Path) -> Files {
+pub(super) fn files(root: &Path) -> Files {
     let (mut files, mut pending) = (Files::new(), vec![root.to_owned()]);
     while let Some(path) = pending.pop() {
         if path.is_dir() {

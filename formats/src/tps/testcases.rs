@@ -46,7 +46,7 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
         }
         problem.tests.push(test);
     }
-    problem.generators = inputs.generators.read(source, false)?;
+    problem.generators = inputs.generators.read(source, None)?;
     if source.is_dir("validator") && source.is_file(SUBTASKS) {
         validate(source, problem)?;
     }
@@ -102,6 +102,7 @@ impl Inputs<'_> {
                 .source
                 .too_many(gen_data::PATH, what, MAX_WRAPPED_BYTES));
         }
+        self.source.mark_used(&content);
         let mut bytes = self.header.clone();
         let read =
             content.read_with(|from| copy_text(from, &mut bytes, |start| start.contains(&0)));
@@ -182,7 +183,7 @@ fn validate(source: &Source, problem: &mut Problem) -> Result<()> {
             }
         }
     }
-    problem.validators = validators.read(source, false)?;
+    problem.validators = validators.read(source, None)?;
     Ok(())
 }
 

@@ -121,6 +121,7 @@ impl<'a> Output<'a> {
             let rule = format!("cannot be stored as \"{path}\"; it needs {FILE_NAME_RULE}");
             return Err(self.source.error(content.path(), rule));
         }
+        self.source.mark_used(content);
         let target = self.target.join(path);
         let key = content.identity().map(|identity| (identity, kind));
         let first = key.as_ref().and_then(|key| self.written.get(key)).cloned();

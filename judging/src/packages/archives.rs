@@ -289,12 +289,7 @@ impl Unpacking<'_> {
             .map_err(|source| self.failed(name, source))
     }
 
-    fn file<R: Read>(
-        &mut self,
-        mut entry: ZipFile<'_, R>,
-        name: &str,
-        mode: u32,
-    ) -> Result<(), ArchiveError> {
+    fn file(&mut self, mut entry: impl Read, name: &str, mode: u32) -> Result<(), ArchiveError> {
         if let Some((above, _)) = name.rsplit_once('/') {
             self.directory(above)?;
         }
@@ -329,6 +324,9 @@ impl Unpacking<'_> {
         let mut target = String::new();
         let read = entry.take(MAX_TARGET).read_to_string(&mut target);
         read.map_err(|source| self.failed(name, source))?;
+        if foreign::is_echo(name, &target) {
+            return self.file(foreign::ECHO.as_bytes(), name, 0o644);
+        }
         let mut depth = name.split('/').count() - 1;
         for part in target.split('/') {
             match part {

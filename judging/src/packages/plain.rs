@@ -2,7 +2,8 @@
 //!
 //! **Invariants**: the package depends only on the names and contents of the files and on the
 //! [`Options`]. Its lexicographic order is the natural order of the original names. A file that is
-//! named like an input or an answer is either judged or reported as an error.
+//! named like an input or an answer is either judged or reported as an error. The [`Origin`] names
+//! the other files that are not used.
 
 pub mod copying;
 mod names;
@@ -17,11 +18,16 @@ use std::{fs, io};
 use serde_json::json;
 
 use self::copying::Writer;
+pub(super) use self::names::is_input;
 pub use self::scanning::KEPT;
 use self::scanning::{Folder, Pair};
 use super::error::PackageError;
 use super::load::is_package;
+use super::report::Origin;
 use super::tree::{Leniency, Tree};
+
+/// The time limit of a plain folder if none is given.
+pub const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 const MIB: u64 = 1 << 20;
 /// The format's default output limit.
@@ -80,7 +86,7 @@ pub fn is_plain(dir: &Path) -> bool {
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert(dir: &Path, time_limit: Duration) -> Result<(), PackageError> {
+pub fn convert(dir: &Path, time_limit: Duration) -> Result<Origin, PackageError> {
     convert_with(dir, &Options::new(time_limit))
 }
 
@@ -88,18 +94,18 @@ pub fn convert(dir: &Path, time_limit: Duration) -> Result<(), PackageError> {
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert_with(dir: &Path, options: &Options) -> Result<(), PackageError> {
+pub fn convert_with(dir: &Path, options: &Options) -> Result<Origin, PackageError> {
     let staging = dir.join(STAGING);
-    if let Err(error) = write_package(dir, &[], &staging, options) {
+    let origin = write_package(dir, &[], &staging, options).inspect_err(|_| {
         // It does not exist if the folder was refused before anything was written.
         let _ = fs::remove_dir_all(&staging);
-        return Err(error);
-    }
+    })?;
     replace_contents(dir, &staging).map_err(|source| PackageError::Read {
         step: "rearrange",
         path: dir.file_name().unwrap_or_default().into(),
         source,
-    })
+    })?;
+    Ok(origin)
 }
 
 /// Writes the package for the plain folder `dir` into the new directory `target`, and leaves `dir`
@@ -112,7 +118,7 @@ pub fn write_package(
     linked: &[std::path::PathBuf],
     target: &Path,
     options: &Options,
-) -> Result<(), PackageError> {
+) -> Result<Origin, PackageError> {
     let leniency = Leniency {
         all_names: true,
         linked: linked.to_vec(),
@@ -120,6 +126,7 @@ pub fn write_package(
     let tree = Tree::open(dir, &leniency)?;
     let folder = Folder::scan(&tree)?;
     let pairs = folder.pairs(&tree)?;
+    let origin = folder.origin(&tree, linked, &pairs)?;
     let mut writer = Writer::new(&tree, target);
     let (samples, secret): (Vec<_>, Vec<_>) =
         pairs.iter().partition(|pair| names::is_sample(&pair.key));
@@ -131,7 +138,8 @@ pub fn write_package(
     for (path, file) in folder.kept() {
         writer.copy(file, path)?;
     }
-    writer.text("problem.yaml", &problem_yaml(options, largest_answer))
+    writer.text("problem.yaml", &problem_yaml(options, largest_answer))?;
+    Ok(origin)
 }
 
 /// Writes `data/GROUP`, and returns the size of its largest answer.

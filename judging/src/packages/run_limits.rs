@@ -109,6 +109,21 @@ impl ProblemPackage {
         limits.filter_map(|it| it.memory_bytes.or(general)).max()
     }
 
+    /// Returns the limits to show for the problem: its general ones, or the highest of the
+    /// testcases if each of them has its own.
+    #[must_use]
+    pub fn shown_limits(&self, general: Option<Duration>) -> (Option<Duration>, u64) {
+        let own = || self.testcase_limits.iter();
+        let time = match own().all(|it| it.time.is_some()) {
+            true => general.map(|it| self.highest_time_limit(it)),
+            false => general,
+        };
+        let memory = self
+            .memory_given()
+            .filter(|_| own().all(|it| it.memory_bytes.is_some()));
+        (time, memory.unwrap_or(self.limits.memory_bytes))
+    }
+
     /// Returns the time limit of a testcase when that of the problem is `general`. A limit that was
     /// scaled or overridden changes those of all testcases in proportion.
     #[must_use]

@@ -262,6 +262,12 @@ impl Host {
         found
     }
 
+    /// Returns whether the files are in an image, so that they cannot be opened on this machine.
+    #[must_use]
+    pub fn is_image(&self) -> bool {
+        matches!(self.backing, Backing::Listing(_))
+    }
+
     /// Returns the host file that appears at `inside` in the sandbox root for `language`, with
     /// symlinks resolved.
     #[must_use]

@@ -1,5 +1,6 @@
 //! Verification results, as printed by `gavel verify --json` and returned over HTTP.
 
+use judging::packages::report::ProblemReport;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -26,8 +27,8 @@ pub struct Line {
     pub verdict: &'static str,
     /// Its score, for scoring problems.
     pub score: Option<f64>,
-    /// Whether the result is as expected. Always true without an expectation, and always false if
-    /// the submission was skipped.
+    /// Whether the result is as expected. Without an expectation, only a judge error makes it
+    /// false. It is always false if the submission was skipped.
     pub ok: bool,
     /// CPU time of its slowest run.
     pub slowest_cpu_ms: Option<f64>,
@@ -105,9 +106,17 @@ pub struct Verified {
     pub inputs: Inputs,
     /// Warnings, such as a tight time limit or a warning from loading the package.
     pub warnings: Vec<String>,
+    /// What the import found. Only `gavel verify` has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub report: Option<ProblemReport>,
 }
 
 impl Verified {
+    /// Whether no submission was judged, so that nothing is known about the package.
+    pub fn is_untested(&self) -> bool {
+        self.counts.submissions == self.counts.skipped
+    }
+
     /// Whether every submission had the expected result and every input is valid.
     pub fn is_ok(&self) -> bool {
         self.counts.violated == 0 && self.inputs.invalid_inputs.is_empty()

@@ -163,6 +163,7 @@ impl<'a> PackageVerifier<'a> {
             margins,
             inputs,
             warnings,
+            report: None,
         }
     }
 
@@ -285,6 +286,10 @@ impl<'a> PackageVerifier<'a> {
                 return Ok(broken.unwrap_or(Done::Skipped(skipped)));
             }
             let kept = match &jury.expectation {
+                None if report.verdict == Verdict::Je => {
+                    let why = report.staff_message.as_ref().unwrap_or(&report.message);
+                    Fulfilment::No(format!("judging failed: {why}"))
+                }
                 None => Fulfilment::Yes,
                 Some(promised) if is_measuring => {
                     promised.while_measuring().judge(&self.package, &report)

@@ -56,6 +56,7 @@ pub struct ImportOptions {
     pub passwords: Passwords,
     /// Whether a package may replace a problem that is not in the contest yet.
     pub replace_problems: bool,
+    pub problems: crate::problems::ImportChoices,
     pub tenant: Option<String>,
     pub overrides: Overrides,
 }
@@ -229,7 +230,7 @@ impl Service {
             ImportSource::Upload(upload) => match upload.head(contests::sheets::MAX_BYTES + 1)? {
                 bytes if !bytes.starts_with(b"PK") => bytes,
                 _ => {
-                    let bundle = self.unpack_bundle(caller, upload)?;
+                    let bundle = self.unpack_bundle(caller, upload, options.problems)?;
                     return Ok((Import::of_package(&bundle.root, overrides), Some(bundle)));
                 }
             },

@@ -11,7 +11,7 @@ use judging::packages::{self, Leniency, archives};
 use super::quota::disk_bytes;
 use super::sources::broken;
 use super::uploading::Turn;
-use super::{ConvertedProblem, Expected, PendingVersion, ReceivedArchive, Source};
+use super::{ConvertedProblem, Expected, ImportChoices, PendingVersion, ReceivedArchive, Source};
 use crate::{Caller, Refusal, Service};
 
 /// An unpacked contest package. Dropping it removes its files.
@@ -24,6 +24,7 @@ pub(crate) struct Bundle {
     staged_bytes: u64,
     /// The number of problems so far whose tests must be built.
     jobs: usize,
+    choices: ImportChoices,
 }
 
 /// A problem of a contest package that differs from the version in use.
@@ -44,6 +45,7 @@ impl Service {
         &self,
         caller: &Caller,
         archive: ReceivedArchive,
+        choices: ImportChoices,
     ) -> Result<Bundle, Refusal> {
         let failed = |error| Refusal::failed("open an upload", &error);
         let (file, mut left) = (File::open(archive.path()), self.archive_bounds(caller));
@@ -57,6 +59,7 @@ impl Service {
             left,
             staged_bytes: 0,
             jobs: 0,
+            choices,
         })
     }
 
@@ -90,7 +93,8 @@ impl Service {
         };
         let source_format = source.source_format();
         let (incoming, is_package) = (self.problems.library.incoming()?, source.is_package());
-        let warnings = self.write_version(source, None, &incoming.path().join(id.as_str()))?;
+        let (warnings, origin) =
+            self.write_version(source, None, &incoming.path().join(id.as_str()))?;
         let (staged, current) = (Staged::read(&incoming, id)?, self.problems.library.get(id));
         if current
             .as_ref()
@@ -110,6 +114,8 @@ impl Service {
             is_package,
             source_format,
             warnings,
+            origin,
+            report: None,
             _turn: turn.clone(),
         })))
     }
@@ -124,7 +130,13 @@ impl Service {
         let archive = ReceivedArchive::inside_another(self.problems.library.incoming()?);
         let room = bundle.left.bytes;
         let problem = if path.is_dir() && !formats::find(path).is_empty() {
-            self.convert_dir(id.clone(), (path, &bundle.root), settings, room)?
+            self.convert_dir(
+                id.clone(),
+                (path, &bundle.root),
+                settings,
+                bundle.choices,
+                room,
+            )?
         } else {
             bundle.extract(path, &archive.unpacked())?;
             if formats::find(&archive.unpacked()).is_empty() {
@@ -134,11 +146,12 @@ impl Service {
                     name,
                     file_name,
                     settings,
+                    choices: bundle.choices,
                     left_out: None,
                 });
             }
             let dir = archive.rename_after(id)?;
-            self.convert_dir(id.clone(), (&dir, &dir), settings, room)?
+            self.convert_dir(id.clone(), (&dir, &dir), settings, bundle.choices, room)?
         };
         let left = room.saturating_sub(disk_bytes(&problem.package()));
         bundle.left.bytes = bundle.left.bytes.min(left);

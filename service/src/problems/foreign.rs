@@ -10,9 +10,10 @@ use formats::Options;
 use formats::plan::BuildPlan;
 use judging::definitions::ProblemBody;
 use judging::ids::ProblemId;
+use judging::packages::report::Origin;
 
 use super::sources::{broken, stem};
-use super::{ProblemError, ReceivedArchive, Source, blocking};
+use super::{ImportChoices, ProblemError, ReceivedArchive, Source, blocking};
 use crate::{Caller, Refusal, Service};
 
 /// The maximum number of problems in one archive.
@@ -34,6 +35,7 @@ pub struct ForeignProblem {
     pub name: String,
     dir: PathBuf,
     settings: Box<ProblemBody>,
+    choices: ImportChoices,
     archive: Arc<ReceivedArchive>,
     /// A warning about the problems of the archive that are not imported.
     left_out: Option<String>,
@@ -48,6 +50,8 @@ pub struct ConvertedProblem {
     pub(super) plan: BuildPlan,
     pub(super) settings: Box<ProblemBody>,
     pub(super) warnings: Vec<String>,
+    /// `None` for a job that version 0.2.0 started.
+    pub(super) origin: Option<Origin>,
 }
 
 impl ConvertedProblem {
@@ -69,6 +73,7 @@ impl Service {
         archive: ReceivedArchive,
         file_name: Option<String>,
         settings: Box<ProblemBody>,
+        choices: ImportChoices,
     ) -> Result<Contents, Refusal> {
         let (service, caller) = (Arc::clone(self), caller.clone());
         blocking(move || {
@@ -89,6 +94,7 @@ impl Service {
                     name,
                     file_name,
                     settings,
+                    choices,
                     left_out: layout.left_out([Path::new("")]),
                 }));
             }
@@ -99,6 +105,7 @@ impl Service {
                 name,
                 dir,
                 settings: settings.clone(),
+                choices,
                 archive: Arc::clone(&archive),
                 left_out: left_out.clone(),
             };
@@ -126,8 +133,13 @@ impl Service {
                 top = problem.archive.rename_after(&id)?;
                 dir.clone_from(&top);
             }
-            let mut converted =
-                service.convert_dir(id, (&dir, &top), problem.settings, max_bytes)?;
+            let mut converted = service.convert_dir(
+                id,
+                (&dir, &top),
+                problem.settings,
+                problem.choices,
+                max_bytes,
+            )?;
             converted.warnings.extend(problem.left_out);
             Ok(converted)
         })
@@ -140,6 +152,7 @@ impl Service {
         id: ProblemId,
         (dir, top): (&Path, &Path),
         settings: Box<ProblemBody>,
+        choices: ImportChoices,
         max_bytes: u64,
     ) -> Result<ConvertedProblem, Refusal> {
         let options = Options {
@@ -149,12 +162,15 @@ impl Service {
             memory_bytes: settings.memory_limit_bytes,
             max_bytes,
             linked: Vec::from_iter(top.canonicalize()),
+            pass_fail: choices.pass_fail,
             ..Options::default()
         };
         let target = self.problems.library.incoming()?;
         let converted =
             formats::convert(dir, &target.path().join(PACKAGE), &options).map_err(broken)?;
+        choices.check(&converted.origin, dir)?;
         Ok(ConvertedProblem {
+            origin: Some(converted.origin),
             id,
             dir: target,
             source_format: converted.format.name().to_owned(),

@@ -268,14 +268,16 @@ impl Service {
         let (id, owner) = (self.id_for(caller, &package.id), self.owner_of(&package.id));
         let manages = self.manages(caller, owner);
         let warnings = package.warnings.iter().filter(|_| manages);
+        let (time_limit, memory_limit_bytes) =
+            package.shown_limits(self.problems.library.time_limit(package));
         ProblemView {
             name: title(package),
             id,
             owner: owner.to_owned(),
             visibility: self.shown_visibility(&package.id),
             editable: manages && caller.scopes.contains(&Scope::Upload),
-            time_limit_ms: self.problems.library.time_limit(package).map(times::millis),
-            memory_limit_bytes: package.limits.memory_bytes,
+            time_limit_ms: time_limit.map(times::millis),
+            memory_limit_bytes,
             output_limit_bytes: package.limits.output_bytes,
             testcase_count: package.testcases.len(),
             sample_count: package.testcases.iter().filter(|it| it.is_sample).count(),

@@ -3,20 +3,17 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use actors::problems::Incoming;
 use judging::definitions::{Edit, Editor, ProblemBody, Visibility};
 use judging::ids::ProblemId;
+use judging::packages::report::Origin;
 use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
 use judging::tenants::OPERATOR;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{ConvertedProblem, ProblemError};
+use super::{ConvertedProblem, ImportChoices, ProblemError};
 use crate::{Caller, Refusal, Scope, Service};
-
-/// The time limit of a plain folder, unless the request has one.
-const PLAIN_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 /// What a new version of a problem is made from.
 pub enum Source {
@@ -29,6 +26,7 @@ pub enum Source {
         name: String,
         file_name: Option<String>,
         settings: Box<ProblemBody>,
+        choices: ImportChoices,
         /// A warning about the other problems of the archive.
         left_out: Option<String>,
     },
@@ -185,13 +183,14 @@ impl Service {
         bounds
     }
 
-    /// Writes the files of the new version to `root`. Returns warnings. Blocks.
+    /// Writes the files of the new version to `root`. Returns warnings, and the origin of an
+    /// imported problem. Blocks.
     pub(super) fn write_version(
         &self,
         source: Source,
         current: Option<&ProblemPackage>,
         root: &Path,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<(Vec<String>, Option<Origin>), Refusal> {
         let source_name = |language: &str| self.source_name(language);
         let failed = |error| Refusal::failed("stage a package", &error);
         // Editing a copy follows no link of the archive.
@@ -207,7 +206,7 @@ impl Service {
                 .and_then(|()| std::fs::rename(copy, root))
                 .map_err(failed)
         };
-        let mut warnings = Vec::new();
+        let (mut warnings, mut origin) = (Vec::new(), None);
         match source {
             Source::Json(body) => Editor::create(root, *body, &source_name)?,
             Source::Edit { edit, .. } => {
@@ -223,17 +222,18 @@ impl Service {
                 archive,
                 settings,
                 left_out,
+                choices,
                 ..
             } => {
                 warnings.extend(left_out);
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
                 packages::check_attachments(root, &Leniency::kept()).map_err(broken)?;
                 if plain::is_plain(root) {
-                    plain::convert(root, PLAIN_TIME_LIMIT).map_err(broken)?;
                     let note =
                         "a plain folder has no time limit, so it is 1 s; set it with timeLimitMs";
                     warnings.extend(settings.time_limit_ms.is_none().then(|| note.to_owned()));
                 }
+                origin = Some(choices.examine(root)?);
                 apply(settings, archive.unpacked())?;
             }
             Source::Converted(problem) => {
@@ -241,10 +241,11 @@ impl Service {
                 std::fs::rename(&package, root).map_err(failed)?;
                 formats::finish(root).map_err(broken)?;
                 apply(problem.settings, package)?;
-                warnings = problem.warnings;
+                (warnings, origin) = (problem.warnings, problem.origin);
             }
         }
-        Ok(warnings)
+        warnings.extend(origin.iter().flat_map(Origin::warnings));
+        Ok((warnings, origin))
     }
 }
 

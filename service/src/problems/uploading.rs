@@ -6,6 +6,7 @@ use std::sync::Arc;
 use actors::problems::{Incoming, Staged};
 use judging::definitions::{Edit, Requested, Visibility};
 use judging::ids::ProblemId;
+use judging::packages::report::{Origin, ProblemReport};
 use judging::packages::{Format, ProblemPackage};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
@@ -32,6 +33,9 @@ pub struct PendingVersion {
     /// Whether the uploader sent a package, and therefore knows its directories.
     pub(super) is_package: bool,
     pub(super) source_format: Option<String>,
+    /// What the report is made from.
+    pub(super) origin: Option<Origin>,
+    pub(super) report: Option<Box<ProblemReport>>,
     /// What the uploader should know. The caller may add to it.
     pub warnings: Vec<String>,
     pub(super) _turn: Turn,
@@ -67,6 +71,9 @@ pub struct UploadedView {
     submissions: usize,
     /// Whether this version is new.
     pub created: bool,
+    /// What the import of an archive found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub report: Option<ProblemReport>,
     pub warnings: Vec<String>,
 }
 
@@ -98,6 +105,8 @@ impl Service {
             visibility: source.visibility(),
             is_package: false,
             source_format: source.source_format(),
+            origin: None,
+            report: None,
             warnings: Vec::new(),
         };
         if let Source::Edit { .. } = source {
@@ -120,7 +129,8 @@ impl Service {
             let incoming = service.problems.library.incoming()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();
-            pending.warnings = service.write_version(source, current.as_deref(), &root)?;
+            (pending.warnings, pending.origin) =
+                service.write_version(source, current.as_deref(), &root)?;
             let staged = Staged::read(&incoming, &id)?;
             service.check_allowance(&owner, &staged.package, 0)?;
             if let Some(requested) = requested {
@@ -158,6 +168,7 @@ impl Service {
             samples: package.testcases.iter().filter(|it| it.is_sample).count(),
             submissions: package.submissions.len(),
             created,
+            report: held.pending.report.as_deref().cloned(),
             warnings: held.pending.warnings.clone(),
         }
     }

@@ -43,6 +43,9 @@ pub(crate) struct ContestArgs {
     /// Lets packages replace different problems with the same ids
     #[arg(long)]
     replace_problems: bool,
+    /// Accepts problems with unused files that look like tests, settings or a checker
+    #[arg(long)]
+    ignore_leftovers: bool,
     /// A directory outside the package into which its links may lead
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
@@ -97,6 +100,10 @@ impl ContestArgs {
             ("startTime", self.start),
             ("timeZone", self.time_zone),
             ("tenant", self.tenant),
+            (
+                "ignoreLeftovers",
+                self.ignore_leftovers.then(|| true.to_string()),
+            ),
             ("replaceProblems", Some(self.replace_problems.to_string())),
         ]);
         let path = format!("/api/v1/contest-imports?{query}&");

@@ -1,15 +1,16 @@
-//! Lists the files to upload for the problems of other systems.
+//! Lists the files to upload for plain folders and the problems of other systems.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use judging::packages::archives::Bounds;
-use judging::packages::archives::foreign::is_dispensable;
+use judging::packages::archives::foreign::{is_dispensable, is_echo};
 use judging::packages::{Member, MemberKind};
 
-/// Lists the files below the resolved directory `root`. Links may also lead into `linked`.
-pub(super) fn members(root: &Path, linked: &[PathBuf]) -> anyhow::Result<Vec<Member>> {
+/// Lists the files below the resolved directory `root`. Links may also lead into `linked`. The file
+/// `echo` takes the place of a generator that is a link to that program.
+pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::Result<Vec<Member>> {
     let mut allowed = vec![root.to_owned()];
     allowed.extend(linked.iter().flat_map(|it| it.canonicalize()));
     let (mut found, mut dirs) = (Vec::new(), vec![(PathBuf::new(), root.to_owned())]);
@@ -18,13 +19,17 @@ pub(super) fn members(root: &Path, linked: &[PathBuf]) -> anyhow::Result<Vec<Mem
         for entry in std::fs::read_dir(&real_dir)? {
             let name = entry?.file_name();
             // Polygon hides its statements. Tasks often link to files that are not built yet.
-            let is_hidden =
-                name.as_encoded_bytes().starts_with(b".") && name != ".pdf" && name != ".html";
+            let is_hidden = name.as_encoded_bytes().starts_with(b".")
+                && ![".pdf", ".html", ".timelimit"].iter().any(|it| name == *it);
             if is_hidden || !real_dir.join(&name).try_exists()? {
                 continue;
             }
-            let (path, real) = (dir.join(&name), real_dir.join(&name).canonicalize()?);
-            let is_allowed = allowed.iter().any(|it| real.starts_with(it));
+            let (path, mut real) = (dir.join(&name), real_dir.join(&name).canonicalize()?);
+            let target = real_dir.join(&name).read_link().unwrap_or_default();
+            if is_echo(&path.to_string_lossy(), &target.to_string_lossy()) {
+                echo.clone_into(&mut real);
+            }
+            let is_allowed = real == echo || allowed.iter().any(|it| real.starts_with(it));
             if !is_allowed && is_dispensable(&path.to_string_lossy()) {
                 continue;
             }

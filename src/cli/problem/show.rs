@@ -75,7 +75,13 @@ pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {
     println!(
         "{id}: {what} version {hash:.12} is in use; testcases: {testcases}; visibility: {visibility}"
     );
-    warnings(&version.warnings);
+    let mut others = version.warnings;
+    if let Some(report) = &version.report {
+        crate::cli::reporting::print(&id, report);
+        let lines = report.lines();
+        others.retain(|it| !lines.contains(it));
+    }
+    warnings(&others);
     Ok(())
 }
 

@@ -46,6 +46,12 @@ pub(crate) struct Args {
     /// Whether Python starts once for a submission and forks for each testcase
     #[arg(long, value_name = "BOOL")]
     fork_server: Option<bool>,
+    /// Drops the points of another system's problem, so that a submission must pass every test
+    #[arg(long)]
+    pass_fail: bool,
+    /// Accepts unused files that look like tests, settings or a checker, and joins folders of tests
+    #[arg(long)]
+    ignore_leftovers: bool,
     /// A directory outside the package into which its links may lead
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
@@ -79,6 +85,11 @@ impl Args {
             ("inputFile", json!(self.input_file)),
             ("outputFile", json!(self.output_file)),
             ("forkServer", json!(self.fork_server)),
+            ("passFail", json!(self.pass_fail.then_some(true))),
+            (
+                "ignoreLeftovers",
+                json!(self.ignore_leftovers.then_some(true)),
+            ),
         ];
         let given = all.into_iter().filter(|(_, value)| !value.is_null());
         given
@@ -146,11 +157,16 @@ fn pack(dir: &Path, name: &str, linked: &[PathBuf]) -> anyhow::Result<File> {
         linked: linked.to_vec(),
         ..Leniency::kept()
     };
-    let members = if formats::find(dir).is_empty() {
+    let echo = tempfile::NamedTempFile::new()?;
+    std::fs::write(&echo, archives::foreign::ECHO)?;
+    let is_native = formats::find(dir).is_empty();
+    if is_native {
         packages::check_attachments(dir, &leniency)?;
+    }
+    let members = if is_native && !packages::plain::is_plain(dir) {
         packages::members(dir, &leniency)?
     } else {
-        foreign::members(dir, linked)?
+        foreign::members(dir, linked, echo.path())?
     };
     let mut file = tempfile::tempfile()?;
     packages::pack(&members, name, BufWriter::new(&file))?;

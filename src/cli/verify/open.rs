@@ -7,12 +7,15 @@ use std::sync::Arc;
 
 use actors::judge::Environment;
 use actors::judge::building::BuildReport;
+use actors::judge::tools::Tools;
 use judging::ids::ProblemId;
+use judging::packages::report::ProblemReport;
 use judging::packages::{self, Leniency, ProblemPackage};
 use tokio::sync::Notify;
 
 use crate::cli::importing::Importer;
 use crate::cli::plain::{Located, OpenError, Opening, blocking, only_for_plain_folders};
+use crate::cli::reporting::PendingReport;
 use gavel_server::verify::outcome::Broken;
 
 /// A package ready to be verified.
@@ -25,6 +28,7 @@ pub(super) struct Opened {
     pub(super) unpacked: Option<PathBuf>,
     /// What the import found, for a problem of another system.
     pub(super) built: BuildReport,
+    pub(super) report: ProblemReport,
 }
 
 /// Opens packages.
@@ -56,7 +60,7 @@ impl Opener {
         let number = self.opened.get();
         self.opened.set(number + 1);
         let into = self.scratch.join(number.to_string());
-        let (mut package, built) = match self.read(env, path, &into).await {
+        let (mut package, built, report) = match self.read(env, path, &into).await {
             Ok(read) => read,
             Err(OpenError { code, message }) => {
                 // Any leftovers are removed with the scratch directory.
@@ -76,6 +80,7 @@ impl Opener {
             shown,
             unpacked: into.exists().then_some(into),
             built,
+            report,
         })
     }
 
@@ -84,10 +89,15 @@ impl Opener {
         env: &Environment,
         path: &Path,
         into: &Path,
-    ) -> Result<(ProblemPackage, BuildReport), OpenError> {
+    ) -> Result<(ProblemPackage, BuildReport, ProblemReport), OpenError> {
         let (given, into, opening) = (path.to_owned(), into.to_owned(), self.opening.clone());
-        let located = blocking(move || opening.locate(&given, &into)).await?;
-        let is_converted = located.was_plain || located.converted.is_some();
+        let tools = Tools::of(env);
+        let (pending, located) = blocking(move || {
+            let located = opening.locate(&given, &into)?;
+            Ok((PendingReport::new(tools, &located), located))
+        })
+        .await?;
+        let is_converted = located.origin.is_some();
         let (package, built) = match &located.converted {
             Some(converted) => {
                 self.importer
@@ -107,7 +117,11 @@ impl Opener {
                 message: format!("{shown} has no solution to verify: pass --solution FILE"),
             });
         }
-        Ok((package, built))
+        blocking(move || {
+            let report = pending.finish(&package)?;
+            Ok((package, built, report))
+        })
+        .await
     }
 
     /// Makes an id unique. Two packages may have the same name, but the library needs distinct ids.
@@ -124,7 +138,7 @@ impl Opener {
 }
 
 fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPackage, OpenError> {
-    if !located.was_plain && opening.time_limit.is_some() {
+    if located.origin.is_none() && opening.time_limit.is_some() {
         return Err(only_for_plain_folders(path));
     }
     let mut leniency = Leniency::default();

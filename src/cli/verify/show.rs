@@ -103,6 +103,9 @@ impl Show {
             return Ok(());
         }
         for done in summary.margins {
+            if let Some(report) = &done.report {
+                crate::cli::reporting::print(&done.problem, report);
+            }
             for warning in &done.warnings {
                 anstream::eprintln!("warning: {}: {}", done.problem, lines_of(warning));
             }

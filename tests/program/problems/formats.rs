@@ -5,6 +5,7 @@ mod cms;
 mod dmoj;
 mod hydro;
 mod polygon;
+mod reports;
 mod tps;
 
 use std::collections::BTreeMap;

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { editPath } from "../problem/ids";
   import type { Schemas } from "../server/api";
+  import ProblemReport from "./ProblemReport.svelte";
 
   const { collection }: { collection: Schemas["ProblemCollection"] } = $props();
 </script>
@@ -13,10 +14,11 @@
   {#each collection.building as { id, problem } (id)}
     <li><strong>{problem}</strong> needs its tests built; see the recent imports</li>
   {/each}
-  {#each collection.stored as { id, name, warnings } (id)}
+  {#each collection.stored as { id, name, warnings, report } (id)}
     <li>
       <a href={editPath(id)}>{id}</a> <span class="badge good">saved</span> <bdi>{name}</bdi>
       <small>{warnings.join("; ")}</small>
+      {#if report}<ProblemReport {report} />{/if}
     </li>
   {/each}
 </ul>

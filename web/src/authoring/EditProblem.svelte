@@ -10,6 +10,7 @@
   import { editPath } from "../problem/ids";
   import { ManagedProblem } from "./managed.svelte";
   import Outdated from "./Outdated.svelte";
+  import ProblemReport from "./ProblemReport.svelte";
   import Publish from "./Publish.svelte";
   import SettingsForm from "./SettingsForm.svelte";
   import Testcases from "./Testcases.svelte";
@@ -51,6 +52,7 @@
       </section>
     {/if}
     {#if tab !== "Preview"}<Uses {id} /><Outdated {id} hash={definition.hash} />{/if}
+    {#if problem.report && tab !== "Preview"}<ProblemReport report={problem.report} open />{/if}
     <div hidden={tab !== "Settings"}><SettingsForm {problem} {view} {definition} /></div>
     <div hidden={tab !== "Testcases"}><Testcases {problem} {definition} /></div>
     <div hidden={tab !== "Verify"}>

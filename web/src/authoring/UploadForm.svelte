@@ -32,6 +32,8 @@
   let id = $state("");
   let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(settingsOf());
+  let passFail = $state(false);
+  let ignoreLeftovers = $state(false);
   const isJson = $derived(!existingId && /\.json$/i.test(file?.name ?? ""));
   // Polygon calls its archives NAME-REVISION$linux.zip.
   const stemOf = (file?: File) => file?.name.replace(/((-\d+)?\$(linux|windows).*)?\.\w+$/, "") ?? "";
@@ -41,6 +43,7 @@
   function choose(chosen?: File) {
     if (!id || id === stemOf(file)) id = stemOf(chosen);
     file = chosen;
+    ignoreLeftovers = false;
   }
 
   /** Returns nothing for invalid JSON, which the server then reports. */
@@ -78,7 +81,7 @@
     const sent = isNew && json?.id && !json.hasVisibility ? await withVisibility(content) : content;
     const query = isJson
       ? undefined
-      : { ...changedFields(settings), id: target, visibility: isNew ? visibility : undefined };
+      : { ...changedFields(settings), id: target, visibility: isNew ? visibility : undefined, passFail, ignoreLeftovers };
     const request = api.POST("/api/v1/problems", {
       params: { query, header: { Prefer: "respond-async" } },
       headers: { "Content-Type": isJson ? "application/json" : "application/zip" },
@@ -124,6 +127,10 @@
     </p>
     <LimitFields bind:settings isArchive />
     <ComparisonFields bind:settings isArchive />
+    <label><input type="checkbox" bind:checked={passFail} /> Pass-fail: drop the points and require every test</label>
+    <label>
+      <input type="checkbox" bind:checked={ignoreLeftovers} /> Ignore leftovers that look like tests, settings or a checker
+    </label>
   {/if}
   <FormFailure of={uploading} />
   {#if building.job}

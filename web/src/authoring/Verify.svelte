@@ -35,7 +35,7 @@
     return expected.length ? { text: "✓ As expected", tone: "good" } : { text: "No expectation", tone: "wait" };
   }
 
-  function conclusion({ ok, asPromised, violated, skipped, invalidInputs }: Schemas["Sums"]) {
+  function conclusion({ asPromised, violated, skipped, invalidInputs }: Schemas["Sums"]) {
     const details = [
       `${asPromised} of ${count(results.length, "solution")} as expected`,
       violated && `${violated} unexpected`,
@@ -44,7 +44,7 @@
     ]
       .filter(Boolean)
       .join(", ");
-    if (!ok) return { text: `Verification failed: ${details}.`, tone: "bad" };
+    if (violated || invalidInputs.length) return { text: `Verification failed: ${details}.`, tone: "bad" };
     if (!asPromised || skipped) return { text: `Verification is incomplete: ${details}.`, tone: "warn" };
     return { text: `Verification passed: ${details}.`, tone: "good" };
   }

@@ -49,6 +49,7 @@ export class ManagedProblem {
   loaded = $state.raw<{ view: Schemas["ProblemView"]; definition: Schemas["Definition"] }>();
   error = $state("");
   warnings = $state.raw<string[]>([]);
+  report = $state.raw<Uploaded["report"]>();
 
   constructor(readonly id: string) {}
 
@@ -59,6 +60,7 @@ export class ManagedProblem {
         unwrap(api.GET("/api/v1/problems/{id}/definition", byId(this.id))),
       ]);
       const ofUpload = lastUpload?.hash === definition.hash ? lastUpload.warnings : [];
+      this.report = lastUpload?.hash === definition.hash ? lastUpload.report : undefined;
       this.warnings = [...ofUpload, ...(view.warnings ?? []).filter((warning) => !ofUpload.includes(warning))];
       [this.loaded, this.error] = [{ view, definition }, ""];
     } catch (error) {

@@ -9,9 +9,11 @@
   let tenant = $state<string>();
   let start = $state("");
   let replaceProblems = $state(false);
+  let ignoreLeftovers = $state(false);
 
   function send(file: File, options: ImportOptions) {
-    const query = { ...options, tenant, timeZone, replaceProblems, startTime: zoned(start) || undefined };
+    const startTime = zoned(start) || undefined;
+    const query = { ...options, tenant, timeZone, replaceProblems, ignoreLeftovers, startTime };
     return unwrap(api.POST("/api/v1/contest-imports", { params: { query }, ...asBody(file) }));
   }
 </script>
@@ -34,5 +36,6 @@
     <label class="check">
       <input type="checkbox" bind:checked={replaceProblems} /> Replace other problems that have the same id
     </label>
+    <label><input type="checkbox" bind:checked={ignoreLeftovers} /> Ignore leftovers in the problems</label>
   {/snippet}
 </Import>

@@ -134,7 +134,7 @@ impl Builder<'_> {
             sources.entry_point = sources.files.first().map(|file| file.name.clone());
         }
         let mut lacking = None;
-        if sources.files.iter().any(includes_testlib) {
+        if sources.files.iter().any(jury::includes_testlib) {
             lacking = jury::add_testlib(self.env.testlib.as_deref(), &mut sources).err();
         }
         sources.dialect.clone_from(&planned.language);
@@ -228,10 +228,4 @@ fn read(files: &Files, index: usize) -> Result<Sources, BuildFailure> {
         options: read.compiler_args,
         ..Sources::default()
     })
-}
-
-fn includes_testlib(file: &SourceFile) -> bool {
-    let text = String::from_utf8_lossy(&file.content);
-    text.lines()
-        .any(|line| line.contains("include") && line.contains("testlib.h"))
 }

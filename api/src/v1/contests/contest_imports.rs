@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::access::importing::Passwords;
 use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
-use gavel_service::problems::trial;
+use gavel_service::problems::{ImportChoices, trial};
 use gavel_service::{Caller, Scope};
 use judging::ids::ContestId;
 use serde::Deserialize;
@@ -50,6 +50,8 @@ pub(crate) struct ContestQuery {
     tenant: Option<String>,
     /// Whether a package may replace a different problem that is not in this contest.
     replace_problems: Option<bool>,
+    /// Accepts problems with unused files that look like tests, settings or a checker.
+    ignore_leftovers: Option<bool>,
 }
 
 /// How teams are imported.
@@ -109,6 +111,10 @@ pub(crate) async fn contest(
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
         passwords: query.passwords.unwrap_or_default(),
+        problems: ImportChoices {
+            ignore_leftovers: query.ignore_leftovers == Some(true),
+            pass_fail: false,
+        },
         replace_problems: query.replace_problems == Some(true),
         tenant: query.tenant,
         overrides: Overrides {

@@ -6,6 +6,7 @@
     reason = "the path macro spells the type of the query out in full"
 )]
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
 use gavel_service::problems::{
-    Contents, Expected, PendingVersion, Source, UploadedView, refuse_fps, trial,
+    Contents, Expected, ImportChoices, PendingVersion, Source, UploadedView, refuse_fps, trial,
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
@@ -63,6 +64,11 @@ pub(crate) struct UploadQuery {
     output_file: Option<String>,
     /// Whether Python starts once for a submission and forks for each testcase.
     fork_server: Option<bool>,
+    /// Drops the points of another system's problem, so that a submission must pass every test.
+    pass_fail: Option<bool>,
+    /// Accepts unused files that look like tests, settings or a checker, and joins the folders of
+    /// a plain archive into one problem.
+    ignore_leftovers: Option<bool>,
 }
 
 impl From<UploadQuery> for ProblemBody {
@@ -110,10 +116,14 @@ pub(crate) async fn upload(
     query: web::Query<UploadQuery>,
     body: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
+    let choices = ImportChoices {
+        pass_fail: query.pass_fail == Some(true),
+        ignore_leftovers: query.ignore_leftovers == Some(true),
+    };
     let (service, settings) = (system.service(), ProblemBody::from(query.into_inner()));
     let view = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
-        if settings != ProblemBody::default() {
+        if settings != ProblemBody::default() || choices != ImportChoices::default() {
             let sentence = "the query is only for archives; put these settings into the JSON body";
             return Err(ApiError::new(Code::InvalidRequest, sentence));
         }
@@ -126,7 +136,7 @@ pub(crate) async fn upload(
         }
         let file_name = receive(&system, &request, body, &archive.path()).await?;
         match service
-            .open_archive(&caller, archive, file_name, Box::new(settings))
+            .open_archive(&caller, archive, file_name, Box::new(settings), choices)
             .await?
         {
             Contents::Native(source) => {
@@ -202,6 +212,10 @@ pub(super) async fn stage_and_try(
         let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }
+    let (service, here) = (system.service(), system.environment());
+    service
+        .report_import(here, &mut pending, BTreeSet::new())
+        .await?;
     Ok(pending)
 }
 

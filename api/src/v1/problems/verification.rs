@@ -15,6 +15,7 @@ use gavel_server::verify::wishes::Wishes;
 use gavel_service::Scope;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
+use judging::packages::report::Origin;
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::{Semaphore, mpsc};
@@ -141,6 +142,11 @@ async fn work(
         // A disconnected client is noticed when the response is dropped.
         let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
+    let examined = Arc::clone(&package);
+    let unused = match supervision::blocking(move || Origin::of_package(&examined)).await {
+        Ok(Ok(origin)) => origin.warnings(),
+        _ => vec!["the package could not be searched for unused files".to_owned()],
+    };
     let notify = |line: Line| send(VerifyLine::Submission(line));
     match PackageVerifier::new(&bench, package, shown, &notify)
         .verify()
@@ -148,8 +154,11 @@ async fn work(
     {
         Ok(verified) => send(VerifyLine::Sums(Sums {
             summary: true,
-            ok: verified.is_ok(),
-            verified,
+            ok: verified.is_ok() && !verified.is_untested(),
+            verified: Verified {
+                warnings: [unused, verified.warnings].concat(),
+                ..verified
+            },
             cost: bench.ledger.cost(slots),
         })),
         Err(error) => {

@@ -40,3 +40,18 @@ pub fn is_dispensable(path: &str) -> bool {
         && !name.starts_with("valida");
     is_in_statement || is_library || ["Makefile", "README.md", "LICENSE"].contains(&name)
 }
+
+/// The target of a generator that makes each line of a CMS task's `gen/GEN` an input. In an archive
+/// and after unpacking, such a link is a file with this text.
+pub const ECHO: &str = "/bin/echo";
+
+/// Returns whether the link `path` is a generator that leads to `echo`.
+#[must_use]
+pub fn is_echo(path: &str, target: &str) -> bool {
+    let mut parts = path.rsplit('/');
+    parts
+        .next()
+        .is_some_and(|name| name.starts_with("generator"))
+        && parts.next() == Some("gen")
+        && target.strip_prefix("/usr").unwrap_or(target) == ECHO
+}

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::ArchiveError;
 use super::foreign::{MARKERS, id_from_name, is_dispensable};
 use crate::packages::hash::DOT_TIMELIMIT;
+use crate::packages::plain::is_input;
 
 /// The files that mark a Kattis package.
 const PACKAGES: [&str; 2] = ["problem.yaml", "domjudge-problem.ini"];
@@ -17,6 +18,8 @@ pub struct Layout {
     top: PathBuf,
     /// The directories that have the settings file of a problem.
     problems: BTreeSet<PathBuf>,
+    /// The files that are named like inputs.
+    inputs: Vec<PathBuf>,
 }
 
 impl Layout {
@@ -26,7 +29,14 @@ impl Layout {
             .iter()
             .filter(|name| is_settings(split(name).1) && !is_absent(name));
         let dirs = marked.filter_map(|name| inside(split(name).0, None));
+        let inputs = names
+            .iter()
+            .filter(|it| is_input(it) && !it.ends_with('/') && !is_absent(it));
         Self {
+            inputs: inputs
+                .filter_map(|it| inside(it, None))
+                .map(PathBuf::from)
+                .collect(),
             top: top.unwrap_or_default().into(),
             problems: dirs.map(PathBuf::from).collect(),
         }
@@ -44,7 +54,12 @@ impl Layout {
         let imported: HashSet<_> = imported.into_iter().map(|it| self.top.join(it)).collect();
         let is_imported = |dir: &Path| dir.ancestors().any(|it| imported.contains(it));
         let mut others = self.problems.iter().filter(|dir| !is_imported(dir));
-        let first = others.next()?.display();
+        let Some(first) = others.next().map(|it| it.display()) else {
+            let input = self.inputs.iter().find(|it| !is_imported(it))?.display();
+            return Some(format!(
+                "tests outside the imported problems, such as {input}, were not imported"
+            ));
+        };
         Some(match others.count() {
             0 => format!("the problem in {first} was not imported; upload it separately"),
             more => format!(
@@ -129,7 +144,10 @@ impl Foreign {
             let above = &name[..name.len() - path.len()];
             below.is_some_and(|below| !is_absent(below)) && !is_absent(above)
         };
-        !is_absent(name) || self.path_in_problem(name).is_some_and(is_statement)
+        // The report of an import names such an input.
+        let (dir, file) = split(name);
+        let is_lost_input = file.starts_with('-') && is_input(file) && !is_absent(dir);
+        !is_absent(name) || is_lost_input || self.path_in_problem(name).is_some_and(is_statement)
     }
 
     /// Returns whether a link that leads out of the archive is left out instead of refused.

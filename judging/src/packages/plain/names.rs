@@ -3,6 +3,12 @@
 //! The *key* of a file is its path without the parts that say whether it is an input or an answer.
 //! An input and an answer with the same key are one testcase.
 
+use crate::packages::leftovers::has;
+
+/// The first words of directories that hold a part of the tests of one problem.
+const GROUPS: &str = "test tests testcase testcases testdata testset tc case cases data subtask \
+    subtasks sub st s group groups g batch set part secret hidden private public open pretest \
+    pretests system main final extra small medium large big easy hard random manual edge corner";
 /// The number of characters of a key that are kept in the name of a testcase.
 const MAX_LABEL: usize = 100;
 
@@ -31,6 +37,8 @@ pub(super) fn classify(path: &str) -> Option<(Role, String)> {
     let (stem, extension) = name.rsplit_once('.').unwrap_or((name, ""));
     let (role, rest) = match role_of(extension) {
         Some(role) => (role, stem.to_owned()),
+        // COCI numbers the tests of a group as in `add.in.1a`.
+        None if is_lettered_number(extension) && stem.contains('.') => by_word(name)?,
         // Sources, images and the like.
         None if !is_digits(extension) => return None,
         None => match stem {
@@ -41,6 +49,24 @@ pub(super) fn classify(path: &str) -> Option<(Role, String)> {
     };
     parts.push(&rest);
     Some((role, parts.join("/")))
+}
+
+/// Returns whether a file is named like an input.
+pub(in crate::packages) fn is_input(path: &str) -> bool {
+    matches!(classify(path), Some((Role::Input, _)))
+}
+
+/// Returns whether a directory is named like a group of tests, such as `subtask2` or `03`.
+pub(super) fn is_group(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let mut words = name.split(|letter: char| !letter.is_alphabetic());
+    let first = words.find(|word| !word.is_empty());
+    first.map_or(name.len() <= 2, |word| has(GROUPS, word))
+}
+
+fn is_lettered_number(text: &str) -> bool {
+    let number = text.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
+    !number.is_empty() && number != text && is_digits(number)
 }
 
 fn without_text_extension(name: &str) -> &str {
@@ -70,13 +96,15 @@ fn is_digits(text: &str) -> bool {
 }
 
 /// Returns whether the file's name or one of its directories begins with a word for a sample.
-/// Samples are public, so such a word elsewhere, as in `random_sample`, does not count.
+/// Samples are public, so such a word elsewhere, as in `random_sample`, does not count. COCI
+/// calls its samples `NAME.dummy.in.1`.
 pub(super) fn is_sample(key: &str) -> bool {
-    key.split('/').any(|part| {
-        let word = part.split(|letter: char| !letter.is_alphabetic()).next();
-        let word = word.unwrap_or_default().to_ascii_lowercase();
-        ["sample", "samples", "example", "examples"].contains(&word.as_str())
-    })
+    key.contains(".dummy.")
+        || key.split('/').any(|part| {
+            let word = part.split(|letter: char| !letter.is_alphabetic()).next();
+            let word = word.unwrap_or_default().to_ascii_lowercase();
+            ["sample", "samples", "example", "examples"].contains(&word.as_str())
+        })
 }
 
 /// Returns valid, distinct names whose lexicographic order is the order of `keys`. Numbers are

@@ -1,11 +1,12 @@
 //! Lists the files of a plain folder and pairs inputs with answers.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
 
 use super::names::{self, Role};
 use crate::packages::error::PackageError;
-use crate::packages::programs::is_source;
+use crate::packages::leftovers;
+use crate::packages::report::Origin;
 use crate::packages::tree::{Dir, Entry, File, Tree};
 use crate::sorting::natural_key;
 
@@ -20,19 +21,6 @@ pub const KEPT: [&str; 4] = [
 ];
 /// The files that mark a Kattis package.
 const PACKAGES: [&str; 2] = ["problem.yaml", "domjudge-problem.ini"];
-/// The settings of Polygon, CMS, TPS, DMOJ and Hydro, and misspellings of `problem.yaml`.
-const SETTINGS: [&str; 8] = [
-    "problem.xml",
-    "task.yaml",
-    "task.yaml.orig",
-    "problem.json",
-    "init.yml",
-    "config.yaml",
-    "problem.yml",
-    "problem.yaml.txt",
-];
-/// The usual names of programs that judge an output.
-const CHECKERS: [&str; 5] = ["check", "checker", "chk", "interactor", "spj"];
 
 /// One testcase.
 pub(super) struct Pair<'a> {
@@ -44,11 +32,16 @@ pub(super) struct Pair<'a> {
 /// The files of a folder in sorted order, by their paths below its wrapping directories.
 pub(super) struct Folder {
     files: Vec<(String, File)>,
+    /// The path of the wrapping directories.
+    top: PathBuf,
 }
 
 impl Folder {
     pub(super) fn scan(tree: &Tree) -> Result<Self, PackageError> {
-        let mut folder = Self { files: Vec::new() };
+        let mut folder = Self {
+            files: Vec::new(),
+            top: PathBuf::new(),
+        };
         folder.add(tree, &tree.top(), "")?;
         Ok(folder)
     }
@@ -60,6 +53,7 @@ impl Folder {
             && names::role_of(name).is_none()
             && !KEPT.contains(&name.as_str())
         {
+            self.top.clone_from(&only.path);
             return self.add(tree, only, above);
         }
         for entry in entries {
@@ -90,15 +84,27 @@ impl Folder {
     }
 
     fn test_data(&self) -> impl Iterator<Item = (Role, String, &File)> {
-        self.others().filter_map(|(path, file)| {
-            let (role, key) = names::classify(path)?;
+        let paths: HashSet<_> = self.others().map(|(path, _)| path.as_str()).collect();
+        self.others().filter_map(move |(path, file)| {
+            // PCMS and Polygon have `01` with `01.a`.
+            let (role, key) = match path.strip_suffix(".a") {
+                Some(input) if paths.contains(input) => (Role::Answer, input.to_owned()),
+                _ if paths.contains(format!("{path}.a").as_str()) => (Role::Input, path.clone()),
+                _ => names::classify(path)?,
+            };
             Some((role, key, file))
         })
     }
 
     /// Returns the testcases in natural order.
     pub(super) fn pairs(&self, tree: &Tree) -> Result<Vec<Pair<'_>>, PackageError> {
-        self.check_nothing_is_lost(tree)?;
+        if let Some(skipped) = tree.first_warning() {
+            let reason = skipped.message.trim_end_matches("; it is ignored");
+            return Err(PackageError::Rule {
+                rule: reason.to_owned(),
+                path: skipped.path,
+            });
+        }
         let mut by_key: BTreeMap<String, [Option<&File>; 2]> = BTreeMap::new();
         for (role, key, file) in self.test_data() {
             if let Some(other) = by_key.entry(key).or_default()[role as usize].replace(file) {
@@ -131,33 +137,35 @@ impl Folder {
         Ok(pairs)
     }
 
-    /// Refuses a folder whose testcases alone would be judged differently from the whole.
-    fn check_nothing_is_lost(&self, tree: &Tree) -> Result<(), PackageError> {
-        if let Some(skipped) = tree.first_warning() {
-            let reason = skipped.message.trim_end_matches("; it is ignored");
-            return Err(PackageError::Rule {
-                rule: reason.to_owned(),
-                path: skipped.path,
-            });
+    /// Finds the files that are neither kept nor in `pairs`, and the directories that are joined.
+    pub(super) fn origin(
+        &self,
+        tree: &Tree,
+        linked: &[PathBuf],
+        pairs: &[Pair<'_>],
+    ) -> Result<Origin, PackageError> {
+        let tests = pairs.iter().flat_map(|pair| [pair.input, pair.answer]);
+        let files = tests.chain(self.kept().map(|(_, file)| file));
+        let used: HashSet<_> = files.map(|file| file.real.as_path()).collect();
+        let mut unused = Vec::new();
+        for mut file in leftovers::find(tree.root(), linked, |it| used.contains(it))? {
+            if let Ok(path) = Path::new(&file.path).strip_prefix(&self.top) {
+                file.path = path.to_string_lossy().into_owned();
+            }
+            unused.push(file.reported(file.resemblance_in_plain_folder()));
         }
-        for (path, file) in self.others() {
-            let name = base_name(path).to_ascii_lowercase();
-            let stem = name.split('.').next().unwrap_or_default();
-            let is_checker = is_source(&name) && CHECKERS.contains(&stem);
-            let what = if is_checker || path.starts_with("output_validator") {
-                "is a checker"
-            } else if PACKAGES.iter().chain(&SETTINGS).any(|known| *known == name) {
-                "holds a problem's settings"
-            } else {
-                continue;
-            };
-            let rule = format!(
-                "{what}, which a plain folder of testcases cannot have; make a package with \
-                 problem.yaml, or remove the file"
-            );
-            return Err(broken(tree, &file.path, &rule));
+        let nested = pairs.iter().filter_map(|pair| pair.key.split_once('/'));
+        let nested = nested.filter(|(dir, _)| !names::is_sample(dir));
+        let joined: BTreeSet<_> = nested.clone().map(|(dir, _)| dir.to_owned()).collect();
+        // A directory with only `input.txt` and `output.txt` is one test.
+        let problems = nested.filter(|(dir, rest)| !rest.is_empty() && !names::is_group(dir));
+        let problems: BTreeSet<_> = problems.map(|(dir, _)| dir).collect();
+        let mut origin = Origin::new("plain", unused, &[]);
+        origin.may_be_several = problems.len() > 1;
+        if joined.len() > 1 {
+            origin.joined.extend(joined);
         }
-        Ok(())
+        Ok(origin)
     }
 }
 

@@ -50,6 +50,8 @@ fn the_usual_names_are_paired() {
         ("1.in.txt", "1.out.txt", "1"),
         ("input.txt", "output.txt", "1"),
         ("sum.in.3", "sum.out.3", "1-sum-3"),
+        ("sum.in.3b", "sum.out.3b", "1-sum-3b"),
+        ("tests/01", "tests/01.a", "01"),
         ("all in (2).in", "all in (2).out", "1-all-in-2"),
         ("тест.in", "тест.out", "1"),
         ("data/1.in", "data/1.out", "1"),
@@ -179,8 +181,6 @@ fn errors_name_the_file() {
         ("I.1, O.1, O.2", "/O.2 has no matching input file"),
         ("input/input0.txt", "/input/input0.txt has no matching"),
         ("1.in, 1.out, 1.ans", "/1.out: has the same role as"),
-        ("1.in, 1.out, checker.cpp", "/checker.cpp: is a checker"),
-        ("1.in, 1.out, task.yaml", "/task.yaml: holds a problem's"),
     ] {
         check_refused(&folder(paths), expected);
     }
@@ -216,4 +216,42 @@ fn packages_and_other_folders_are_not_plain() {
     ] {
         assert!(!is_plain(folder(paths).path()), "{paths}");
     }
+}
+
+#[test]
+fn leftovers_that_could_change_verdicts_are_refused() {
+    for (paths, expected) in [
+        ("checker.cpp", "checker.cpp (looks like a checker)"),
+        ("spj_python3.py", "spj_python3.py (looks like a checker)"),
+        ("task.yaml", "task.yaml (looks like settings)"),
+        ("problem.conf", "problem.conf (looks like settings)"),
+        (".timelimit", ".timelimit (looks like settings)"),
+        ("2.inp, 2.res", "2.inp (looks like a test), 2.res"),
+        ("-2.in, -2.out", "-2.in (looks like a test)"),
+        ("more.zip", "more.zip (looks like a test)"),
+        (
+            "add/1.in, add/1.out, pow/1.in, pow/1.out",
+            "different problems: add, pow",
+        ),
+        ("group1/1.in, group1/1.out, 02/1.in, 02/1.out", ""),
+        ("sol2.cpp, day1.pdf, notes.txt", ""),
+    ] {
+        let origin = convert(folder(&format!("1.in, 1.out, {paths}")).path(), LIMIT).unwrap();
+        let refusal = origin.refuse_leftovers("p").err();
+        let refusal = refusal.map(|it| it.to_string()).unwrap_or_default();
+        assert!(refusal.contains(expected), "{paths}: {refusal}");
+        assert_eq!(refusal.is_empty(), expected.is_empty(), "{refusal}");
+        assert_eq!(origin.warnings().len(), 1, "{paths}");
+    }
+}
+
+#[test]
+fn coci_has_samples_and_lettered_tests() {
+    check(
+        "a.dummy.in.1, a.dummy.out.1, a.in.1a, a.out.1a",
+        &[
+            "sample/1-a-dummy-1=a.dummy.in.1+a.dummy.out.1",
+            "secret/1-a-1a=a.in.1a+a.out.1a",
+        ],
+    );
 }

@@ -10,6 +10,7 @@ use actors::problems::{Incoming, sync_all};
 use cluster::transfer::builds::{BuildQueue, BuildSpec, PACKAGE};
 use judging::definitions::Visibility;
 use judging::ids::{TenantId, Timestamp, UserId};
+use judging::packages::report::Origin;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -49,6 +50,8 @@ pub(super) struct Description {
     /// The settings of the request, as a JSON problem.
     pub(super) settings: Value,
     pub(super) warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) origin: Option<Origin>,
     /// The disk space of the unfinished package.
     pub(super) bytes: u64,
     /// The state of the problem at the start, by which later changes are detected.

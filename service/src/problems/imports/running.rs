@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::judge::Environment;
+use actors::judge::tools::Tools;
 use cluster::transfer::builds::{self, PACKAGE, ProgressSender};
 use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
@@ -191,6 +192,14 @@ impl ImportRunner {
             message: why.message,
         })?;
         pending.warnings.extend(warning);
+        let (here, built) = (self.environment.as_deref(), Arc::clone(job));
+        let (tools, work) = (here.map(Tools::of), job.package().join(formats::WORK_DIR));
+        let missing = blocking(move || {
+            Ok(tools.map(|it| it.missing_for_plan(&built.description.spec.plan, &work)))
+        });
+        service
+            .report_import(here, &mut pending, missing.await?.unwrap_or_default())
+            .await?;
         let mut held = service.hold_version(pending).await?;
         held.pending
             .warnings
@@ -282,6 +291,7 @@ fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal>
         dir,
         source_format: description.record.source_format.clone(),
         plan: BuildPlan::default(),
+        origin: description.origin.clone(),
         settings: serde_json::from_value(description.settings.clone())
             .map_err(|error| Refusal::failed("read an import job", &error))?,
         warnings: [of_build, description.warnings.clone()].concat(),

@@ -237,6 +237,7 @@ impl Service {
             },
             settings,
             warnings: problem.warnings.clone(),
+            origin: problem.origin.clone(),
             bytes: disk_bytes(problem.dir.path()),
             last_change,
             visibility,

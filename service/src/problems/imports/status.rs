@@ -28,6 +28,7 @@ pub(super) const HISTORY: usize = 200;
 const MAX_MESSAGE_CHARS: usize = 8000;
 const MAX_LINE_CHARS: usize = 300;
 const MAX_WARNINGS: usize = 30;
+const MAX_REPORT_BYTES: usize = 6 << 10;
 
 /// The stage of an import job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -131,6 +132,9 @@ impl JobRecord {
             version
                 .warnings
                 .push(format!("there are {more} more warnings"));
+        }
+        if let Some(report) = &mut version.report {
+            report.shorten_to(MAX_REPORT_BYTES);
         }
         for line in version.warnings.iter_mut().chain([&mut version.name]) {
             *line = format!("{line:.MAX_LINE_CHARS$}");

@@ -27,7 +27,10 @@ fn check_with(settings: &str, file: &str, score: f64) {
     for dir in ["", "attempts"] {
         fs::create_dir_all(copy.join(dir)).unwrap();
         for entry in fs::read_dir(original.join(dir)).unwrap().flatten() {
-            if entry.path().is_file() {
+            // An interactor that the settings do not name would be refused.
+            let is_unused =
+                entry.file_name() == "interactor.py" && !settings.contains("interactor");
+            if entry.path().is_file() && !is_unused {
                 fs::copy(entry.path(), copy.join(dir).join(entry.file_name())).unwrap();
             }
         }

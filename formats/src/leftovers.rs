@@ -1,0 +1,78 @@
+//! Decides which unused files of a problem are reported, and which of them need a waiver.
+
+use judging::packages::PackageError;
+use judging::packages::leftovers::Leftover;
+use judging::packages::report::{Resemblance, Unused};
+
+use crate::SourceFormat;
+use crate::model::{Input, Problem};
+use crate::source::Source;
+
+/// The places of statements, solutions and generators. Their leftovers need no waiver.
+const MATERIALS: &str = "statement statements statement-sections testo att attachments public \
+    editorial solution solutions std gen validator";
+
+/// Returns what a leftover of this problem could be a missing part of.
+pub(crate) fn possible_losses(problem: &Problem) -> Vec<Resemblance> {
+    let judging = &problem.judging;
+    let has_checker =
+        judging.checker.is_some() || judging.interactor.is_some() || problem.manager.is_some();
+    // Inputs beside a list of commands are from an earlier build.
+    let is_built = problem
+        .tests
+        .iter()
+        .any(|it| matches!(it.input, Input::Generated(_)));
+    let mut possible = vec![Resemblance::Settings];
+    possible.extend((!has_checker).then_some(Resemblance::Checker));
+    possible.extend((!is_built).then_some(Resemblance::Tests));
+    possible
+}
+
+/// Returns the unused files, once the package has been written.
+pub(crate) fn find(
+    source: &Source,
+    format: SourceFormat,
+    possible: &[Resemblance],
+) -> Result<Vec<Unused>, PackageError> {
+    let mut found = source.leftovers()?;
+    found.retain(|file| !is_tooling(format, file));
+    let reported = found.iter().map(|file| {
+        let is_suspect = !is_explained(format, file) && !source.is_excused(&file.path);
+        file.reported(
+            file.resemblance()
+                .filter(|it| is_suspect && possible.contains(it)),
+        )
+    });
+    Ok(reported.collect())
+}
+
+/// Returns whether the original system puts a file into every problem for its own use.
+fn is_tooling(format: SourceFormat, file: &Leftover) -> bool {
+    match format {
+        SourceFormat::Polygon => {
+            const FILES: &str = "scripts doall.sh doall.bat wipe.sh wipe.bat files/olymp.sty \
+                files/problem.tex files/tutorial.tex files/statements.ftl";
+            file.is_in(FILES) || file.is_in("solutions") && file.path.ends_with(".desc")
+        }
+        SourceFormat::Tps => file.is_in("scripts tests/gen_summary"),
+        _ => false,
+    }
+}
+
+/// Returns whether the format explains why a file is not used.
+fn is_explained(format: SourceFormat, file: &Leftover) -> bool {
+    file.is_in(MATERIALS)
+        || match format {
+            // `problem.xml` lists every program and testset, and a package has many copies of them.
+            SourceFormat::Polygon => !file.is_in("tests"),
+            // task-maker writes `task.yaml` from the other settings.
+            SourceFormat::Cms => file.is_in("sol bin task.yaml task.toml gen.toml"),
+            // The template of a task has these programs, and `problem.json` turns them off.
+            SourceFormat::Tps => file.is_in("checker grader graders sandbox logs solutions.json"),
+            // The directories of `tests/` hold solutions.
+            SourceFormat::Dmoj => {
+                file.is_in("tests") && file.resemblance() != Some(Resemblance::Tests)
+            }
+            _ => false,
+        }
+}

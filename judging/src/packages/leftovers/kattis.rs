@@ -1,0 +1,84 @@
+//! Finds the leftovers of a Kattis package.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use super::{Leftover, has};
+use crate::packages::report::{Origin, Resemblance};
+use crate::packages::{PackageError, ProblemPackage, SCORING_FILE, Validation};
+
+/// The parts of the format that are read as a whole, or that only the jury's own tools need.
+const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json submissions.json \
+    submissions/submissions.yaml submissions/submissions.json problem.pdf statement \
+    problem_statement attachments solution problem_slide generators answer_validators \
+    input_visualizer output_visualizer data/invalid_input data/invalid_inputs data/invalid_answer \
+    data/invalid_answers data/invalid_output data/invalid_outputs data/valid_output \
+    data/valid_outputs data/bad data/testing_tool_test";
+/// The settings of groups and programs.
+const SETTINGS: &str = "testdata.yaml test_group.yaml gavel.yaml";
+/// The extensions of the files that describe a testcase.
+const OF_TESTCASE: &str = "yaml hint desc interaction out statement download png jpg jpeg svg pdf";
+
+impl Origin {
+    /// Finds what a loaded package does not use. Blocks.
+    ///
+    /// # Errors
+    /// [`PackageError`] if a directory cannot be listed.
+    pub fn of_package(package: &ProblemPackage) -> Result<Self, PackageError> {
+        let used = used_files(package);
+        let mut found = super::find(&package.root, &package.leniency.linked, |it| {
+            used.contains(it)
+        })?;
+        found.retain(|it| {
+            let describes_test =
+                it.is_in("data/sample data/secret") && has(OF_TESTCASE, &it.extension());
+            let is_scoring = it.path == SCORING_FILE && package.scoring.is_some();
+            let is_settings = has(SETTINGS, it.name()) && it.path.contains('/');
+            !(it.is_in(KNOWN) || is_settings || describes_test || is_scoring)
+        });
+        let unused = found.iter().map(|it| it.reported(resemblance(package, it)));
+        Ok(Self::new("kattis", unused.collect(), &package.warnings))
+    }
+}
+
+fn used_files(package: &ProblemPackage) -> HashSet<&Path> {
+    let validators = match &package.validation {
+        Validation::Custom { validators, .. } => validators.as_slice(),
+        Validation::Default(_) => &[],
+    };
+    let programs = validators
+        .iter()
+        .chain(&package.grader)
+        .chain(&package.static_validator)
+        .chain(&package.input_validators)
+        .chain(package.includes.iter().map(|it| &it.program))
+        .chain(package.submissions.iter().map(|it| &it.program));
+    let mut used: HashSet<_> = programs
+        .flat_map(|it| &it.files)
+        .map(|it| it.path.as_path())
+        .collect();
+    for testcase in &package.testcases {
+        used.extend([testcase.input.as_path(), testcase.answer.as_path()]);
+        used.extend(testcase.files.iter().map(|(_, path)| path.as_path()));
+    }
+    used
+}
+
+fn resemblance(package: &ProblemPackage, file: &Leftover) -> Option<Resemblance> {
+    let path = Path::new(&file.path);
+    // The format itself says that files with such names are no part of a package.
+    let is_misnamed = package.misnamed.iter().any(|it| path.starts_with(it));
+    if is_misnamed || file.name().starts_with('-') {
+        return None;
+    }
+    file.resemblance().filter(|kind| match kind {
+        Resemblance::Tests => file.is_in("data tests testdata secret"),
+        // A package may keep the settings of the system that it was converted from.
+        Resemblance::Settings => file.is_in("problem.yml problem.yaml.txt"),
+        Resemblance::Checker => {
+            let is_prominent = !file.path.contains('/')
+                || file.is_in("output_validator output_validators checker");
+            is_prominent && matches!(package.validation, Validation::Default(_))
+        }
+    })
+}

@@ -1,0 +1,290 @@
+//! The report of an import. An upload, `gavel lint`, `gavel judge` and `gavel verify` all give it.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit, Validation};
+
+/// The maximum length of a list in a report.
+const MAX_LISTED: usize = 1000;
+/// The number of names in a message.
+const MAX_NAMED: usize = 20;
+const WAIVER: &str = "pass --ignore-leftovers (ignoreLeftovers=true)";
+
+/// What an unused file looks like, if judging without it could give wrong verdicts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Resemblance {
+    /// An input, an answer or an archive of them.
+    Tests,
+    /// The settings of a problem.
+    Settings,
+    /// A checker, interactor or grader.
+    Checker,
+}
+
+/// A file, or a key of a settings file, that has no effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Unused {
+    /// The path in the problem.
+    pub path: String,
+    /// The key, if the rest of the file is used.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Set if an upload with this file needs `ignoreLeftovers`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub looks_like: Option<Resemblance>,
+}
+
+/// What is known about the original of a package.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Origin {
+    /// The name of its format.
+    pub format: String,
+    /// What has no effect. Files that look like a part of the problem come first.
+    pub unused: Vec<Unused>,
+    /// The directories of a plain folder whose tests became one problem.
+    pub joined: Vec<String>,
+    /// Whether those directories are named like problems instead of groups of tests.
+    pub may_be_several: bool,
+}
+
+/// What an import found, and how the problem is judged. Each list has at most 1000 entries.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProblemReport {
+    /// `kattis`, `plain`, `polygon`, `cms`, `tps`, `dmoj` or `hydro`.
+    pub format: String,
+    /// Whether submissions get a score. Otherwise the problem is pass-fail.
+    pub scored: bool,
+    /// The number of testcases that are judged.
+    pub testcases: usize,
+    /// How many of them are samples.
+    pub samples: usize,
+    /// The different CPU limits of the testcases, in ascending order. Empty if none is set.
+    pub time_limits_ms: Vec<u64>,
+    /// Their different memory limits, in ascending order. Empty if the pool decides.
+    pub memory_limits_bytes: Vec<u64>,
+    /// Describes each way in which output is judged.
+    pub comparisons: Vec<String>,
+    /// The directories of a plain folder whose tests became one problem.
+    pub joined_folders: Vec<String>,
+    /// The files and keys that have no effect.
+    pub unused: Vec<Unused>,
+    /// Their number, including those that the list has no room for.
+    pub unused_count: usize,
+    /// The languages, modules and headers that the jury's programs need and the machine lacks.
+    pub missing_tools: Vec<String>,
+}
+
+impl Unused {
+    fn of_warning(warning: &PackageWarning) -> Option<Self> {
+        let (_, rest) = warning.message.split_once("unknown key \"")?;
+        let path: PathBuf = warning.path.components().skip(1).collect();
+        Some(Self {
+            path: path.to_string_lossy().into_owned(),
+            key: Some(format!("{:.200}", rest.rsplit_once('"')?.0)),
+            looks_like: None,
+        })
+    }
+
+    fn describe(&self) -> String {
+        let path = &self.path;
+        match (&self.key, self.looks_like) {
+            (Some(key), _) => format!("the key {key} of {path}"),
+            (None, None) => path.clone(),
+            (None, Some(Resemblance::Tests)) => format!("{path} (looks like a test)"),
+            (None, Some(Resemblance::Settings)) => format!("{path} (looks like settings)"),
+            (None, Some(Resemblance::Checker)) => format!("{path} (looks like a checker)"),
+        }
+    }
+}
+
+impl Origin {
+    /// Combines unused files with the unknown keys that `warnings` name.
+    #[must_use]
+    pub fn new(format: &str, mut unused: Vec<Unused>, warnings: &[PackageWarning]) -> Self {
+        unused.extend(warnings.iter().filter_map(Unused::of_warning));
+        unused.sort_by_key(|it| (it.looks_like.is_none(), it.key.is_none()));
+        Self {
+            format: format.to_owned(),
+            unused,
+            ..Self::default()
+        }
+    }
+
+    /// Checks that the problem `name` loses nothing that could change a verdict.
+    ///
+    /// # Errors
+    /// [`PackageError::Rule`] naming the files or directories.
+    pub fn refuse_leftovers(&self, name: &str) -> Result<(), PackageError> {
+        let suspects = self.unused.iter().filter(|it| it.looks_like.is_some());
+        let suspects = Vec::from_iter(suspects.map(Unused::describe));
+        let rule = if !suspects.is_empty() {
+            format!(
+                "verdicts could be wrong, because these files would not be used: {}; make them a \
+                 part of the problem, remove them, or {WAIVER}",
+                list(&suspects, suspects.len())
+            )
+        } else if self.may_be_several {
+            format!(
+                "these folders look like different problems: {}; import each by itself, or \
+                 {WAIVER} to join their tests",
+                list(&self.joined, self.joined.len())
+            )
+        } else {
+            return Ok(());
+        };
+        Err(PackageError::Rule {
+            path: Path::new(name).to_owned(),
+            rule,
+        })
+    }
+
+    /// Returns warnings about the files. Unknown keys have their own.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let files = self.unused.iter().filter(|it| it.key.is_none());
+        let files = Vec::from_iter(files.map(Unused::describe));
+        findings(&files, files.len(), &self.joined)
+    }
+}
+
+impl ProblemReport {
+    /// Describes the package that was made from `origin`.
+    #[must_use]
+    pub fn new(package: &ProblemPackage, origin: &Origin, missing_tools: BTreeSet<String>) -> Self {
+        let time = match package.time_limit {
+            TimeLimit::Given { limit, .. } if !package.kind.submit_answer => Some(limit),
+            _ => None,
+        };
+        let memory = package
+            .limits
+            .memory_given
+            .then_some(package.limits.memory_bytes);
+        let all = || package.testcases.iter();
+        let times = all().filter_map(|it| it.limits.time.or(time));
+        Self {
+            format: origin.format.clone(),
+            scored: package.kind.scoring,
+            testcases: all().len(),
+            samples: all().filter(|it| it.is_sample).count(),
+            time_limits_ms: distinct(times.map(|it| (it.as_secs_f64() * 1e3).round() as u64)),
+            memory_limits_bytes: distinct(all().filter_map(|it| it.limits.memory_bytes.or(memory))),
+            comparisons: distinct(all().map(|it| comparison(package, it))),
+            joined_folders: distinct(origin.joined.iter().cloned()),
+            unused: origin.unused.iter().take(MAX_LISTED).cloned().collect(),
+            unused_count: origin.unused.len(),
+            missing_tools: distinct(missing_tools.into_iter()),
+        }
+    }
+
+    /// Shortens the lists until the report has at most `bytes` as JSON, or they are empty.
+    pub fn shorten_to(&mut self, bytes: usize) {
+        let mut most = MAX_LISTED;
+        while most > 0 && serde_json::to_vec(&*self).is_ok_and(|json| json.len() > bytes) {
+            most /= 2;
+            self.unused.truncate(most);
+            self.comparisons.truncate(most);
+            self.missing_tools.truncate(most);
+            self.time_limits_ms.truncate(most);
+            self.memory_limits_bytes.truncate(most);
+        }
+    }
+
+    /// Returns the report as text: a summary, and a line for each kind of finding.
+    #[must_use]
+    pub fn lines(&self) -> Vec<String> {
+        let Self {
+            format,
+            testcases,
+            samples,
+            ..
+        } = self;
+        let kind = if self.scored { "scored" } else { "pass-fail" };
+        let mut lines = vec![format!(
+            "format: {format}, {kind}; testcases: {testcases} (samples: {samples}); time: {}; \
+             memory: {}; comparison: {}",
+            range(&self.time_limits_ms, 1e3, "s"),
+            range(&self.memory_limits_bytes, 1_048_576.0, "MiB"),
+            list(&self.comparisons, self.comparisons.len())
+        )];
+        let unused = Vec::from_iter(self.unused.iter().map(Unused::describe));
+        lines.extend(findings(&unused, self.unused_count, &self.joined_folders));
+        if !self.missing_tools.is_empty() {
+            lines.push(format!("not installed: {}", self.missing_tools.join(", ")));
+        }
+        lines
+    }
+}
+
+fn findings(unused: &[String], count: usize, joined: &[String]) -> Vec<String> {
+    let all = [
+        ("not used", unused, count),
+        ("folders joined into one problem", joined, joined.len()),
+    ];
+    let found = all.into_iter().filter(|(_, _, count)| *count > 0);
+    found
+        .map(|(title, names, count)| format!("{title}: {}", list(names, count)))
+        .collect()
+}
+
+fn comparison(package: &ProblemPackage, testcase: &Testcase) -> String {
+    if let Validation::Custom { validators, .. } = &package.validation {
+        let each = validators.iter().map(|it| {
+            format!(
+                "the program {} ({})",
+                it.name,
+                it.convention.protocol().name()
+            )
+        });
+        return Vec::from_iter(each).join(" and ");
+    }
+    let flags = &testcase.flags;
+    let unit = match &flags.preset {
+        Some(preset) => return preset.to_string(),
+        None if package.function.is_some() => "values",
+        None if flags.space_change_sensitive => "exact",
+        None if flags.line_sensitive => "lines",
+        None => "tokens",
+    };
+    let mut words = vec![unit.to_owned()];
+    words.extend((!flags.case_sensitive).then(|| "in any letter case".to_owned()));
+    let tolerances = testcase
+        .validator_flags
+        .windows(2)
+        .filter(|it| it[0].ends_with("tolerance"));
+    words.extend(tolerances.map(|it| format!("with {:.100}", it.join(" "))));
+    words.join(" ")
+}
+
+fn distinct<T: Ord>(items: impl Iterator<Item = T>) -> Vec<T> {
+    BTreeSet::from_iter(items)
+        .into_iter()
+        .take(MAX_LISTED)
+        .collect()
+}
+
+fn range(values: &[u64], divisor: f64, unit: &str) -> String {
+    let shown = |value: &u64| *value as f64 / divisor;
+    match values {
+        [] => "not set".to_owned(),
+        [only] => format!("{} {unit}", shown(only)),
+        [least, .., most] => format!("{} to {} {unit}", shown(least), shown(most)),
+    }
+}
+
+/// Names the first of `count` things, without the control characters that a terminal would obey.
+fn list(names: &[String], count: usize) -> String {
+    let named = &names[..names.len().min(MAX_NAMED)];
+    let text = named.join(", ").replace(char::is_control, " ");
+    match count.saturating_sub(named.len()) {
+        0 => text,
+        more => format!("{text} and {more} more"),
+    }
+}

@@ -1,0 +1,91 @@
+//! Applies the choices of an uploader, and makes the report of an import.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+
+use actors::judge::Environment;
+use actors::judge::tools::{self, Tools};
+use judging::packages::plain;
+use judging::packages::report::{Origin, ProblemReport};
+
+use super::sources::broken;
+use super::{PendingVersion, ProblemError, blocking};
+use crate::{Refusal, Service};
+
+/// How the problems of an archive are imported.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ImportChoices {
+    /// Whether points are dropped, so that a submission must pass every test.
+    pub pass_fail: bool,
+    /// Whether unused files that look like tests, settings or a checker are accepted.
+    pub ignore_leftovers: bool,
+}
+
+impl ImportChoices {
+    /// Refuses the leftovers of the problem in `dir` unless they are waived.
+    pub(super) fn check(self, origin: &Origin, dir: &Path) -> Result<(), Refusal> {
+        if self.ignore_leftovers {
+            return Ok(());
+        }
+        let name = dir.file_name().unwrap_or_default().to_string_lossy();
+        origin.refuse_leftovers(&name).map_err(broken)
+    }
+
+    /// Examines the package in `root`, or converts the plain folder there. Blocks.
+    pub(super) fn examine(self, root: &Path) -> Result<Origin, Refusal> {
+        let origin = if plain::is_plain(root) {
+            plain::convert(root, plain::DEFAULT_TIME_LIMIT)
+        } else {
+            let package = judging::packages::load(root).map_err(broken)?;
+            if self.pass_fail && package.kind.scoring {
+                let message = "passFail is for the problems of other systems; change the type in \
+                    problem.yaml instead";
+                let (code, message) = ("package_rule", message.to_owned());
+                return Err(ProblemError::Package { code, message }.into());
+            }
+            Origin::of_package(&package)
+        };
+        let origin = origin.map_err(broken)?;
+        self.check(&origin, root)?;
+        Ok(origin)
+    }
+}
+
+impl Service {
+    /// Adds the report to a version that came from an archive. `missing` has the tools that its
+    /// build lacked. Without an `environment`, only the languages of the judgehosts are known.
+    ///
+    /// # Errors
+    /// If the work panics.
+    pub async fn report_import(
+        self: &Arc<Self>,
+        environment: Option<&Environment>,
+        pending: &mut PendingVersion,
+        mut missing: BTreeSet<String>,
+    ) -> Result<(), Refusal> {
+        let (Some(origin), Some(package)) = (pending.origin.take(), pending.package().cloned())
+        else {
+            return Ok(());
+        };
+        let (service, here) = (Arc::clone(self), environment.map(Tools::of));
+        let report = blocking(move || {
+            if let Some(here) = here {
+                missing.extend(here.missing_for_package(&package));
+            } else {
+                let needed = tools::languages_of(&service.problems.catalogue, &package);
+                let is_missing = |id: &String| {
+                    service
+                        .problems
+                        .availability
+                        .check(&id.as_str().into())
+                        .is_err()
+                };
+                missing.extend(needed.into_iter().filter(is_missing));
+            }
+            Ok(ProblemReport::new(&package, &origin, missing))
+        });
+        pending.report = Some(Box::new(report.await?));
+        Ok(())
+    }
+}
