@@ -36,7 +36,8 @@ fn every_import_gives_the_same_report() {
     let expected = json!({
         "format": "hydro", "scored": false, "testcases": 2, "samples": 0, "timeLimitsMs": [3000],
         "memoryLimitsBytes": [64 << 20], "comparisons": ["hydro"], "joinedFolders": [],
-        "unused": [{"path": "spj.py", "looksLike": "checker"}, {"path": "config.yml", "key": "typo"}],
+        "unused": [{"path": "spj.py", "looksLike": "checker"},
+            {"path": "config.yml", "key": "typo"}],
         "unusedCount": 2, "missingTools": [],
     });
     let half_right = root.join("spj.py");
