@@ -150,4 +150,18 @@ impl Handler<Clean> for Janitor {
     }
 }
 
+/// Requests that the submissions of erased users are deleted now.
+#[derive(Clone, Copy, Debug, Message)]
+#[rtype(result = "Result<(), LogError>")]
+pub struct Erase;
+
+impl Handler<Erase> for Janitor {
+    type Result = ResponseFuture<Result<(), LogError>>;
+
+    fn handle(&mut self, _: Erase, _: &mut Self::Context) -> Self::Result {
+        let cleaner = self.cleaner.clone();
+        Box::pin(async move { cleaner.erase().await })
+    }
+}
+
 impl_supervision_handlers!(Janitor);

@@ -29,6 +29,7 @@ mod live;
 pub mod pools;
 mod readiness;
 mod settings;
+mod simulation;
 mod storage;
 mod tasks;
 mod workspaces;
@@ -36,6 +37,7 @@ mod workspaces;
 pub use judging::Judging;
 use judging::SubsystemBuilder;
 pub use settings::{catalogue, definitions, linking_to, name, problems, supervision};
+pub use simulation::Substitutes;
 use storage::Storage;
 
 /// Time for actors to stop after a failed startup.
@@ -161,6 +163,25 @@ impl System {
     }
 
     async fn start_all(config: &Config, launch: Launch) -> anyhow::Result<Self> {
+        let mut system = Self::assemble(config, &launch, None).await?;
+        if launch.in_background {
+            system.start_workspaces(config).await?;
+        }
+        system.start_tasks(config, &launch)?;
+        system
+            .supervision
+            .start_root(RootConfig::default(), service_manager::watchdog())
+            .context("failed to start the root supervisor")?;
+        tracing::info!(after = ?system.since.elapsed(), problems = system.problems.list().len(), "ready");
+        Ok(system)
+    }
+
+    /// Starts the actors, but no background task.
+    async fn assemble(
+        config: &Config,
+        launch: &Launch,
+        substitutes: Option<Substitutes>,
+    ) -> anyhow::Result<Self> {
         let since = Instant::now();
         let given_up = Arc::new(Notify::new());
         let supervision = supervision(config, &given_up);
@@ -168,19 +189,21 @@ impl System {
         let role = launch.role;
         role.check_broker(config)?;
         settings::data(config)?;
-        let catalogue = catalogue(config)?;
+        let (languages, backend) = substitutes.map(|it| (it.catalogue, it.backend)).unzip();
+        let catalogue = languages.map_or_else(|| catalogue(config), Ok)?;
         // Backends fail most often, so create them before starting anything that would need to be
         // stopped.
-        let backends = role
-            .judges()
-            .then(|| pools::backends(config, &catalogue, &launch));
+        let backends = role.judges().then(|| match backend {
+            Some(backend) => Ok(vec![backend]),
+            None => pools::backends(config, &catalogue, launch),
+        });
         let backends = backends.transpose()?;
-        let problems = problems(config, &launch)?;
-        let link = link(config, &launch, &clock, &supervision, problems.clone()).await?;
+        let problems = problems(config, launch)?;
+        let link = link(config, launch, &clock, &supervision, problems.clone()).await?;
 
         let builder = SubsystemBuilder {
             config,
-            launch: &launch,
+            launch,
             supervision: &supervision,
             clock: &clock,
             problems: &problems,
@@ -195,7 +218,7 @@ impl System {
         let http = settings::http(config, link.is_some());
         let service = |storage| builder.service(storage, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
-        let mut system = Self {
+        let system = Self {
             workspace_host: None,
             programs: judging::program_erasure(config, judging.as_ref()),
             tasks: tasks::Tasks::new(&supervision),
@@ -220,14 +243,7 @@ impl System {
         };
         if launch.in_background {
             system.migrate().await;
-            system.start_workspaces(config).await?;
         }
-        system.start_tasks(config, &launch)?;
-        system
-            .supervision
-            .start_root(RootConfig::default(), service_manager::watchdog())
-            .context("failed to start the root supervisor")?;
-        tracing::info!(after = ?since.elapsed(), problems = system.problems.list().len(), "ready");
         Ok(system)
     }
 

@@ -177,6 +177,12 @@ impl Store {
         &*self.shared.clock
     }
 
+    /// Returns the faults that a test has injected.
+    #[must_use]
+    pub fn faults(&self) -> &supervision::Faults {
+        self.shared.supervision.faults()
+    }
+
     /// Registers a `Notify` to be signalled after each group commit.
     pub fn add_wake(&self, wake: Arc<Notify>) {
         self.shared.wakes.lock().push(wake);

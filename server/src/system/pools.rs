@@ -41,7 +41,7 @@ pub struct StartedBackend {
     /// Host directories that are visible in the sandboxes.
     pub shown: Vec<PathBuf>,
     /// The directory of precompiled toolchain files, if the backend can mount it.
-    prepared: Option<Prepared>,
+    pub prepared: Option<Prepared>,
 }
 
 /// Creates the sandbox backend of a pool.

@@ -40,6 +40,7 @@ pub(super) struct Storage {
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
     pub(super) records: Records,
+    pub(super) janitor: Addr<Janitor>,
     boards: Arc<Boards>,
     contests: Arc<Registry>,
     _followers: Followers,
@@ -51,7 +52,6 @@ struct Followers {
     _admission: Addr<Admission>,
     _scoreboard: Addr<ScoreboardActor>,
     _sessions: Addr<SessionHub>,
-    _janitor: Addr<Janitor>,
 }
 
 impl SubsystemBuilder<'_> {
@@ -107,8 +107,8 @@ impl SubsystemBuilder<'_> {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
                 _sessions: supervision.supervise("sessions", FOLLOWER_MAILBOX, |_| sessions),
-                _janitor: supervision.supervise("janitor", FOLLOWER_MAILBOX, |_| janitor),
             },
+            janitor: supervision.supervise("janitor", FOLLOWER_MAILBOX, |_| janitor),
             contests,
             store,
             log,

@@ -126,7 +126,9 @@ impl Service {
             };
         }
         tx.set(&key, &holder);
-        Ok(tx.commit().await?)
+        tx.commit().await?;
+        parts.store.faults().deadly("migration.step");
+        Ok(())
     }
 
     /// Whether the last submission before a problem's deletion was judged with a version that it
@@ -228,7 +230,9 @@ impl Service {
                 tx.set(&BINDINGS.key([id, name]), &binding);
             }
         }
-        Ok(tx.commit().await?)
+        tx.commit().await?;
+        parts.store.faults().deadly("migration.step");
+        Ok(())
     }
 
     /// Returns the problem against which a submission was judged.

@@ -97,8 +97,13 @@ impl Service {
             Ok((writes, complete))
         })
         .await?;
-        for step in writes.steps {
+        for step in writes.steps.into_iter().filter(|it| !it.is_empty()) {
             self.problems.records.write_all(step).await?;
+            self.problems
+                .records
+                .store()
+                .faults()
+                .deadly("migration.step");
         }
         Ok(complete)
     }

@@ -1,0 +1,48 @@
+//! A server for tests that run many of them in one process. It is wired like any other, but has
+//! no workspaces and no watchdog, and leaves the panic hook alone.
+
+use actors::janitor::{Clean, Erase};
+use anyhow::Context;
+use gavel_config::model::Config;
+use sandboxes::languages::Catalogue;
+
+use super::pools::StartedBackend;
+use super::{Launch, System};
+
+/// What a test puts in place of the machine's languages and sandboxes.
+pub struct Substitutes {
+    pub catalogue: Catalogue,
+    /// The backend of the only pool.
+    pub backend: StartedBackend,
+}
+
+impl System {
+    /// Like [`System::start`], with substitutes.
+    ///
+    /// # Errors
+    /// Fails if the store or a directory cannot be used.
+    pub async fn simulate(
+        config: &Config,
+        launch: Launch,
+        substitutes: Substitutes,
+    ) -> anyhow::Result<Self> {
+        let system = Self::assemble(config, &launch, Some(substitutes)).await?;
+        system.start_tasks(config, &launch)?;
+        Ok(system)
+    }
+
+    /// Deletes erased and expired submissions without waiting for the janitor's timers.
+    ///
+    /// # Errors
+    /// Fails in a judgehost, and if the store cannot be used.
+    pub async fn clean_up(&self) -> anyhow::Result<()> {
+        let janitor = &self
+            .storage
+            .as_ref()
+            .context("a judgehost has no store")?
+            .janitor;
+        janitor.send(Erase).await??;
+        janitor.send(Clean).await??;
+        Ok(())
+    }
+}
