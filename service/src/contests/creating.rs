@@ -136,6 +136,7 @@ impl Service {
         let name = &edit.old.settings.name;
         audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
         edit.tx.delete(&OWNERS.key([id]));
+        self.forget_empty_rejudgings(&mut edit.tx, id).await?;
         audit::close(&mut edit.tx, id);
         self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
         let (records, id) = (self.contests.records.clone(), id.clone());
@@ -223,6 +224,11 @@ impl Service {
             changes::problems(&contest),
             contest.teams.len()
         );
+        // Version 0.2.0 did not close the log of a deleted contest.
+        let head = OWNERS.key([&contest.id]);
+        if self.contests.store.record(head.kind, &head.text)?.is_some() {
+            audit::close(tx, &contest.id);
+        }
         let action = original.as_ref().map_or("create", |_| "clone");
         audit::add(tx, caller, Subject::Contest(&contest.id), action, &detail);
         if let Some(original) = original {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use contests::scoreboards::Change;
 use contests::{Contest, ContestBody, Phase};
 use judging::codes::Code;
+use judging::definitions::Visibility;
 use judging::drafts::DraftError;
 use judging::identities::Binding;
 use judging::ids::{ContestId, ProblemId, SubmissionId, TenantId, Timestamp};
@@ -85,6 +86,11 @@ impl Service {
             let Some(id) = self.newly_listed((old, new), &name, requested) else {
                 continue;
             };
+            // A hidden problem must not take the place of a deleted one.
+            let is_replacement = old.is_some_and(|it| it.lists(&name));
+            if is_replacement && !requested.exact.contains(&id) && !self.is_released(caller, &id) {
+                continue;
+            }
             tx.rely_on(Aggregate::problem(&id))?;
             tx.claim(Aggregate::use_of(&id, &new.tenant))?;
             if let Some(old) = old {
@@ -110,7 +116,10 @@ impl Service {
         let now = times::now();
         if old.phase(now) == Phase::Over && new.phase(now) != Phase::Over {
             for binding in new.bindings.values_mut() {
-                binding.lent = self.is_offered_to(&old.tenant, &binding.problem);
+                // A contest that the owner has planned meanwhile must not prevent an extension.
+                let is_public = self.shown_visibility(&binding.problem) == Visibility::Public;
+                binding.lent =
+                    binding.lent && is_public || self.is_offered_to(&old.tenant, &binding.problem);
             }
         }
     }

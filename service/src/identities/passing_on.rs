@@ -102,6 +102,38 @@ impl Service {
         Ok(all.into_iter().filter(|it| it.0 > 0).map(warning).collect())
     }
 
+    /// Lends a problem that becomes public to the unfinished contests that list it, unless a
+    /// contest hides it. Otherwise the owner's next contest would take it from them while they run.
+    pub(crate) fn resume_loans(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
+        let now = times::now();
+        let is_unfinished = |it: &Arc<Contest>| it.phase(now) != Phase::Over;
+        if !are_bound(&self.identities.records)?
+            || self.is_hidden_by_mistake(id, now)
+            || self.contests_with(id).iter().any(is_unfinished)
+        {
+            return Ok(());
+        }
+        for (contest, binding) in self.bind_references(tx, id)? {
+            let name = ProblemId::from(id.name_for(&contest.tenant));
+            if !binding.lent
+                && is_unfinished(&contest)
+                && contest.lists(id)
+                && self.listed_problem(&contest, &name) == *id
+            {
+                self.write_binding(
+                    tx,
+                    &contest,
+                    &name,
+                    &Binding {
+                        lent: true,
+                        ..binding
+                    },
+                )?;
+            }
+        }
+        Ok(())
+    }
+
     /// Binds each name in a contest that could mean this id, and returns the bindings. A name that
     /// means nothing waits for its problem, unless the contest is final.
     fn bind_references(

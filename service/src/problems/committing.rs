@@ -165,6 +165,7 @@ impl Service {
             Some(_) if change.is_some_and(|it| it != Visibility::Public) => {
                 self.end_loans(tx, id)?
             }
+            Some(_) if change.is_some() => self.resume_loans(tx, id).map(|()| Vec::new())?,
             Some(_) => Vec::new(),
         };
         // Beside an older gateway, these are separate steps. One that would ignore the visibility

@@ -158,6 +158,22 @@ impl Service {
             .await
     }
 
+    /// Deletes the rejudgings that selected nothing in a contest that is being deleted. Without
+    /// submissions, its id can pass on.
+    pub(crate) async fn forget_empty_rejudgings(
+        &self,
+        tx: &mut Transaction,
+        contest: &ContestId,
+    ) -> Result<(), Refusal> {
+        for (id, head) in self.records_below(REJUDGINGS.all()).await? {
+            if head.total == 0 && head.contests == std::slice::from_ref(contest) {
+                tx.claim(head.aggregate())?;
+                tx.delete(&REJUDGINGS.key([&id]));
+            }
+        }
+        Ok(())
+    }
+
     /// Discards the open rejudgings of a removed tenant.
     pub(crate) async fn discard_rejudgings_of(
         &self,
