@@ -127,7 +127,7 @@ impl Service {
         }
         tx.set(&key, &holder);
         tx.commit().await?;
-        parts.store.faults().deadly("migration.step");
+        parts.store.faults().deadly("migration.identity");
         Ok(())
     }
 
@@ -231,7 +231,7 @@ impl Service {
             }
         }
         tx.commit().await?;
-        parts.store.faults().deadly("migration.step");
+        parts.store.faults().deadly("migration.identity");
         Ok(())
     }
 

@@ -103,7 +103,7 @@ impl Service {
                 .records
                 .store()
                 .faults()
-                .deadly("migration.step");
+                .deadly("migration.rules");
         }
         Ok(complete)
     }
