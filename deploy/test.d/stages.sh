@@ -62,6 +62,12 @@ tests_simulation() {
   run_plain_tests
 }
 
+# Random operations on the service layer, compared with a model.
+tests_model() {
+  if is_full; then export GAVEL_MODEL_SEEDS=${GAVEL_MODEL_SEEDS:-200}; fi
+  run_plain_tests
+}
+
 # The simulation with all its seeds, and with broken rules that it must notice.
 tests_sensitivity() {
   run_tests

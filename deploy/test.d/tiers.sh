@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2034 # deploy/test uses the variables
 
 declare -A TIERS=(
-  [core]="unit simulation end-to-end isolation"
+  [core]="unit simulation model end-to-end isolation"
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints
     judging integration program page broker cluster"
   [shard-docker]="docker hostile"

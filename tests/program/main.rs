@@ -1,5 +1,6 @@
 //! Tests of the whole program: each starts the built binary, talks to it as a user would, and stops
-//! it. One binary, so that the harness is built once and the program is linked once.
+//! it. One binary, so that the harness is built once and the program is linked once. Only
+//! `model` runs its servers in this process.
 
 #![cfg(test)]
 
@@ -10,6 +11,7 @@ mod common;
 mod contests;
 mod guides;
 mod jury;
+mod model;
 mod operations;
 mod problems;
 mod runs;

@@ -1,0 +1,117 @@
+//! A server in this process, with its own runtime. Its actors run while the test waits for a call.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix::SystemRunner;
+use gavel_config::model::Config;
+use gavel_config::units::Size;
+use gavel_server::system::{Launch, Role, System};
+use gavel_service::Service;
+use store::Store;
+use store::event_log::EventLog;
+use tempfile::TempDir;
+
+/// A call that takes longer has hung.
+const TIMEOUT: Duration = Duration::from_secs(60);
+const TMPFS: &str = "/dev/shm";
+/// The tmpfs of a container is often too small.
+const MIN_TMPFS_BYTES: u64 = 1 << 30;
+
+pub(super) struct Site {
+    pub(super) config: Config,
+    running: Option<(SystemRunner, System)>,
+    _dir: TempDir,
+}
+
+impl Site {
+    /// Prepares a server without starting it.
+    pub(super) fn new() -> Self {
+        let tmpfs = rustix::fs::statvfs(TMPFS)
+            .ok()
+            .filter(|it| it.f_bavail * it.f_frsize >= MIN_TMPFS_BYTES);
+        let dir = tmpfs.and_then(|_| tempfile::tempdir_in(TMPFS).ok());
+        let dir = dir.unwrap_or_else(|| tempfile::tempdir().unwrap());
+        let mut config = Config::default();
+        config.paths.data = dir.path().join("data");
+        config.paths.problems.clear();
+        config.paths.contests.clear();
+        config.judging.calibration_seconds = 0;
+        config.warm.preamble_cache = Size(0);
+        config.warm.spare_compilers = 0;
+        Self {
+            config,
+            running: None,
+            _dir: dir,
+        }
+    }
+
+    pub(super) fn start(&mut self, is_judging: bool) {
+        self.config.pools.judging = is_judging;
+        let launch = Launch {
+            role: Role::Serve,
+            cache: self.config.paths.data.clone(),
+            compiled: self.config.paths.data.clone(),
+            time_limit: None,
+            in_background: true,
+            judge0_callback: gavel_api::compat::judge0::callback,
+        };
+        let runner = actix::System::new();
+        let starting = System::simulate(&self.config, launch, super::sandbox::substitutes());
+        let system = runner.block_on(Box::pin(starting)).unwrap();
+        self.running = Some((runner, system));
+    }
+
+    pub(super) fn stop(&mut self) {
+        if let Some((runner, system)) = self.running.take() {
+            runner.block_on(async move { system.stop(TIMEOUT).await });
+        }
+    }
+
+    pub(super) fn is_judging(&self) -> bool {
+        self.config.pools.judging
+    }
+
+    pub(super) fn system(&self) -> &System {
+        &self.running.as_ref().unwrap().1
+    }
+
+    pub(super) fn service(&self) -> &Arc<Service> {
+        self.system().service()
+    }
+
+    pub(super) fn store(&self) -> &Store {
+        self.system().replica().unwrap()
+    }
+
+    pub(super) fn wait<T>(&self, call: impl Future<Output = T>) -> T {
+        let mut output = None;
+        self.run(Box::pin(async { output = Some(call.await) }));
+        output.unwrap()
+    }
+
+    /// Is not generic, so that the runtime's code is compiled once.
+    fn run(&self, call: futures_util::future::LocalBoxFuture<'_, ()>) {
+        let limited = async { tokio::time::timeout(TIMEOUT, call).await };
+        self.running
+            .as_ref()
+            .unwrap()
+            .0
+            .block_on(limited)
+            .expect("the server hangs");
+    }
+
+    /// Checks a condition after each event, until it holds.
+    pub(super) fn until(&self, holds: impl Fn() -> bool) {
+        let mut events = self.store().log().watch();
+        while !holds() {
+            self.wait(events.changed()).unwrap();
+        }
+    }
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
