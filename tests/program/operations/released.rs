@@ -1,6 +1,8 @@
 //! Data directories of released versions open without loss and give the same responses as in those
 //! versions. `testdata/released/make` creates the archives.
 
+mod reused_names;
+
 use std::path::Path;
 use std::process::Command;
 
@@ -44,14 +46,7 @@ fn the_store_and_the_backup_of_commit_0e0a293_open_whole() {
 /// Checks one version's data, also after a backup that is taken before the new version opens it.
 /// Returns the directory with the unpacked archive.
 fn opens_whole(commit: &str) -> tempfile::TempDir {
-    let dir = tempfile::tempdir().unwrap();
-    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");
-    let unpacked = Command::new("tar")
-        .arg("-xzf")
-        .arg(released.join(format!("{commit}.tar.gz")))
-        .current_dir(&dir)
-        .status();
-    assert!(unpacked.unwrap().success());
+    let dir = unpack(commit);
     let [data, restored, file] = ["data", "restored", "backup"].map(|it| dir.path().join(it));
     admin(&data, "check");
     admin(&data, &format!("backup {} --data-only", file.display()));
@@ -63,18 +58,34 @@ fn opens_whole(commit: &str) -> tempfile::TempDir {
     dir
 }
 
-fn responds_as_noted(dir: &Path, data: &Path) {
+fn unpack(name: &str) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");
+    let unpacked = Command::new("tar")
+        .arg("-xzf")
+        .arg(released.join(format!("{name}.tar.gz")))
+        .current_dir(&dir)
+        .status();
+    assert!(unpacked.unwrap().success());
+    dir
+}
+
+fn keeping_everything(data: &Path) -> Options {
     let options = Options {
         data: Some(data.to_owned()),
-        contests: vec![dir.join("contests")],
         ..Options::default()
     };
-    let server = Server::start(
-        options
-            .with("retention.keep_days=0")
-            .with("retention.keep_contest_days=0")
-            .with("retention.keep_output_seconds=0"),
-    );
+    options
+        .with("retention.keep_days=0")
+        .with("retention.keep_contest_days=0")
+        .with("retention.keep_output_seconds=0")
+}
+
+fn responds_as_noted(dir: &Path, data: &Path) {
+    let server = Server::start(Options {
+        contests: vec![dir.join("contests")],
+        ..keeping_everything(data)
+    });
     let noted = std::fs::read(dir.join("noted.json")).unwrap();
     let (url, noted) = (
         server.url(),

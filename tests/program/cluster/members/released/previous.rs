@@ -1,5 +1,6 @@
 //! A rolling upgrade under load from 0.2.0, the last version without commits.
 
+mod identities;
 mod scores;
 
 use std::sync::Arc;
@@ -21,19 +22,7 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     let [mut first, mut last, mut away] =
         ["g1", "g2", "g3"].map(|name| previous(&fixture, "gateway", name));
     let mut host = previous(&fixture, "judgehost", "j1");
-    admin(&first.start.data, "init");
-    let key = admin(&first.start.data, "key add --role operator");
-    let [at_first, at_last, at_away] = [&first, &last, &away].map(|gateway| {
-        within("the key is known", WAIT_TIMEOUT, || {
-            let keys = Caller::of(&key).get(gateway.url(), "admin/keys");
-            keys.text.contains(key["id"].as_str().unwrap())
-        });
-        Operator {
-            directory: Arc::clone(&fixture.directory),
-            gateway: gateway.start.name.clone(),
-            bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
-        }
-    });
+    let [at_first, at_last, at_away] = operators(&fixture, [&first, &last, &away]);
     // This gateway leaves before any upgraded one can know of it.
     let early = at_away.write_round("early");
     for operator in [&at_first, &at_last] {
@@ -43,10 +32,15 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     }
     assert!(away.terminate(WAIT_TIMEOUT).success());
 
+    at_first.reuse_names("before");
+    at_last.wait_for_reused_names("before");
     let loads = [&at_first, &at_last].map(Load::start);
     let progress = || loads.iter().for_each(Load::wait_for_rounds);
     progress();
     upgrade(&mut first);
+    at_last.reuse_names("at-old");
+    at_first.reuse_names("at-new");
+    at_first.wait_for_reused_names("at-old");
     progress();
     assert!(last.terminate(WAIT_TIMEOUT).success());
     loads[0].wait_for_rounds();
@@ -59,6 +53,9 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     // The old judgehost also judges the versions that commits have made.
     let mixed = at_last.write_round("mixed");
     at_first.has(&mixed);
+    at_last.reuse_names("after");
+    let identities = at_first.identities();
+    assert_eq!(at_last.identities(), identities);
     progress();
     upgrade(&mut host);
     progress();
@@ -71,6 +68,27 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     eprintln!("both gateways have all {} rounds", rounds.len());
 
     old_gateway_overwrites_nothing(&mut away, [&at_first, &at_last, &at_away]);
+    for operator in [&at_first, &at_last, &at_away] {
+        assert_eq!(operator.identities(), identities);
+    }
+}
+
+/// Creates the first account and a tenant, and returns a client for each gateway.
+fn operators(fixture: &Fixture, gateways: [&Member; 3]) -> [Operator; 3] {
+    admin(&gateways[0].start.data, "init");
+    admin(&gateways[0].start.data, "tenant add acme");
+    let key = admin(&gateways[0].start.data, "key add --role operator");
+    gateways.map(|gateway| {
+        within("the key is known", WAIT_TIMEOUT, || {
+            let keys = Caller::of(&key).get(gateway.url(), "admin/keys");
+            keys.text.contains(key["id"].as_str().unwrap())
+        });
+        Operator {
+            directory: Arc::clone(&fixture.directory),
+            gateway: gateway.start.name.clone(),
+            bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
+        }
+    })
 }
 
 /// The old gateway returns and changes what commits have changed. It is then upgraded too.
