@@ -21,7 +21,6 @@ use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
 /// What a request says about the problems of a contest, beyond their names.
-
 pub(crate) struct Requested {
     /// Whether it has a list of problems.
     pub(crate) has_list: bool,

@@ -202,7 +202,7 @@ impl Service {
             let binding = self.choose(contest, &today, judged.as_ref());
             if let Some(judged) = judged.as_ref().filter(differs) {
                 let [judged_against, meant_today, bound_to] =
-                    [judged, &today, &binding].map(|it| self.describe(it));
+                    [judged, &today, &binding].map(|it| self.describe_binding(it));
                 let detail = format!(
                     "{name} was judged against {judged_against}, means {meant_today} today, and is bound to {bound_to}"
                 );
@@ -285,7 +285,7 @@ impl Service {
         binding.incarnation != Some(self.identities.library.holder(&binding.problem).incarnation)
     }
 
-    fn describe(&self, binding: &Binding) -> String {
+    fn describe_binding(&self, binding: &Binding) -> String {
         let suffix = if self.is_deleted(binding) {
             "@deleted"
         } else {
