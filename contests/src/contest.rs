@@ -124,6 +124,8 @@ impl Contest {
             Phase::Before => Err(EntryError::NotStarted),
             _ if !self.lists(problem) => Err(EntryError::UnknownProblem),
             Phase::Over => Err(EntryError::Over),
+            // It has waited in a queue, and nothing else would keep it out of these results.
+            _ if self.schedule.is_final_without_entries() => Err(EntryError::Over),
             _ if self.schedule.is_paused(at) => Err(EntryError::Paused),
             Phase::Running | Phase::Frozen => Ok(()),
         }

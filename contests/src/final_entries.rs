@@ -48,6 +48,12 @@ impl FinalEntries {
 }
 
 impl Schedule {
+    /// Returns whether a release before 0.3.0 has finalised the results, which have no list then.
+    #[must_use]
+    pub fn is_final_without_entries(&self) -> bool {
+        self.finalised.is_some() && self.final_entries.is_none()
+    }
+
     /// Returns whether a team's submission was stored after the results became final.
     #[must_use]
     pub fn excludes(&self, id: SubmissionId, team: &TeamId) -> bool {

@@ -24,8 +24,7 @@ impl Valuation {
     /// Returns the valuation of one of a contest's problems.
     #[must_use]
     pub fn of(contest: &Contest, listed: &ContestProblem) -> Self {
-        let schedule = &contest.schedule;
-        let is_older = schedule.finalised.is_some() && schedule.final_entries.is_none();
+        let is_older = contest.schedule.is_final_without_entries();
         Self {
             points: listed.full_points(),
             is_given: listed.points.is_some(),

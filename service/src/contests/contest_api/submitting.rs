@@ -119,7 +119,7 @@ impl Service {
             language: stored.language.0,
             received_at: stored.received_at,
         };
-        Ok(Rules::of(self, &contest).own_submission(&head, stored.entry_point.as_deref()))
+        Ok(Rules::of(&contest).own_submission(&head, stored.entry_point.as_deref()))
     }
 
     /// Returns the sources of a submission as a zip archive.
