@@ -46,6 +46,20 @@ pub(super) fn order(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> Strin
     queue
 }
 
+/// Like [`order`], for a message that has waited in the queue for ten minutes.
+pub(super) fn delayed_order(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> String {
+    let queue = queue_name(fixture);
+    let sent_at = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() - 600;
+    wire.declare(&queue, FieldTable::default());
+    send(
+        wire,
+        fixture,
+        properties(fixture, &queue).with_timestamp(sent_at),
+        body,
+    );
+    queue
+}
+
 /// Returns a wrong submission with a new id.
 fn wrong() -> Value {
     json!({"id": uuid::Uuid::now_v7(), "problem": "sum", "language": "bash", "source": "echo 0"})

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
+use judging::ids::Timestamp;
+use judging::times::format_time;
 use serde_json::{Value, json};
 
 use super::{Operator, previous, upgrade};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::cluster::members::replies::{delayed_order, producer, wait_for_reply};
 use crate::common::people::{Caller, admin};
 use crate::common::server::GAVEL;
 use crate::common::waiting::within;
@@ -16,6 +19,10 @@ fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
     let mut first = previous(&fixture, "gateway", "g1");
     let _host = previous(&fixture, "judgehost", "j1");
     admin(&first.start.data, "init");
+    admin(
+        &first.start.data,
+        &format!("tenant add a --broker-user {}", producer(&fixture)),
+    );
     let key = admin(&first.start.data, "key add --role operator");
     let [one, other] = ["g1", "g2"].map(|name| Operator {
         directory: Arc::clone(&fixture.directory),
@@ -53,6 +60,29 @@ fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
     }
     one.write("POST", "contests/kept/reopen", &Value::Null);
     assert_eq!(other.total("kept"), 10.0);
+    delayed_submissions_change_nothing(&fixture, [&one, &other]);
+}
+
+fn delayed_submissions_change_nothing(fixture: &Fixture, both: [&Operator; 2]) {
+    let wire = fixture.wire();
+    let send = |id: &str, status| {
+        let body = json!({"problem": id, "language": "bash", "source": "echo 0", "contest": id, "team": "red"});
+        wait_for_reply(&wire, &delayed_order(&wire, fixture, &body), status)
+    };
+    let tries = |at: &Operator| {
+        at.read("contests/new/scoreboard")["rows"][0]["problems"][0]["numJudged"].take()
+    };
+    assert_eq!(send("gone", "rejected")["error"]["code"], "contest_over");
+    send("new", "done");
+    assert_eq!(both.map(tries), [2, 2]);
+    assert!(
+        both[1]
+            .read("contests/new/check")
+            .to_string()
+            .contains("stored_after_final")
+    );
+    both[0].write("POST", "contests/new/reopen", &Value::Null);
+    assert_eq!(both.map(tries), [3, 3]);
 }
 
 fn problem(id: &str) -> Value {
@@ -71,8 +101,9 @@ impl Operator {
     /// Returns the path of the version that judged.
     fn play(&self, id: &str) -> String {
         let version = self.write("POST", "problems", &problem(id)).json();
+        let start = format_time(Timestamp(supervision::clock::wall_now().0 - 3_600_000));
         let contest = json!({
-            "id": id, "name": id, "startTime": "2047-01-09T09:00:00Z", "duration": "5h",
+            "id": id, "name": id, "tenant": "a", "startTime": start, "duration": "5h",
             "scoring": "ioi", "problems": [{"id": id, "points": 10}], "teams": [{"id": "red"}],
         });
         self.write("POST", "contests", &contest);
@@ -81,7 +112,6 @@ impl Operator {
                 .0
                 .status
         };
-        assert_eq!(act("start"), 200);
         for source in ["echo 3", "echo 110"] {
             let body = json!({"problem": id, "language": "bash", "source": source, "contest": id, "team": "red"});
             let accepted = self.write("POST", "submissions", &body).json();
