@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Arena, RIGHT, in_minutes};
 use crate::common::people::{Caller, admin};
+use crate::common::server::Options;
 use crate::common::waiting::until;
 
 impl Arena {
@@ -30,7 +31,7 @@ impl Arena {
 
 #[test]
 fn a_new_problem_has_no_contests_and_no_submissions() {
-    let mut arena = Arena::open();
+    let mut arena = Arena::with(Options::default().with("retention.interval=1s"));
     let boss = arena.organiser.clone();
     arena.upload_sum(&boss, "sum");
     arena.create(&json!({}));
