@@ -66,7 +66,7 @@ fn is_explained(format: SourceFormat, file: &Leftover) -> bool {
             // `problem.xml` lists every program and testset, and a package has many copies of them.
             SourceFormat::Polygon => !file.is_in("tests"),
             // task-maker writes `task.yaml` from the other settings.
-            SourceFormat::Cms => file.is_in("sol bin task.yaml task.toml gen.toml"),
+            SourceFormat::Cms => file.is_in("sol bin gradergen task.yaml task.toml gen.toml"),
             // The template of a task has these programs, and `problem.json` turns them off.
             SourceFormat::Tps => file.is_in("checker grader graders sandbox logs solutions.json"),
             // The directories of `tests/` hold solutions.

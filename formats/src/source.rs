@@ -34,7 +34,8 @@ const MAX_WARNINGS: usize = 200;
 #[derive(Debug)]
 pub struct Source {
     tree: Tree,
-    warnings: Cell<usize>,
+    /// The different warnings so far. Every test may inherit the same fault.
+    warnings: RefCell<HashSet<(String, String)>>,
     text_bytes: Cell<u64>,
     dir: PathBuf,
     linked: Vec<PathBuf>,
@@ -55,7 +56,7 @@ impl Source {
         };
         Ok(Self {
             tree: Tree::open(dir, &leniency)?,
-            warnings: Cell::new(0),
+            warnings: RefCell::default(),
             text_bytes: Cell::new(0),
             dir: dir.to_owned(),
             linked: linked.to_vec(),
@@ -265,10 +266,11 @@ impl Source {
 
     /// Reports an omission that changes no verdict.
     pub fn warn(&self, path: &str, message: impl Into<String>) {
-        self.warnings.update(|count| count + 1);
-        if self.warnings.get() <= MAX_WARNINGS {
-            let message = printable(&message.into());
-            self.tree.warn(printable(path).as_ref(), message);
+        let mut known = self.warnings.borrow_mut();
+        if known.len() < MAX_WARNINGS {
+            let (path, message) = (printable(path), printable(&message.into()));
+            self.tree.warn(path.as_ref(), message.as_str());
+            known.insert((path, message));
         } else {
             self.tree.warn("".as_ref(), "further warnings are omitted");
         }

@@ -99,8 +99,12 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 
 impl<'a> Linter<'a> {
     fn new(args: &'a Args) -> anyhow::Result<Self> {
+        let is_about_tools =
+            |name: &str| name.starts_with("GAVEL_LANGUAGES_") || name == "GAVEL_JUDGING_TESTLIB";
         let config = layers::load(&Sources {
-            environment: std::env::vars().collect(),
+            environment: std::env::vars()
+                .filter(|it| is_about_tools(&it.0))
+                .collect(),
             ..Sources::default()
         })?;
         let tools = Tools {

@@ -13,6 +13,9 @@ use crate::source::Source;
 /// The keys of a bridged checker or an interactor.
 const BRIDGED_KEYS: &str = "files lang flags type args_format_string feedback time_limit \
     memory_limit compiler_time_limit preprocessing_time unbuffered cached";
+/// The arguments of the other checkers.
+const BUILT_IN_KEYS: &str = "precision error_mode filter_new_line split_on point_distribution \
+    filler_lines_required feedback pe_allowed";
 
 /// The checker of a case.
 #[derive(Debug, PartialEq)]
@@ -94,7 +97,11 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
         .long_form("checker")
         .map_or(Ok(None), |it| it.child("args"))?;
     let args = args.unwrap_or_else(|| none.root());
-    Ok(Choice::BuiltIn(match name(level)?.as_str() {
+    let name = name(level)?;
+    if name != "bridged" {
+        args.warn_unknown(&[BUILT_IN_KEYS]);
+    }
+    Ok(Choice::BuiltIn(match name.as_str() {
         "bridged" => return Ok(Choice::Bridged(Bridged::read(&args)?)),
         "standard" => Preset::Dmoj,
         "easy" => Preset::DmojEasy,

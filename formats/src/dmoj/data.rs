@@ -91,6 +91,16 @@ fn origins(
             .source
             .too_many(init::PATH, "generators", MAX_GENERATORS as u64));
     }
+    let level = case.of("generator_in");
+    let (input, is_legacy) = match (input, level.text("generator_in")?) {
+        (Some(_), Some(_)) => return Err(level.error("generator_in", "cannot be combined with in")),
+        (Some(path), None) => {
+            let message = "in is given to the generator, as before DMOJ had generator_in";
+            files.source.warn(init::PATH, message);
+            (Some(path), true)
+        }
+        (None, path) => (path, false),
+    };
     let stdin = input.as_ref().map_or(Ok(None), |path| files.find(path))?;
     if let (Some(path), None) = (&input, &stdin) {
         files
@@ -100,7 +110,7 @@ fn origins(
     let generation = Generation {
         generator,
         args,
-        falls_back_to_stdin: stdin.is_some(),
+        falls_back_to_stdin: is_legacy && stdin.is_some(),
         stdin,
         ..Generation::default()
     };

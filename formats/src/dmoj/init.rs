@@ -11,17 +11,16 @@ pub(super) const PATH: &str = "init.yml";
 /// The keys that a case may have or inherit.
 pub(super) const CASE_KEYS: &str = "in out points checker generator generator_args binary_data \
     dependencies output_limit_length output_prefix_length wall_time_factor short_circuit symlinks \
-    time_limit memory_limit";
+    time_limit memory_limit generator_in";
 /// The other keys of the top level.
 pub(super) const ROOT_KEYS: &str = "archive test_cases pretest_test_cases interactive unbuffered \
     signature_grader hints file_io meta input_format output_format case_points";
 /// Keys that change the judging in forks of DMOJ.
-const FORK_KEYS: [&str; 7] = [
+const FORK_KEYS: [&str; 6] = [
     "depends",
     "communication",
     "output_only",
     "requirements",
-    "generator_in",
     "score_type",
     "batch_scoring",
 ];
@@ -114,7 +113,12 @@ fn normalise_map(
         normalise(source, value, typed.get(key).unwrap_or(&Value::Null))?;
     }
     // DMOJ accepts hyphens in keys that have no default.
-    for key in ["test-cases", "pretest-test-cases", "generator-args"] {
+    for key in [
+        "test-cases",
+        "pretest-test-cases",
+        "generator-args",
+        "generator-in",
+    ] {
         if let Some(value) = map.remove(key) {
             map.entry(key.replace('-', "_")).or_insert(value);
         }

@@ -223,3 +223,14 @@ fn faults_and_foreign_code_are_refused_by_name() {
         assert_refused(&[("init.yml", &init), ("g.c", "")], expected);
     }
 }
+
+#[test]
+fn a_generator_reads_generator_in() {
+    let init = "generator: g.c\ntest_cases: [{generator_in: seed}]";
+    let (problem, warnings) = read(init, &["seed"], &[]).unwrap();
+    let Input::Generated(call) = &problem.tests[0].input else {
+        panic!("the input must be generated");
+    };
+    assert_eq!(call.stdin.as_ref().unwrap().path(), "d.zip/seed");
+    assert!(!call.falls_back_to_stdin && warnings == "[]", "{warnings}");
+}

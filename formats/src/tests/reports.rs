@@ -5,6 +5,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::time::Duration;
 
+use judging::definitions::{ProblemBody, Requested};
 use judging::packages::report::{Origin, ProblemReport};
 use judging::packages::{self, plain};
 use proptest::prelude::*;
@@ -224,5 +225,22 @@ fn task_maker_has_maps_and_stars_and_terry_is_refused() {
     assert_refused(
         &[("task.yaml", "max_score: 9"), ("managers/checker.py", "")],
         "Terry",
+    );
+}
+
+#[test]
+fn an_edit_warns_of_tests_that_keep_their_own_limit() {
+    let config = "cases: [{input: 1.in, output: 1.out, time: 3s}, {input: 2.in, output: 2.out}]";
+    let dir = folder(&[PAIRS, &[("config.yaml", config)]].concat());
+    let body = ProblemBody {
+        time_limit_ms: Some(1000),
+        memory_limit_bytes: Some(256 << 20),
+        ..ProblemBody::default()
+    };
+    let warnings =
+        Requested::of(&body).warnings(None, &import(dir.path()).unwrap().load(), &|_| None);
+    assert_eq!(
+        warnings,
+        ["timeLimitMs: has no effect on the testcases that have their own limit"]
     );
 }

@@ -53,7 +53,16 @@ impl Requested {
             return fields.iter().map(warning).collect();
         }
         let (output, asked) = (new.limits.output_bytes, body.output_limit_bytes);
+        let own = || new.testcase_limits.iter();
         applying([
+            (
+                body.time_limit_ms.is_some() && own().any(|it| it.time.is_some()),
+                "timeLimitMs: has no effect on the testcases that have their own limit",
+            ),
+            (
+                body.memory_limit_bytes.is_some() && own().any(|it| it.memory_bytes.is_some()),
+                "memoryLimitBytes: has no effect on the testcases that have their own limit",
+            ),
             (
                 asked.is_some_and(|it| output.saturating_sub(it) >= 1 << 20),
                 "outputLimitBytes: was raised to twice the largest answer",

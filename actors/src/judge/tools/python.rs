@@ -26,8 +26,15 @@ pub(super) fn missing_modules(
     }
     let mut wanted = BTreeSet::new();
     let files = || sources.files.iter().chain(&sources.beside);
-    for file in files().filter(|it| it.name.contains(".py")) {
-        wanted.extend(imports(&String::from_utf8_lossy(&file.content)).map(str::to_owned));
+    let (mut pending, mut others) = (
+        Vec::from_iter(&sources.files),
+        Vec::from_iter(&sources.beside),
+    );
+    while let Some(file) = pending.pop() {
+        if file.name.contains(".py") {
+            wanted.extend(imports(&String::from_utf8_lossy(&file.content)).map(str::to_owned));
+            pending.extend(others.extract_if(.., |it| wanted.contains(stem(&it.name))));
+        }
     }
     for own in files()
         .flat_map(|it| it.name.split('/'))
@@ -91,7 +98,7 @@ fn imports(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn stem(name: &str) -> &str {
-    name.split('.').next().unwrap_or(name)
+    name.split(['.', '/']).next().unwrap_or(name)
 }
 
 #[cfg(test)]
