@@ -157,7 +157,10 @@ impl CompileCache {
     }
 
     /// Deletes everything except the jury's programs. Blocks.
-    fn remove_submitted(&self) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// If a program cannot be deleted.
+    pub fn remove_submitted(&self) -> io::Result<()> {
         self.refused.lock().clear();
         if let Some(warm) = &self.warm {
             warm.clear_preambles();

@@ -10,27 +10,32 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use super::CompileCache;
-
 /// The file in the data directory that has the round.
 const ROUND_FILE: &str = "erasure-round";
 
 /// The last round that this process has completed.
 pub struct ProgramErasure {
     file: PathBuf,
-    /// `None` if this process does not judge.
-    cache: Option<CompileCache>,
+    delete: Box<dyn Fn() -> io::Result<()> + Send + Sync>,
     round: AtomicI64,
 }
 
 impl ProgramErasure {
     /// Reads the round from a data directory. If it is missing, the next one is done again.
+    /// `delete` removes the copies of submitted programs that this process has, and may block.
     #[must_use]
-    pub fn open(data: &Path, cache: Option<CompileCache>) -> Arc<Self> {
+    pub fn open(
+        data: &Path,
+        delete: impl Fn() -> io::Result<()> + Send + Sync + 'static,
+    ) -> Arc<Self> {
         let file = data.join(ROUND_FILE);
         let saved = fs::read_to_string(&file).unwrap_or_default();
         let round = AtomicI64::new(saved.parse().unwrap_or(0));
-        Arc::new(Self { file, cache, round })
+        Arc::new(Self {
+            file,
+            delete: Box::new(delete),
+            round,
+        })
     }
 
     /// Returns the last completed round, or 0.
@@ -49,9 +54,7 @@ impl ProgramErasure {
         }
         let this = Arc::clone(self);
         let done = supervision::blocking(move || {
-            if let Some(cache) = &this.cache {
-                cache.remove_submitted()?;
-            }
+            (this.delete)()?;
             let partial = this.file.with_extension("partial");
             fs::write(&partial, round.to_string())?;
             fs::File::open(&partial)?.sync_all()?;

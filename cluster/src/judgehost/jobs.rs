@@ -151,6 +151,14 @@ impl AmqpJobs {
         // A judged job that is not acknowledged would be judged again on another host.
         self.shared.flush_settlements(link).await;
     }
+
+    /// Removes the confirmed verdicts, which contain their sources, from the outbox. Blocks.
+    ///
+    /// # Errors
+    /// Fails if the outbox cannot be written.
+    pub fn forget_confirmed(&self) -> std::io::Result<()> {
+        self.shared.outbox.compact()
+    }
 }
 
 impl JobSource for AmqpJobs {

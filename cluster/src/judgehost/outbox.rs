@@ -125,6 +125,11 @@ impl Outbox {
         self.state.lock().core.must_stop_pulling()
     }
 
+    /// Removes the confirmed verdicts from the file. Blocks.
+    pub(super) fn compact(&self) -> std::io::Result<()> {
+        self.state.lock().file.compact()
+    }
+
     /// Waits until everything is confirmed.
     pub(super) async fn emptied(&self) {
         while !self.state.lock().core.is_empty() {

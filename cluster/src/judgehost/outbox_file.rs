@@ -149,7 +149,7 @@ impl OutboxFile {
 
     /// Compacts the file by writing the unconfirmed verdicts to a new one. Old confirmed verdicts
     /// are no longer requested.
-    fn compact(&mut self) -> io::Result<()> {
+    pub(super) fn compact(&mut self) -> io::Result<()> {
         let mut open: Vec<_> = self
             .index
             .iter()

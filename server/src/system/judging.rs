@@ -6,7 +6,7 @@ use std::time::Duration;
 use actix::Addr;
 use actors::autoscaler::Autoscaler;
 use actors::calibration::{Calibrations, Calibrator};
-use actors::compile_cache::ProgramErasure;
+use actors::compile_cache::{CompileCache, ProgramErasure};
 use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
 use actors::judge::measure::{LimitMeasurer, MeasureLimits};
 use actors::judge::{Environment, Measuring, OptionsBySubmission, PrecompiledPackages};
@@ -114,7 +114,11 @@ pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> 
 /// Returns what deletes the compiled programs of this process after an erasure.
 pub(super) fn program_erasure(config: &Config, judging: Option<&Judging>) -> Arc<ProgramErasure> {
     let cache = judging.map(|it| it.environment.cache.clone());
-    ProgramErasure::open(&config.paths.data, cache)
+    let jobs = judging.and_then(|it| it.jobs.clone());
+    ProgramErasure::open(&config.paths.data, move || {
+        cache.iter().try_for_each(CompileCache::remove_submitted)?;
+        jobs.iter().try_for_each(AmqpJobs::forget_confirmed)
+    })
 }
 
 /// The shared inputs for starting the storage and judging subsystems.

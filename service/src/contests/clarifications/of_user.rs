@@ -19,7 +19,7 @@ impl Service {
         &self,
         tenant: &str,
         user: &str,
-        since: judging::ids::Timestamp,
+        since: Timestamp,
     ) -> Result<Vec<Value>, Refusal> {
         let view = |(contest, it): (ContestId, Clarification)| {
             let Message { at, team, text, .. } = it.first;

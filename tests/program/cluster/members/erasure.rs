@@ -83,7 +83,7 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
     );
     let first = fixture.start(start);
     first.ready();
-    let _host = fixture.judgehost("j1");
+    let host = fixture.judgehost("j1");
     let jury = Jury::new(Caller::default(), first.url());
     let practice = json!({"problem": "sum", "source": LUCKY});
     let id = jury
@@ -103,6 +103,8 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
             == 404
             && jury.get(first.url(), "admin/retention")["unfinishedErasures"] == json!([])
     });
+    assert!(!has_text(&host.start.data.join("compiled"), LUCKY));
+    assert!(!has_text(&host.start.data.join("outbox"), &jury.contest));
     let progress = jury.get(first.url(), "progress");
     assert_eq!(progress["users"][0]["user"], "bob");
 

@@ -329,7 +329,7 @@ fn an_export_reads_the_bucket_and_an_erasure_during_an_outage_empties_it_later()
     drop(refused);
     assert_eq!(s3.keys("site").len(), 2);
     // A crash can lose this queue.
-    std::fs::remove_dir_all(server.data().join("artifact-queues")).unwrap();
+    fs::remove_dir_all(server.data().join("artifact-queues")).unwrap();
     server.start_again();
     within("the erasure is finished", WAIT_TIMEOUT, || {
         ada.get(server.url(), "admin/retention").json()["unfinishedErasures"] == json!([])
