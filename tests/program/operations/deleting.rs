@@ -174,7 +174,8 @@ fn a_removed_tenant_is_not_served_and_stops_no_other_contest() {
             < 300
     );
     let contest = format!("contests/{}", owner.contest);
-    let body = json!({"name": "Secret", "startTime": owner.get(url, &contest)["startTime"],
+    let body = json!({"name": "Secret", "public": false,
+        "startTime": owner.get(url, &contest)["startTime"],
         "duration": "5h", "problems": [{"id": "a~own"}], "teams": [{"id": "red"}]});
     let borrower = site.who("key add --tenant b --role admin");
     let other = text(&expect(201, borrower.send(url, "POST /api/v1/contests", &body))["id"]);
