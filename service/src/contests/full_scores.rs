@@ -23,10 +23,12 @@ impl<'a> FullScores<'a> {
             .contests
             .boards
             .inspect(&contest.id, |it| it.scales(view));
-        Self {
-            contest,
-            judged: judged.unwrap_or_default(),
+        let mut judged = judged.unwrap_or_default();
+        if contest.schedule.final_entries.is_none() {
+            // Scores without a maximum may be those of a problem that an older release has deleted.
+            judged.retain(|_, it| !it.is_scored || it.max_score.is_some());
         }
+        Self { contest, judged }
     }
 
     /// Returns the scale of a problem, if its package or its results tell it.
