@@ -93,6 +93,7 @@ fn every_interface_tells_a_partial_score_from_a_solution() {
         }
     }
     let hook = json!({"url": Receiver::down().url(), "fields": ["solved", "stdout", "solve"]});
-    let made = key.send(url, "POST /api/v1/webhooks", &hook).json();
+    let admin = site.who("key add --tenant a --role admin");
+    let made = admin.send(url, "POST /api/v1/webhooks", &hook).json();
     assert_eq!(made["warnings"], json!(["fields: no event has solve"]));
 }
