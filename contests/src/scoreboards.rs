@@ -229,7 +229,8 @@ impl Scoreboard {
         let changes = contest.teams.changes_since(&old.teams);
         let only_adds = changes.iter().all(|[before, _]| before.is_none())
             && (&old.settings, &old.schedule) == (&contest.settings, &contest.schedule)
-            && (&old.tenant, &old.problems) == (&contest.tenant, &contest.problems);
+            && (&old.tenant, &old.problems) == (&contest.tenant, &contest.problems)
+            && old.bindings == contest.bindings;
         if !only_adds {
             self.history.is_thawed = contest.schedule.is_thawed(now);
             self.jury = Board::new(&self.history, View::Jury);
