@@ -189,6 +189,7 @@ impl System {
         let role = launch.role;
         role.check_broker(config)?;
         settings::data(config)?;
+        let is_temporary = !launch.in_background || substitutes.is_some();
         let (languages, backend) = substitutes.map(|it| (it.catalogue, it.backend)).unzip();
         let catalogue = languages.map_or_else(|| catalogue(config), Ok)?;
         // Backends fail most often, so create them before starting anything that would need to be
@@ -207,6 +208,7 @@ impl System {
             supervision: &supervision,
             clock: &clock,
             problems: &problems,
+            is_temporary,
         };
         let storage = role
             .has_store()

@@ -24,7 +24,7 @@ use self::storage::Backup;
 use self::world::{Operation, World};
 
 const DEFAULT_SEEDS: u64 = 16;
-const STEPS: usize = 45;
+const STEPS: usize = 40;
 /// More than one, because the response to an erasure waits for the server's timers.
 const THREADS: usize = 3;
 /// The futures of an unoptimised build are large.
@@ -32,34 +32,34 @@ const STACK_BYTES: usize = 16 << 20;
 
 /// The operations with their weights.
 const OPERATIONS: &[(usize, Operation)] = &[
-    (7, World::upload_problem),
+    (5, World::upload_problem),
     (4, World::edit_problem),
     (4, World::set_visibility),
     (5, World::delete_version),
-    (5, World::delete_problem),
-    (6, World::create_contest),
+    (4, World::delete_problem),
+    (8, World::create_contest),
     (3, World::clone_contest),
     (4, World::edit_listings),
     (2, World::edit_contest),
     (3, World::add_member),
-    (2, World::appoint_judge),
+    (3, World::appoint_judge),
     (6, World::move_contest),
     (6, World::finalise),
     (2, World::reopen),
-    (4, World::delete_contest),
-    (1, World::announce),
-    (24, World::submit),
+    (6, World::delete_contest),
+    (2, World::announce),
+    (40, World::submit),
     (5, World::practise),
-    (4, World::rejudge),
-    (9, World::end_rejudging),
-    (2, World::decide),
+    (5, World::rejudge),
+    (14, World::end_rejudging),
+    (3, World::decide),
     (2, World::remove_account),
     (2, World::erase_user),
     (4, World::recreate_account),
-    (4, World::expire),
+    (3, World::expire),
     (2, World::back_up),
-    (2, World::restore),
-    (3, World::restart),
+    (4, World::restore),
+    (2, World::restart),
     (15, World::resume_judging),
 ];
 

@@ -128,6 +128,8 @@ pub(crate) struct SubsystemBuilder<'a> {
     pub supervision: &'a Supervision,
     pub clock: &'a Arc<dyn Clock>,
     pub problems: &'a ProblemLibrary,
+    /// Whether the store belongs to a command or a simulation, and needs no reserve on the disk.
+    pub is_temporary: bool,
 }
 
 impl SubsystemBuilder<'_> {

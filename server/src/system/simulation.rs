@@ -1,5 +1,5 @@
 //! A server for tests that run many of them in one process. It is wired like any other, but has
-//! no workspaces and no watchdog, and leaves the panic hook alone.
+//! no workspaces, watchdog or disk reserve, and leaves the panic hook alone.
 
 use actors::janitor::{Clean, Erase};
 use anyhow::Context;

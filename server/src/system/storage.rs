@@ -153,8 +153,8 @@ impl SubsystemBuilder<'_> {
         if self.launch.in_background {
             judging::reserve::enforce(store::room::remains_after);
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
-        } else {
-            // This store is temporary and is deleted after the last verdict.
+        }
+        if self.is_temporary {
             settings.reserve_bytes = 0;
         }
         Store::open(settings, self.supervision, Arc::clone(self.clock))

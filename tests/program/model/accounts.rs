@@ -144,6 +144,7 @@ impl World {
     }
 
     fn administer(&self, request: AdminRequest) -> Value {
+        self.callers.take();
         self.must(self.service().administer(request))
     }
 }

@@ -201,6 +201,7 @@ impl World {
         let call = self.service().delete_contest(&caller, &contest.id, &ALWAYS);
         self.attempt("delete contest", &index.to_string(), call)?;
         self.state.contests[index].phase = Deleted;
+        self.callers.take();
         Some(())
     }
 
@@ -238,7 +239,7 @@ impl World {
         let (phase, hours) = self.pick(&[(Upcoming, 24), (Running, -1), (Running, -1)])?;
         let start = times::iso(Timestamp(times::now().0 + hours * HOUR_MS));
         // Only the operator gets exactly the requested id.
-        let (who, id) = match self.pick_contest(&[Deleted]).filter(|_| self.one_in(2)) {
+        let (who, id) = match self.pick_contest(&[Deleted]).filter(|_| !self.one_in(3)) {
             Some((_, deleted)) => (admin_of(OPERATOR), deleted.id.0),
             None => (self.pick_organiser(tenant)?, self.pick(&IDS)?.to_owned()),
         };

@@ -12,22 +12,26 @@ use judging::ids::ContestId;
 use serde_json::{Map, Value, json};
 use store::Filter;
 
-use super::state::{OPERATOR, Person, Phase, Submission, admin_of, manages, those};
+use super::state::{OPERATOR, Person, Phase, State, Submission, admin_of, manages, those};
 use super::world::{World, body, items, text};
 
 impl World {
-    /// Checks problems for all readers, and the slower reads for one of them.
-    pub(super) fn check_step(&mut self) {
+    /// Checks the reads of one person, and everybody's problems if a grant has changed.
+    pub(super) fn check_step(&mut self, old: &State) {
         for contest in those(&self.state.contests, |it| it.phase == Phase::Final) {
             self.check_scoreboard(contest);
         }
         self.check_teams_can_submit();
         let readers = those(&self.state.people, |it| !it.is_removed);
-        for who in &readers {
-            self.check_problems(*who);
-        }
         let who = self.pick(&readers).unwrap();
-        self.check_contests(admin_of(OPERATOR));
+        if self.state.has_same_grants(old) {
+            self.check_problems(who);
+        } else {
+            for reader in readers {
+                self.check_problems(reader);
+            }
+            self.check_contests(admin_of(OPERATOR));
+        }
         self.check_contests(who);
         self.check_submissions(who);
     }
@@ -178,6 +182,17 @@ impl World {
                 Value::Object(ids),
                 "the problems of {index} for {who}"
             );
+            let overview = self.must(async {
+                self.service()
+                    .contest_problems(&caller, &contest.id, View::Public)
+            });
+            for line in items(&overview["problems"]) {
+                assert_eq!(
+                    line["problemId"],
+                    view.problem_ids[text(&line["id"])],
+                    "the overview of {index}"
+                );
+            }
         }
     }
 

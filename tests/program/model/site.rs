@@ -65,6 +65,9 @@ impl Site {
     pub(super) fn stop(&mut self) {
         if let Some((runner, system)) = self.running.take() {
             runner.block_on(async move { system.stop(TIMEOUT).await });
+            // This ends the threads of the background tasks.
+            actix::System::current().stop();
+            runner.run().unwrap();
         }
     }
 

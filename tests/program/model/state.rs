@@ -25,7 +25,7 @@ pub(super) struct State {
     pub(super) open_rejudgings: Vec<String>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Person {
     /// Empty for an anonymous user.
     pub(super) tenant: Name,
@@ -57,7 +57,7 @@ pub(super) enum Phase {
     Deleted,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Contest {
     pub(super) id: ContestId,
     pub(super) tenant: Name,
@@ -70,7 +70,7 @@ pub(super) struct Contest {
     pub(super) final_rows: Value,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Listing {
     pub(super) problem: usize,
     pub(super) right: Right,
@@ -141,6 +141,17 @@ impl State {
 
     pub(super) fn live_contests(&self) -> Vec<usize> {
         those(&self.contests, |it| it.phase != Phase::Deleted)
+    }
+
+    /// Whether nothing has changed that decides who sees a problem.
+    pub(super) fn has_same_grants(&self, other: &Self) -> bool {
+        let grant = |it: &Problem| (it.visibility, it.is_deleted);
+        (&self.people, &self.contests) == (&other.people, &other.contests)
+            && self
+                .problems
+                .iter()
+                .map(grant)
+                .eq(other.problems.iter().map(grant))
     }
 
     /// Returns the problem that a tenant means by an id now.

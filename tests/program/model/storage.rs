@@ -90,6 +90,7 @@ impl World {
         let boards = self.site.is_judging().then(|| self.boards());
         self.site.stop();
         self.site.start(is_judging);
+        self.callers.take();
         self.await_verdicts();
         if let Some(boards) = boards {
             assert_eq!(self.boards(), boards, "a restart has changed a scoreboard");
@@ -124,6 +125,7 @@ impl World {
         let archive = Archive::new("backup".into(), Cursor::new(backup.archive.clone()));
         restore(archive, &self.site.config.paths.data, &(), || Ok(())).unwrap();
         self.site.start(backup.is_judging);
+        self.callers.take();
         self.state = backup.state.clone();
         assert_eq!(
             self.boards(),

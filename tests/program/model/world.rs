@@ -1,6 +1,7 @@
 //! The server and the model of one seed, and what all operations share.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use actors::admission::Rule;
 use gavel_service::access::Credentials;
@@ -23,6 +24,8 @@ pub(super) struct World {
     pub(super) backup: Option<Backup>,
     pub(super) steps: RefCell<Vec<String>>,
     pub(super) successes: RefCell<Vec<&'static str>>,
+    /// A cache. Whatever changes accounts or their rights clears it.
+    pub(super) callers: RefCell<BTreeMap<usize, Caller>>,
     random: RefCell<Random>,
 }
 
@@ -47,6 +50,7 @@ impl World {
             site: Site::new(),
             state: State::default(),
             backup: None,
+            callers: RefCell::default(),
             steps: RefCell::default(),
             successes: RefCell::default(),
             random: RefCell::new(Random::new(seed)),
@@ -59,12 +63,13 @@ impl World {
             .iter()
             .flat_map(|(weight, it)| vec![*it; *weight]);
         let (weighted, before) = (Vec::from_iter(weighted), self.steps.borrow().len());
+        let old = self.state.clone();
         while self.steps.borrow().len() == before {
             let operation = self.pick(&weighted).unwrap();
             operation(self);
         }
         self.await_verdicts();
-        self.check_step();
+        self.check_step(&old);
     }
 
     pub(super) fn pick<T: Clone>(&self, all: &[T]) -> Option<T> {
@@ -88,6 +93,9 @@ impl World {
 
     /// Authenticates a person, and lifts their rate limits.
     pub(super) fn caller(&self, who: usize) -> Caller {
+        if let Some(known) = self.callers.borrow().get(&who) {
+            return known.clone();
+        }
         let token = self.state.people[who].token.as_deref();
         let credentials = token.map_or(Credentials::Nothing, Credentials::Bearer);
         let mut caller = self
@@ -96,6 +104,7 @@ impl World {
             .unwrap()
             .0;
         (caller.limits.bucket, caller.limits.quota) = (Rule::Off, Rule::Off);
+        self.callers.borrow_mut().insert(who, caller.clone());
         caller
     }
 
