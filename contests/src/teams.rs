@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization;
 use utoipa::ToSchema;
 
 pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
@@ -289,6 +290,7 @@ impl FromIterator<Team> for Teams {
 
 /// Returns the form in which names are compared.
 pub(crate) fn folded(name: &str) -> String {
+    let name = String::from_iter(name.nfkc());
     Vec::from_iter(name.split_whitespace())
         .join(" ")
         .to_lowercase()

@@ -147,6 +147,11 @@ impl Import {
             if !self.plays(roster, row) {
                 continue;
             }
+            let ids = [Field::PersonId, Field::IcpcId].map(|it| roster.cell(row, it));
+            if ids.into_iter().flatten().any(ids::is_damaged) {
+                let reason = "an id is a placeholder or a formatted number; enter it as plain text";
+                self.notes.error(&format!("row {}", row.number), reason);
+            }
             let Some(entry) = Entry::new(roster, row, self.team(roster, row)) else {
                 self.notes
                     .error(&format!("row {}", row.number), "it has no team name");

@@ -52,3 +52,16 @@ pub(super) fn with_hash(stem: &str, text: &str) -> String {
     let (stem, hash) = (format!("{stem:.23}"), ContentHash::of(text.as_bytes()));
     format!("{}-{:.6}", stem.trim_end_matches('-'), hash.to_string())
 }
+
+/// Whether a cell has a placeholder for an id, or a number that a spreadsheet has reformatted.
+pub(super) fn is_damaged(cell: &str) -> bool {
+    const PLACEHOLDERS: [&str; 7] = ["n/a", "na", "nan", "none", "null", "tbd", "unknown"];
+    let cell = cell.to_lowercase();
+    let is_number = cell
+        .chars()
+        .all(|it| it.is_ascii_digit() || ".,e+".contains(it));
+    is_number && (cell.contains([',', '+']) || cell.matches('.').count() == 1)
+        || cell.starts_with('#') && cell.contains(char::is_alphabetic)
+        || !cell.contains(char::is_alphanumeric)
+        || PLACEHOLDERS.contains(&&*cell)
+}

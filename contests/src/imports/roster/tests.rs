@@ -82,6 +82,7 @@ fn people_are_matched_by_login_or_by_name_and_organisation() {
     let (sam, owls) = ("Name,Login\nSam,s1", "Team,School,Login\nOwls,North,n");
     check(after(sam), "Name,Login\nSamuel,s1", "sam=s1");
     check(after(sam), "Name,Login\nSam,s2", "sam-");
+    check(after("Team,Login\nBär,b"), "Team\nＢa\u{308}r", "bar=b");
     check(after(owls), "Team\nOWLS", "owls=n");
     check(after(owls), "Team,School\nOwls,South", "=owls-");
     check(after(owls), "Team,School,Login\nOwls,Nord,n", "owls=n");
@@ -110,6 +111,13 @@ fn what_is_ambiguous_is_refused() {
         "Team,School\nA,North\nA,",
         "row 2 has the same name",
     );
+    for id in ["1.001E+03", "1,001", "1001.0", "-", "N/A", "#DIV/0!"] {
+        check(
+            Known::default(),
+            &format!("Name;Student ID\nSam;{id}"),
+            "enter it as plain text",
+        );
+    }
     check(after(two), "Team\nOwls", "it fits the teams");
     check(after("Team\nOwls"), two, "fits the team owls too");
     check(
