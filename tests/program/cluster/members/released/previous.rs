@@ -1,6 +1,7 @@
 //! A rolling upgrade under load from 0.2.0, the last version without commits.
 
 mod identities;
+mod rosters;
 mod scores;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     at_last.reuse_names("at-old");
     at_first.reuse_names("at-new");
     at_first.wait_for_reused_names("at-old");
+    assert!(at_first.imports_tenant_wide("at-new", &at_last));
     progress();
     assert!(last.terminate(WAIT_TIMEOUT).success());
     loads[0].wait_for_rounds();
@@ -54,6 +56,7 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     let mixed = at_last.write_round("mixed");
     at_first.has(&mixed);
     at_last.reuse_names("after");
+    assert!(!at_last.imports_tenant_wide("after", &at_first));
     let identities = at_first.identities();
     assert_eq!(at_last.identities(), identities);
     progress();
