@@ -142,7 +142,7 @@ fn refused_edits() -> [(Value, &'static str, &'static str); 6] {
             "output_validator",
         ),
         (
-            json!({"statement": "x".repeat(250_000)}),
+            json!({"statement": "x".repeat(330_000)}),
             "quota_disk",
             "access.problem_quota",
         ),
@@ -199,7 +199,7 @@ fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
     assert_eq!(verdict(), "AC");
     // The quota is the tenant's own.
     let mut large = smallest("large");
-    large["statement"] = json!("x".repeat(250_000));
+    large["statement"] = json!("x".repeat(330_000));
     assert_eq!(
         create(&site, &uploader(&site.server.data(), "b"), &large).status,
         201

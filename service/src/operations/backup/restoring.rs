@@ -141,3 +141,29 @@ fn move_to_shard(data: &Path, entry: &Path, hash: &ContentHash) -> io::Result<()
     fs::create_dir_all(shard)?;
     fs::rename(data.join(entry), &target)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt;
+
+    use super::super::archive::Writer;
+    use super::*;
+
+    #[test]
+    fn the_copies_in_an_old_archive_are_merged_within_a_problem() {
+        let manifest = br#"{"format":1,"version":"","createdAt":"","problems":[],"contests":[]}"#;
+        let names = ["packages/a/1/in", "packages/a/2/in", "packages/b/1/in"];
+        let (data, mut bytes) = (tempfile::tempdir().unwrap(), Vec::new());
+        let mut writer = Writer::new(&mut bytes, &(), 1);
+        writer.add(MANIFEST, manifest).unwrap();
+        writer.add("rows/1", b"").unwrap();
+        for name in names {
+            writer.add(name, b"1 2").unwrap();
+        }
+        writer.finish().unwrap();
+        let archive = Archive::new("old.tar".into(), io::Cursor::new(bytes));
+        restore(archive, data.path(), &(), || Ok(())).unwrap();
+        let links = names.map(|it| data.path().join(it).metadata().unwrap().nlink());
+        assert_eq!(links, [2, 2, 1]);
+    }
+}

@@ -164,6 +164,7 @@ fn shared_test_data_counts_once_and_a_missing_version_is_reported() {
         |data: &Path| Server::start(site.options_for(data).with("access.problem_quota=2MiB"));
     let mut server = start(&data);
     admin(&data, "init");
+    admin(&data, "tenant add a");
     let key = Caller::of(&admin(&data, "key add --tenant a --scopes read,upload"));
     let upload = |server: &Server, digit: &str, output: &str| {
         let testcase = json!({"input": digit.repeat(1 << 20), "output": output});
