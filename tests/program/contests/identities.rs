@@ -31,7 +31,7 @@ impl Arena {
 
 #[test]
 fn a_new_problem_has_no_contests_and_no_submissions() {
-    let mut arena = Arena::with(Options::default().with("retention.interval=1s"));
+    let mut arena = Arena::with(Options::default().with("retention.every_seconds=1"));
     let boss = arena.organiser.clone();
     arena.upload_sum(&boss, "sum");
     arena.create(&json!({}));
