@@ -54,7 +54,7 @@
     <h1>New problem</h1>
     <Failure of={contest} />
     {#if contest.value}
-      <p class={["note", { warn: contest.value.phase !== "before" }]}>
+      <p class={{ "note warn": contest.value.phase !== "before" }}>
         The problem will be added to <a href={contestPath}><bdi>{contest.value.name}</bdi></a>.
         {contest.value.phase === "before" ? "" : "That contest has started, so its teams will see the problem at once."}
       </p>
