@@ -14,6 +14,7 @@ use crate::layouts::SubmissionRecord;
 
 /// The state of a submission.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "most submissions are judged")]
 pub enum State {
     /// It waits for a slot.
     Queued,

@@ -62,7 +62,8 @@ impl System {
         }
         if launch.in_background {
             if let Some(storage) = &self.storage {
-                self.start_service_tasks(config, storage)?;
+                self.start_service_tasks(config);
+                self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();
             self.start_workspace_tasks(config)?;
@@ -82,12 +83,14 @@ impl System {
         }
     }
 
-    fn start_service_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
+    fn duty(&self) -> Duty {
+        self.gateway()
+            .map_or_else(Duty::default, |it| it.duty.clone())
+    }
+
+    fn start_service_tasks(&self, config: &Config) {
         let (tasks, service) = (&self.tasks.service, || Arc::clone(self.service()));
-        let duty = || {
-            self.gateway()
-                .map_or_else(Duty::default, |it| it.duty.clone())
-        };
+        let duty = || self.duty();
         tasks.actor(
             "webhooks",
             (service(), duty()),
@@ -132,6 +135,10 @@ impl System {
             Arc::clone(self.service().access()),
             Access::fetch_issuer_keys,
         );
+    }
+
+    fn start_bucket_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
+        let tasks = &self.tasks.service;
         if let Some(link) = &self.link
             && let Some(bucket) = link.transfer(config)?.and_then(|it| it.bucket())
         {
@@ -139,7 +146,7 @@ impl System {
                 bucket,
                 storage.records.clone(),
                 storage.store.clone(),
-                duty(),
+                self.duty(),
             );
             tasks.actor("package-bucket", state, |state| async move {
                 let (bucket, records, store, duty) = state;

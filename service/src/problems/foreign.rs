@@ -22,6 +22,7 @@ const MAX_PROBLEMS: usize = 1000;
 const HEAD_BYTES: usize = 4096;
 
 /// What an archive contains.
+#[expect(clippy::large_enum_variant, reason = "each upload has one")]
 pub enum Contents {
     /// A package or a plain folder.
     Native(Source),

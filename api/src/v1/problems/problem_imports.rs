@@ -59,6 +59,7 @@ struct RefusedProblem {
     message: String,
 }
 
+#[expect(clippy::large_enum_variant, reason = "each uploaded problem has one")]
 enum Stage {
     Stored(UploadedView),
     Building(StartedImport),

@@ -74,6 +74,7 @@ struct BrokenOff<'a> {
 /// One line of the response.
 #[derive(Serialize, ToSchema)]
 #[serde(untagged)]
+#[expect(clippy::large_enum_variant, reason = "a line is serialised at once")]
 enum VerifyLine<'a> {
     Submission(Line),
     Sums(Sums),
