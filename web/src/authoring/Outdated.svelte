@@ -42,10 +42,10 @@
   <section class="note warn stack" aria-label="Outdated verdicts">
     {#each outdated.value.groups as { submissions, rejudging } (rejudging.contest ?? "")}
       {const { contest, problem } = $derived(rejudging)}
+      {const place = $derived(contest ? `in the contest ${contest}` : "outside of contests")}
       {const view = $derived(open.value)}
       <p class="row">
-        {outdated.value.incomplete ? "At least " : ""}{count(submissions, "verdict")}
-        {contest ? `in the contest ${contest}` : "outside of contests"} came from outdated test data.
+        {outdated.value.incomplete ? "At least " : ""}{count(submissions, "verdict")} {place} came from outdated test data.
         {#if contest}
           <a
             class="button"
