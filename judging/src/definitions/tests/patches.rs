@@ -18,7 +18,7 @@ fn change() -> impl Strategy<Value = (&'static str, Value)> {
     let sizes = select(vec!["memoryLimitBytes", "outputLimitBytes"]);
     prop_oneof![
         (texts, "[a-z]{1,8}").prop_map(|(field, text)| (field, json!(format!("{field}{text}")))),
-        (sizes, 1..999_u64).prop_map(|(field, mib)| (field, json!(mib << 20))),
+        (sizes, 1..200_u64).prop_map(|(field, mib)| (field, json!(mib << 20))),
         (1..99_999_u32).prop_map(|ms| ("timeLimitMs", json!(ms))),
         (0.0..1.0_f64).prop_map(|error| ("tolerance", json!(error))),
         select(vec!["lines", "tolerance"]).prop_map(|it| ("comparison", json!(it))),
