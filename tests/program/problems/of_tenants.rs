@@ -142,7 +142,7 @@ fn refused_edits() -> [(Value, &'static str, &'static str); 6] {
             "output_validator",
         ),
         (
-            json!({"statement": "x".repeat(330_000)}),
+            json!({"statement": "x".repeat(250_000)}),
             "quota_disk",
             "access.problem_quota",
         ),
@@ -151,7 +151,7 @@ fn refused_edits() -> [(Value, &'static str, &'static str); 6] {
 
 #[test]
 fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
-    let site = Site::open(&["access.problem_quota=400KiB"]).closed();
+    let site = Site::open(&["access.problem_quota=330KiB"]).closed();
     let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
     let first = create(&site, &key, &smallest("own")).json();
     assert_eq!(first["warnings"], json!([]));
@@ -199,7 +199,7 @@ fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
     assert_eq!(verdict(), "AC");
     // The quota is the tenant's own.
     let mut large = smallest("large");
-    large["statement"] = json!("x".repeat(330_000));
+    large["statement"] = json!("x".repeat(250_000));
     assert_eq!(
         create(&site, &uploader(&site.server.data(), "b"), &large).status,
         201
