@@ -144,3 +144,12 @@
     </button>
   </p>
 </form>
+
+<style>
+  label {
+    white-space: normal;
+  }
+  [type="checkbox"] {
+    flex: none;
+  }
+</style>

@@ -39,3 +39,12 @@
     <label><input type="checkbox" bind:checked={ignoreLeftovers} /> Ignore leftovers in the problems</label>
   {/snippet}
 </Import>
+
+<style>
+  label {
+    white-space: normal;
+  }
+  [type="checkbox"] {
+    flex: none;
+  }
+</style>
