@@ -24,7 +24,7 @@ use self::storage::Backup;
 use self::world::{Operation, World};
 
 const DEFAULT_SEEDS: u64 = 16;
-const STEPS: usize = 40;
+const STEPS: usize = 35;
 /// More than one, because the response to an erasure waits for the server's timers.
 const THREADS: usize = 3;
 /// The futures of an unoptimised build are large.
@@ -32,18 +32,18 @@ const STACK_BYTES: usize = 16 << 20;
 
 /// The operations with their weights.
 const OPERATIONS: &[(usize, Operation)] = &[
-    (5, World::upload_problem),
+    (7, World::upload_problem),
     (4, World::edit_problem),
     (4, World::set_visibility),
     (5, World::delete_version),
-    (4, World::delete_problem),
+    (5, World::delete_problem),
     (8, World::create_contest),
     (3, World::clone_contest),
     (4, World::edit_listings),
     (2, World::edit_contest),
-    (3, World::add_member),
-    (3, World::appoint_judge),
-    (6, World::move_contest),
+    (2, World::add_member),
+    (6, World::appoint_judge),
+    (8, World::move_contest),
     (6, World::finalise),
     (2, World::reopen),
     (6, World::delete_contest),

@@ -17,8 +17,16 @@ impl World {
     /// There are few different packages, so a new problem often has the files of a deleted one.
     pub(super) fn upload_problem(&mut self) -> Option<()> {
         let deleted = self.state.problems.iter().filter(|it| it.is_deleted);
-        let deleted = Vec::from_iter(deleted.map(|it| (it.owner, it.name)));
-        let (owner, name) = self.prefer(&deleted, &[(self.pick(&TENANTS)?, self.pick(&NAMES)?)])?;
+        let mut used = Vec::from_iter(deleted.map(|it| (it.owner, it.name)));
+        for contest in &self.state.contests {
+            let listed = contest
+                .listings
+                .iter()
+                .map(|it| &self.state.problems[it.problem]);
+            let shared = listed.filter(|it| it.owner == OPERATOR && contest.tenant != OPERATOR);
+            used.extend(shared.map(|it| (contest.tenant, it.name)));
+        }
+        let (owner, name) = self.prefer(&used, &[(self.pick(&TENANTS)?, self.pick(&NAMES)?)])?;
         let mut request =
             json!({"id": name, "timeLimitMs": 1000, "testcases": [{"input": "", "output": "1"}]});
         if let Some(points) = self.pick(&[None, Some(60), Some(60), Some(10)])? {
