@@ -43,9 +43,10 @@
     {#each outdated.value.groups as { submissions, rejudging } (rejudging.contest ?? "")}
       {const { contest, problem } = $derived(rejudging)}
       {const place = $derived(contest ? `in the contest ${contest}` : "outside of contests")}
+      {const prefix = $derived(outdated.value.incomplete ? "At least " : "")}
       {const view = $derived(open.value)}
       <p class="row">
-        {outdated.value.incomplete ? "At least " : ""}{count(submissions, "verdict")} {place} came from outdated test data.
+        {`${prefix}${count(submissions, "verdict")} ${place} came from outdated test data.`}
         {#if contest}
           <a
             class="button"
