@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use contests::records::BINDINGS;
 use contests::{Contest, Phase};
+use judging::definitions::Visibility;
 use judging::identities::{Binding, PROBLEM_HOLDERS};
 use judging::ids::ProblemId;
 use judging::records::Aggregate;
@@ -12,6 +13,7 @@ use store::Filter;
 use store::records::Transaction;
 
 use super::are_bound;
+use super::listing::last_attempts;
 use crate::views::times;
 use crate::{Refusal, Service};
 
@@ -21,6 +23,7 @@ impl Service {
         &self,
         tx: &mut Transaction,
         id: &ProblemId,
+        asked: Option<Visibility>,
     ) -> Result<Vec<String>, Refusal> {
         let (parts, now) = (&self.identities, times::now());
         if !are_bound(&parts.records)? {
@@ -48,16 +51,41 @@ impl Service {
             was_used |= is_meant;
             is_repair |= is_meant && is_unfinished;
             if !is_meant && is_unfinished && contest.tenant == self.owner_of(id) {
-                warnings.push(format!(
-                    "the contest {} lists a different problem with this id, and does not get this one",
-                    contest.id
-                ));
+                warnings.push(self.offer_to_contest(tx, (&contest, &binding), id, asked)?);
             }
         }
         if was_used && !is_repair {
             tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(now));
         }
         Ok(warnings)
+    }
+
+    /// Handles an unfinished contest that lists another problem under a new problem's name, and
+    /// returns the warning. A file is read before its tenant can upload, so it may have meant the
+    /// new problem rather than the operator's.
+    fn offer_to_contest(
+        &self,
+        tx: &mut Transaction,
+        (contest, binding): (&Arc<Contest>, &Binding),
+        id: &ProblemId,
+        asked: Option<Visibility>,
+    ) -> Result<String, Refusal> {
+        let (name, store) = (
+            ProblemId::from(id.name_for(&contest.tenant)),
+            &self.identities.store,
+        );
+        let would_leak = asked == Some(Visibility::Private) && contest.is_open(times::now());
+        let effect = if contest.file.is_none()
+            || binding.problem == *id
+            || would_leak
+            || last_attempts(store, &contest.id, &contest.tenant)?.contains_key(&name)
+        {
+            "lists a different problem with this id, and does not get this one"
+        } else {
+            self.write_binding(tx, contest, &name, &self.binding_of(contest, id)?)?;
+            "has this id in its file, and now uses this problem instead of the operator's"
+        };
+        Ok(format!("the contest {} {effect}", contest.id))
     }
 
     /// Ends the identity of a problem whose last version is being deleted.

@@ -161,7 +161,7 @@ impl Service {
         self.check_replaces_nothing(id)?;
         let change = self.visibility_change(id, visibility);
         let warnings = match self.problems.library.in_use(id) {
-            None => self.begin_identity(tx, id)?,
+            None => self.begin_identity(tx, id, visibility)?,
             Some(_) if change.is_some_and(|it| it != Visibility::Public) => {
                 self.end_loans(tx, id)?
             }

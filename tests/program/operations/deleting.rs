@@ -112,19 +112,7 @@ fn an_erasure_survives_a_crash_and_the_jury_decides_on_its_results() {
         stranger.send(url, "POST /api/v1/decisions", &ignore).status,
         404
     );
-    let results = |url: &str| {
-        let line = format!("GET /api/contests/{}/judgements", jury.contest);
-        let all = expect(200, jury.who.send(url, &line, &Value::Null));
-        let verdicts = all
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|it| &it["judgement_type_id"]);
-        json!([
-            jury.row(url, "otters")["numSolved"],
-            Vec::from_iter(verdicts)
-        ])
-    };
+    let results = |url: &str| results_at(&jury, url);
     assert_eq!(results(url), json!([1, ["WA", "AC"]]));
     let ignored = jury.decide(url, ignore.clone());
     assert_eq!(results(url), json!([0, ["WA"]]));
@@ -216,4 +204,19 @@ fn a_removed_tenant_is_not_served_and_stops_no_other_contest() {
         borrower.get(url, "submissions").json()["submissions"][0]["user"],
         "red"
     );
+}
+
+/// Returns the solved problems of a team, and the verdicts in the Contest API.
+fn results_at(jury: &Jury, url: &str) -> Value {
+    let line = format!("GET /api/contests/{}/judgements", jury.contest);
+    let all = expect(200, jury.who.send(url, &line, &Value::Null));
+    let verdicts = all
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| &it["judgement_type_id"]);
+    json!([
+        jury.row(url, "otters")["numSolved"],
+        Vec::from_iter(verdicts)
+    ])
 }

@@ -59,7 +59,7 @@ Overflowing Otters,University of Kessel,2</pre>
     {#if sheet}
       <Table name="Columns" heads={["Column", "Read as", "Examples"]}>
         {#each sheet.columns as column, at (at)}
-          {@const name = column.heading || `Column ${at + 1}`}
+          {const name = $derived(column.heading || `Column ${at + 1}`)}
           <tr class={{ muted: column.field === "ignore" }}>
             <td><bdi class="clip short">{name}</bdi></td>
             <td>
