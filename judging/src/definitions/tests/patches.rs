@@ -112,7 +112,7 @@ fn stored_flags_are_kept_or_their_loss_is_reported() {
         ),
         (
             LOOSE,
-            json!({"languages": ["pyton"]}),
+            json!({"languages": ["snake"]}),
             "float_tolerance 1 [languages:",
         ),
     ] {
