@@ -38,7 +38,7 @@ pub struct TrialClaim {
 pub enum TrialReport {
     /// The package can be used for judging.
     Passed,
-    /// The judgehost could not complete the trial.
+    /// The judgehost could not complete the trial, or found the checker doubtful.
     Incomplete(String),
     /// A program of the package does not compile.
     BrokenProgram(String),
@@ -79,16 +79,19 @@ impl TrialQueue {
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. The caller sets the timeout.
     pub async fn try_out(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
-        let (mut tried, mut last) = (Vec::new(), None);
+        let (mut tried, mut last, mut warnings) = (Vec::new(), None, Vec::new());
         while let Some((host, report)) = self.offer(package, &tried).await {
             match report {
                 Some(TrialReport::Passed | TrialReport::BrokenProgram(_)) => return report,
                 Some(TrialReport::NoTimeLimit(_)) => last = report,
-                Some(TrialReport::Incomplete(_)) | None => last = last.or(report),
+                // A host that lacks a language must not hide what another says about the checker.
+                Some(TrialReport::Incomplete(it)) if !warnings.contains(&it) => warnings.push(it),
+                Some(TrialReport::Incomplete(_)) | None => {}
             }
             tried.push(host);
         }
-        last
+        let text = warnings.join("; on another judgehost: ");
+        last.or((!text.is_empty()).then_some(TrialReport::Incomplete(text)))
     }
 
     /// Waits for one attempt. Returns its judgehost, with a report unless that host went away.
