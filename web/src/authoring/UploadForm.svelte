@@ -81,7 +81,13 @@
     const sent = isNew && json?.id && !json.hasVisibility ? await withVisibility(content) : content;
     const query = isJson
       ? undefined
-      : { ...changedFields(settings), id: target, visibility: isNew ? visibility : undefined, passFail, ignoreLeftovers };
+      : {
+          ...changedFields(settings),
+          id: target,
+          visibility: isNew ? visibility : undefined,
+          passFail,
+          ignoreLeftovers,
+        };
     const request = api.POST("/api/v1/problems", {
       params: { query, header: { Prefer: "respond-async" } },
       headers: { "Content-Type": isJson ? "application/json" : "application/zip" },
