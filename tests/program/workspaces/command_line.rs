@@ -101,8 +101,12 @@ fn a_prompt_and_a_folder_become_apps() {
     let yard = WorkspaceFixture::with(&[], &[]);
     let fetch = |url: &str| shell(yard.dir.path(), &format!("curl --noproxy '*' -s {url}"));
     assert!(fetch(&gavel(&yard, "app 'a chess club'")).contains("A chess club"));
+    shell(
+        yard.dir.path(),
+        "rm repo/Makefile repo/a.c; echo Welcome >repo/index.html",
+    );
     let url = gavel(&yard, "app ./repo");
-    assert_eq!(fetch(&format!("{url}a.c")), "int main() {}");
+    assert!(fetch(&url).contains("Welcome"));
     assert!(fetch(&format!("{url}.git/HEAD")).contains("404"));
     assert_eq!(
         gavel(&yard, &format!("workspace open {}", &url[7..15])),

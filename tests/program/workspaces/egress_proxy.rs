@@ -22,7 +22,8 @@ fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
     let agent = r#"#!/bin/sh -e
         env; cat /proc/[0-9]*/environ; grep -rs sk-the /tmp /work /etc || true
         for how in -i --proxytunnel; do curl -fsS $how -H "x-api-key: $ANTHROPIC_API_KEY" -d '{"model": "m"}' "$ANTHROPIC_BASE_URL/v1/messages"; done
-        curl -fs -X TRACE "$ANTHROPIC_BASE_URL" || touch /tmp/built"#;
+        curl -fs -X TRACE "$ANTHROPIC_BASE_URL" || touch /tmp/built
+        echo; echo '{"type": "result", "subtype": "success", "is_error": false}'"#;
     let yard = WorkspaceFixture::with(
         &[
             ("gavel.toml", &config),

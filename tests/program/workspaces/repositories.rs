@@ -61,7 +61,7 @@ fn a_branch_tag_commit_or_work_tree_is_built_with_its_tag() {
 #[test]
 fn a_redirect_is_followed_to_listed_hosts_only() {
     let remote = tempfile::tempdir().unwrap();
-    shell(remote.path(), "git init -q; touch build.sh; git add .; git commit -qm one
+    shell(remote.path(), "git init -q; echo true >build.sh; git add .; git commit -qm one
         openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout key -out pem; cat key >>pem");
     let server = FileServer::start(remote.path(), &["pem"]);
     let [old, new] = ["localhost", "127.0.0.1"].map(|it| format!("https://{it}:{}/", server.port));
