@@ -15,6 +15,7 @@ pub mod contests;
 pub mod identities;
 pub mod jury;
 pub mod operations;
+pub mod paging;
 mod parts;
 pub mod problems;
 mod refusal;

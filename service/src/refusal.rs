@@ -140,6 +140,15 @@ impl Refusal {
         drafts::DraftError::new(Code::InvalidRequest, sentence).into()
     }
 
+    /// Names the field of a validation error: a JSON pointer, or the name of a parameter.
+    #[must_use]
+    pub fn at(self, field: impl Into<String>) -> Self {
+        match self {
+            Self::Never(error) => Self::Never(error.at(field)),
+            other => other,
+        }
+    }
+
     /// Logs a failure of ours. The client learns the cause only if it is a full disk.
     pub fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
         if store::room::is_cause_of(cause) {

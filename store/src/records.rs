@@ -7,6 +7,7 @@
 
 mod growth;
 mod legacy;
+mod scanning;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -24,6 +25,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+pub use self::scanning::Order;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
 use crate::event_log::{EventLog, LogError};
