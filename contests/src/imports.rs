@@ -85,6 +85,8 @@ pub struct ListedAccount {
 pub enum AccountKind {
     /// It belongs to the team with this id.
     Team(String),
+    /// It hands out balloons.
+    Balloon,
     /// It judges the contest.
     Judge,
     /// It manages the tenant.

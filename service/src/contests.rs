@@ -40,7 +40,7 @@ pub(crate) use self::aggregates::Part;
 pub use self::balloons::Balloons;
 pub use self::checking::ContestCheck;
 pub use self::clarifications::{
-    AnnouncementBody, AnswerBody, ClarificationView, Clarifications, QuestionBody,
+    AnnouncementBody, AnswerBody, ClarificationView, Clarifications, EarlierAnswer, QuestionBody,
 };
 pub use self::editing::Precondition;
 pub(crate) use self::editing::check_provisional;

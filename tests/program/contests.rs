@@ -2,6 +2,7 @@
 //! and `newts`, and a guest.
 
 mod atomic;
+mod balloons;
 mod clarifications;
 mod contest_api;
 pub(crate) mod demo;

@@ -131,6 +131,10 @@ impl Boards {
         Ok(Some([before, board.rows(View::Jury)]))
     }
 
+    pub(crate) fn problems(&self) -> &ProblemLibrary {
+        &self.problems
+    }
+
     pub(crate) fn registry(&self) -> &Registry {
         &self.registry
     }

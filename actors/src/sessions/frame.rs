@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use judging::audiences::Audience;
 use judging::events::Sequenced;
-use judging::ids::ContestId;
+use judging::ids::{ContestId, ProblemId};
 
 use crate::scoreboard::Table;
 
@@ -35,6 +35,8 @@ pub enum Notice {
     Edited,
     /// The clarification with this id was added, answered or deleted.
     Clarification(String),
+    /// The problem with this id in the contest has another version or time limit.
+    Problem(ProblemId),
     /// A balloon was marked.
     Balloons,
     /// Anything may have changed.

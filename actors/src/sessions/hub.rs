@@ -160,8 +160,8 @@ impl Hub {
 
     /// Tells the subscribers of contests what has changed since the last call.
     pub(super) fn announce(&self) {
-        let (registry, seq) = (self.boards.registry(), self.published());
-        self.notices.lock().announce(registry, &self.store, seq);
+        let seq = self.published();
+        self.notices.lock().announce(&self.boards, &self.store, seq);
     }
 
     /// Sends a submission's state to the subscribers of its contest. The same state may be sent
@@ -366,7 +366,7 @@ impl Session {
             Topic::Contest(contest) => {
                 let (hub, subscriber) = (&self.hub, (contest, self.id, &self.outbox));
                 let mut notices = hub.notices.lock();
-                notices.subscribe(subscriber, hub.boards.registry(), &hub.store);
+                notices.subscribe(subscriber, &hub.boards, &hub.store);
             }
             Topic::Board(contest, view) => {
                 if !self

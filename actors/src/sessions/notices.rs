@@ -1,16 +1,19 @@
-//! Tells the subscribers of a contest about edits, new phases, clarifications and balloons.
+//! Tells the subscribers of a contest about edits, new phases, problems, clarifications and balloons.
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use contests::records::split_key;
 use contests::{Contest, Phase};
-use judging::ids::{ContestId, Timestamp};
+use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
 
 use super::{Content, Frame, Notice, Outbox};
-use crate::contests::{Contests, Registry};
+use crate::contests::Contests;
+use crate::problems::ProblemLibrary;
+use crate::scoreboard::Boards;
 
 /// The subscribers of all contests.
 #[derive(Default)]
@@ -22,7 +25,29 @@ pub(super) struct Notices {
 
 struct Subscribers {
     known: Option<Version>,
+    /// The version and time limit of each problem. One whose files have not arrived has none.
+    problems: HashMap<ProblemId, Option<(ContentHash, Option<Duration>)>>,
     sessions: HashMap<u64, Arc<Outbox>>,
+}
+
+impl Subscribers {
+    /// Returns a notice for each problem that has changed since the last call. It asks the library,
+    /// because a version's record can arrive before its files.
+    fn corrections(&mut self, library: &ProblemLibrary) -> Vec<Notice> {
+        let (before, mut notices) = (std::mem::take(&mut self.problems), Vec::new());
+        let Some(Version(contest, ..)) = &self.known else {
+            return notices;
+        };
+        for listed in &contest.problems {
+            let package = library.get(&library.listed_id(contest, &listed.id));
+            let state = package.map(|it| (it.hash, library.time_limit(&it)));
+            if before.get(&listed.id).is_some_and(|it| *it != state) {
+                notices.push(Notice::Problem(listed.id.clone()));
+            }
+            self.problems.insert(listed.id.clone(), state);
+        }
+        notices
+    }
 }
 
 /// A contest with its phase, and whether it is thawed.
@@ -46,16 +71,21 @@ impl Notices {
     pub(super) fn subscribe(
         &mut self,
         (id, session, outbox): (&ContestId, u64, &Arc<Outbox>),
-        registry: &Registry,
+        boards: &Boards,
         store: &Store,
     ) {
         if self.by_contest.is_empty() {
             self.announced = store.journal_count();
         }
         let subscribers = self.by_contest.entry(id.clone());
-        let subscribers = subscribers.or_insert_with(|| Subscribers {
-            known: Version::of(&registry.current(), id, store.clock().now()),
-            sessions: HashMap::new(),
+        let subscribers = subscribers.or_insert_with(|| {
+            let mut new = Subscribers {
+                known: Version::of(&boards.registry().current(), id, store.clock().now()),
+                problems: HashMap::new(),
+                sessions: HashMap::new(),
+            };
+            new.corrections(boards.problems());
+            new
         });
         subscribers.sessions.insert(session, Arc::clone(outbox));
     }
@@ -70,7 +100,7 @@ impl Notices {
     }
 
     /// Sends what has changed since the last call. `seq` orders the frames among other topics.
-    pub(super) fn announce(&mut self, registry: &Registry, store: &Store, seq: u64) {
+    pub(super) fn announce(&mut self, boards: &Boards, store: &Store, seq: u64) {
         if self.by_contest.is_empty() {
             return;
         }
@@ -89,7 +119,7 @@ impl Notices {
                 notices.push(notice);
             }
         }
-        let (contests, now) = (registry.current(), store.clock().now());
+        let (contests, now) = (boards.registry().current(), store.clock().now());
         for (id, subscribers) in &mut self.by_contest {
             let version = Version::of(&contests, id, now);
             let first = match keys {
@@ -97,7 +127,10 @@ impl Notices {
                 Some(_) => (version != subscribers.known).then_some(Notice::Edited),
             };
             subscribers.known = version;
-            for notice in first.into_iter().chain(news.remove(id).unwrap_or_default()) {
+            let first = first
+                .into_iter()
+                .chain(subscribers.corrections(boards.problems()));
+            for notice in first.chain(news.remove(id).unwrap_or_default()) {
                 let frame = Frame::new(seq, Content::Contest(id.clone(), notice));
                 subscribers.sessions.values().for_each(|it| it.push(&frame));
             }

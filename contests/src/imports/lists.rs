@@ -179,15 +179,7 @@ fn valid_id(given: &str, notes: &mut Notes) -> String {
 pub fn is_unsupported_account_type(name: &str) -> bool {
     let name = name.to_lowercase();
     name.starts_with("api_")
-        || [
-            "analyst",
-            "staff",
-            "balloon",
-            "clarification_rw",
-            "cds",
-            "judgehost",
-        ]
-        .contains(&&*name)
+        || ["analyst", "staff", "clarification_rw", "cds", "judgehost"].contains(&&*name)
 }
 
 pub(super) fn problems(entries: Vec<Entry>, notes: &mut Notes) -> Vec<ListedProblem> {
@@ -312,6 +304,7 @@ pub(super) fn account(
     entry.finish(&USUAL, notes);
     let kind = match kind.as_deref().unwrap_or("team") {
         "judge" => AccountKind::Judge,
+        "balloon" => AccountKind::Balloon,
         "admin" => AccountKind::Admin,
         "team" => {
             // The older format has the number of the team only in the name: `team-007`.
@@ -333,7 +326,10 @@ pub(super) fn account(
             return None;
         }
         _ => {
-            notes.error(&place, "type must be team, judge, admin, analyst or staff");
+            notes.error(
+                &place,
+                "type must be team, judge, admin, balloon, analyst or staff",
+            );
             return None;
         }
     };

@@ -165,7 +165,7 @@ impl Import {
         all.into_values().collect()
     }
 
-    /// Returns whether a row is a contestant. A judge gets an account.
+    /// Returns whether a row is a contestant. A judge or a balloon runner gets an account.
     fn plays(&mut self, roster: &Roster, row: &Row) -> bool {
         let Some((column, text)) = roster.cells(row, Field::Role).next() else {
             return true;
@@ -179,6 +179,11 @@ impl Import {
                 "row {number} is a judge, who sees all secrets of the contest"
             ));
             self.accounts.push(account(roster, row));
+        } else if role == "balloon" {
+            self.accounts.push(ListedAccount {
+                kind: AccountKind::Balloon,
+                ..account(roster, row)
+            });
         } else if is_among(PLAYING_ROLES) || column == "type" && !is_other {
             return true;
         } else {

@@ -59,7 +59,10 @@ impl Access {
                 // A form that sends the view back must not extend the team to all contests.
                 (new.role, new.team) = (Some(Role::User), None);
             }
+            let mut kept = all;
+            kept.retain(|it| new.team.is_none() || Some(&it.team) != shown.as_ref());
             account.rights = new.over(account.rights)?;
+            self.check_runner(&account.rights, &kept)?;
             self.managed(caller, Some(&account.tenant), account.rights.role)?;
             tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
             let subject = Subject::Tenant(&account.tenant);

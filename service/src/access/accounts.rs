@@ -156,7 +156,7 @@ impl NewRights {
         }
         match new.role {
             Role::Public | Role::Service => Err(Refusal::invalid(
-                "an account's role must be user, team, judge, admin or operator; create an API key for a service",
+                "an account's role must be user, team, balloon, judge, admin or operator; create an API key for a service",
             )),
             Role::Team if new.team.is_none() => Err(Refusal::invalid("the role team needs a team")),
             _ => Ok(new),
@@ -312,6 +312,7 @@ impl Access {
         };
         let rights = rights.over(Role::User.into())?;
         let tenant = self.managed(caller, tenant, rights.role)?;
+        self.check_runner(&rights, &[])?;
         check_password(new.password.as_ref())?;
         let account = blank(tenant, name.to_owned(), rights)?;
         match self.account(&account.key())? {

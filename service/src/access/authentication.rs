@@ -250,7 +250,7 @@ impl Access {
         let (account, rights) = account.map(|it| (it.id, it.rights)).unzip();
         let rights = rights.unwrap_or_else(|| bearer.rights.clone());
         // Registering an admin's name with an issuer must not grant admin rights here.
-        if !(Role::User..=Role::Judge).contains(&rights.role) {
+        if !(Role::Balloon..=Role::Judge).contains(&rights.role) {
             return Ok(None);
         }
         let caller = self.inside(&bearer.tenant, &bearer.user, rights)?;

@@ -65,6 +65,8 @@ pub enum Role {
     #[default]
     #[value(skip)]
     Public,
+    /// Can hand out the balloons of the tenant's contests, and sees no secrets
+    Balloon,
     /// Can submit and see their own submissions
     User,
     /// A user who takes part in contests
@@ -127,6 +129,7 @@ impl Role {
     pub fn scopes(self) -> &'static [Scope] {
         match self {
             Self::Public => &[Scope::Read],
+            Self::Balloon => &[Scope::Read, Scope::Judge],
             Self::User | Self::Team => &[Scope::Read, Scope::Submit],
             Self::Judge | Self::Service => &[Scope::Read, Scope::Submit, Scope::Judge],
             Self::Admin | Self::Operator => &Scope::ALL,

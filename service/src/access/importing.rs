@@ -100,6 +100,11 @@ impl PlannedAccount {
     }
 }
 
+/// Returns the role that an import reports. Its users are members of teams.
+fn reported(role: Role) -> Role {
+    if role == Role::User { Role::Team } else { role }
+}
+
 /// The accounts that a tenant has.
 struct Existing<'a> {
     tenant: &'a str,
@@ -153,6 +158,7 @@ impl Existing<'_> {
                 },
                 None,
             ),
+            AccountKind::Balloon => (Role::Balloon.into(), None),
             AccountKind::Judge => (Role::Judge.into(), None),
             AccountKind::Admin => (Role::Admin.into(), None),
         };
@@ -180,6 +186,7 @@ impl Existing<'_> {
             (Role::Team, Role::User, None) => account.rights = rights,
             (_, Role::User | Role::Team, _) if joins.is_some() => {}
             (Role::Team, Role::User | Role::Team, team) if *team == rights.team => {}
+            (Role::Balloon, role, _) if !matches!(role, Role::User | Role::Team) => {}
             (Role::Judge | Role::Admin, role, _) if role >= rights.role => {}
             _ => return Err(exists(known.rights.describe())),
         }
@@ -223,6 +230,10 @@ impl Access {
         let (mut plan, mut seen) = (Vec::new(), HashSet::new());
         let logins = existing.new_logins(listed);
         for entry in listed {
+            if entry.kind == AccountKind::Balloon && !existing.has_members {
+                notes.warn("until all gateways are upgraded, balloon runners are left out");
+                continue;
+            }
             let given = entry.password.clone().map(Secret);
             let name = match (&entry.login, &entry.kind) {
                 (None, AccountKind::Team(team)) => logins[team].clone(),
@@ -331,7 +342,7 @@ impl Access {
                 AccountState::Kept if !has_new_rights => continue,
                 AccountState::Kept => {}
             }
-            changed.push((account.rights.role.max(Role::Team), account.name.clone()));
+            changed.push((reported(account.rights.role), account.name.clone()));
         }
         // Long entries are cut off, so the accounts with most rights come first.
         changed.sort_by(|one, other| other.cmp(one));
@@ -365,7 +376,7 @@ impl Access {
             let team = id.as_deref().and_then(|id| teams.get(&id.into()));
             Ok(ImportedAccount {
                 login: self.login_of(&planned.account)?,
-                role: rights.role.max(Role::Team),
+                role: reported(rights.role),
                 state: planned.state,
                 password: planned.password.filter(|_| with_passwords),
                 team: id,

@@ -18,6 +18,7 @@ use utoipa::ToSchema;
 use super::Access;
 use super::accounts::Account;
 use crate::contests::Part;
+use crate::identities::are_bound;
 use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role};
 
@@ -78,6 +79,25 @@ impl Rights {
 }
 
 impl Access {
+    /// Checks that a balloon runner plays for no team, and that every gateway can read its role.
+    pub(super) fn check_runner(
+        &self,
+        rights: &Rights,
+        participations: &[Participation],
+    ) -> Result<(), Refusal> {
+        if rights.role != Role::Balloon {
+            return Ok(());
+        }
+        if rights.team.is_some() || !participations.is_empty() {
+            return Err(Refusal::invalid("the role balloon cannot have a team"));
+        }
+        if !are_bound(&self.records)? {
+            let sentence = "the role balloon needs all gateways to be upgraded";
+            return Err(Refusal::UpgradeUnfinished(sentence.to_owned()));
+        }
+        Ok(())
+    }
+
     /// Returns a caller's rights as responses show them. The team in a running contest comes first.
     pub fn shown_rights(&self, caller: &Caller) -> Rights {
         let all = caller.account.as_deref().map(|id| self.participations(id));

@@ -69,6 +69,12 @@ impl Caller {
         self.is_of(&contest.tenant) && (judges || *role >= Role::Service)
     }
 
+    /// Whether the caller may see the balloons of the contest.
+    pub(crate) fn delivers_balloons(&self, contest: &Contest) -> bool {
+        let is_runner = self.rights.role == Role::Balloon && self.is_of(&contest.tenant);
+        is_runner || self.is_staff_of(contest)
+    }
+
     /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it
     /// could before accounts existed.
     pub(crate) fn is_stray(&self) -> bool {
@@ -114,7 +120,9 @@ impl Caller {
             _ if filter.tenant.is_some() => return Err(self.may_not("filter by tenant")),
             Role::Public if filter.contest.is_some() => return Ok(()),
             Role::Public => return Err(self.may_not("list submissions without a contest")),
-            Role::User | Role::Team if filter.contest.is_none() && filter.team.is_none() => {
+            Role::Balloon | Role::User | Role::Team
+                if filter.contest.is_none() && filter.team.is_none() =>
+            {
                 filter.user.get_or_insert_with(|| self.user.clone());
             }
             Role::Judge if filter.contest.is_none() => {

@@ -54,7 +54,7 @@ pub struct Balloon {
 impl Service {
     /// Lists the balloons of a contest.
     pub async fn balloons(&self, caller: &Caller, id: &ContestId) -> Result<Balloons, Refusal> {
-        self.staffed(caller, id, Scope::Read)?;
+        self.may_deliver(caller, id, Scope::Read)?;
         let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
         let mut balloons = self.earned_balloons(id)?;
@@ -74,8 +74,11 @@ impl Service {
         (id, team, problem): (&ContestId, &TeamId, &str),
         is_delivered: bool,
     ) -> Result<(), Refusal> {
+        // A request that is refused anyway must not make others wait.
+        self.may_deliver(caller, id, Scope::Judge)?;
         retrying(|| async {
-            let (mut tx, _) = self.begin_as_staff(caller, id, &[Part::Balloons]).await?;
+            let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
+            self.may_deliver(caller, id, Scope::Judge)?;
             let mut all = self.earned_balloons(id)?.into_iter();
             let found = all.find(|it| it.team == team.0 && it.problem == problem);
             found.ok_or(Refusal::NoSuch("balloon"))?;
@@ -109,6 +112,14 @@ impl Service {
             Ok(tx.commit().await?)
         })
         .await
+    }
+
+    fn may_deliver(&self, caller: &Caller, id: &ContestId, scope: Scope) -> Result<(), Refusal> {
+        let contest = self.visible_contest(caller, id)?;
+        if !caller.delivers_balloons(&contest) {
+            return Err(caller.may_not("see or deliver the balloons of this contest"));
+        }
+        caller.needs(scope)
     }
 
     fn earned_balloons(&self, id: &ContestId) -> Result<Vec<Balloon>, Refusal> {

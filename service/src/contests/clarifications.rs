@@ -4,6 +4,7 @@
 //! **Invariants**: a team sees its own clarifications and the public ones, but never who asked
 //! those. Before the start, only staff see a clarification about a problem.
 
+mod answers;
 mod of_user;
 
 use actors::scoreboard::View;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 use utoipa::ToSchema;
 
+pub use self::answers::{AnswerBody, EarlierAnswer};
 use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::records::{ANSWERS, MESSAGES};
@@ -45,6 +47,9 @@ pub(super) struct Message {
     team: Option<TeamId>,
     problem: Option<String>,
     category: Option<String>,
+    /// For an answer: those that it follows, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    earlier: Vec<Message>,
 }
 
 struct Clarification {
@@ -67,17 +72,6 @@ pub struct QuestionBody {
     pub team: Option<String>,
 }
 
-/// The jury's answer.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct AnswerBody {
-    /// At most 4,000 characters.
-    pub text: String,
-    /// Whether everybody sees the question and the answer.
-    #[serde(default)]
-    pub public: bool,
-}
-
 /// A message from the jury.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -91,7 +85,7 @@ pub struct AnnouncementBody {
 }
 
 /// A question with its answer, or an announcement.
-#[derive(Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClarificationView {
     pub id: String,
@@ -110,7 +104,7 @@ pub struct ClarificationView {
     /// Absent in an announcement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
-    /// The answer, or the text of an announcement.
+    /// The latest answer that the caller may see, or the text of an announcement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -118,6 +112,14 @@ pub struct ClarificationView {
     /// Only staff see this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answered_by: Option<String>,
+    /// The answers before `answer`, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub earlier_answers: Vec<EarlierAnswer>,
+    /// What the author of an answer should know. Only the response to that answer has it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub warnings: Vec<String>,
 }
 
 /// The clarifications that the caller may see, newest first.
@@ -198,37 +200,6 @@ impl Service {
         .await
     }
 
-    /// Answers a question, or replaces its answer.
-    pub async fn answer(
-        &self,
-        caller: &Caller,
-        (id, question): (&ContestId, &str),
-        body: AnswerBody,
-    ) -> Result<ClarificationView, Refusal> {
-        retrying(|| async {
-            let (mut tx, contest) = self.begin_as_staff(caller, id, &[Part::Answers]).await?;
-            let found = self
-                .clarification(id, question)?
-                .filter(|it| it.first.is_question);
-            let mut found = found.ok_or(Refusal::NoSuch("question"))?;
-            let answer = Message {
-                is_public: body.public,
-                ..message(caller, &body.text)?
-            };
-            let to = if body.public { "everybody" } else { "the team" };
-            let detail = format!("{question} to {to}: {}", answer.text);
-            audit::add(&mut tx, caller, Subject::Contest(id), "answer", &detail);
-            let key = ANSWERS.key([id, &question]);
-            tx.set(&key, &answer);
-            tx.commit().await?;
-            found.answer = Some(answer);
-            found
-                .view(caller, &contest)
-                .ok_or(Refusal::NoSuch("question"))
-        })
-        .await
-    }
-
     /// Deletes a question or an announcement.
     pub async fn delete_clarification(
         &self,
@@ -242,7 +213,7 @@ impl Service {
             let found = self
                 .clarification(id, which)?
                 .ok_or(Refusal::NoSuch("clarification"))?;
-            let detail = format!("{which}: {}", found.first.text);
+            let detail = format!("{} ({which})", found.first.text);
             audit::add(
                 &mut tx,
                 caller,
@@ -320,6 +291,9 @@ impl Clarification {
         } else {
             Some(first.clone())
         };
+        let mut answers = answers::in_order(answer);
+        answers.retain(|it| is_own || it.is_public);
+        let answer = answers.pop();
         let public = answer.as_ref().is_some_and(|it| it.is_public);
         let is_early = first.problem.is_some() && contest.phase(times::now()) == Phase::Before;
         (is_staff || (is_own || public) && !is_early).then(|| ClarificationView {
@@ -334,6 +308,11 @@ impl Clarification {
             answered_at: answer.as_ref().map(|it| iso(it.at)),
             answered_by: answer.as_ref().filter(|_| is_staff).map(|it| it.by.clone()),
             answer: answer.map(|it| it.text),
+            earlier_answers: answers
+                .into_iter()
+                .map(|it| EarlierAnswer::of(it, is_staff))
+                .collect(),
+            warnings: Vec::new(),
         })
     }
 }
@@ -416,6 +395,7 @@ fn message(caller: &Caller, text: &str) -> Result<Message, Refusal> {
         team: None,
         problem: None,
         category: None,
+        earlier: Vec::new(),
     })
 }
 

@@ -114,7 +114,7 @@ impl Service {
             return Ok(());
         };
         if team.as_str() == JURY_TEAM {
-            let detail = format!("{} to {}", submission.id, submission.problem_name());
+            let detail = format!("problem {} ({})", submission.problem_name(), submission.id);
             let subject = Subject::Contest(&contest.id);
             audit::note(&self.contests.records, caller, subject, "submit", &detail).await;
         } else if contest.would_register(team) {

@@ -93,7 +93,7 @@ impl Service {
             let key = MEMBERS.key([id, &account]);
             let action = match (change, contest.teams.members.get(&account) == Some(team)) {
                 (MemberChange::Add, true) => return Ok(()),
-                (MemberChange::Add, false) if role > Role::Team => {
+                (MemberChange::Add, false) if !matches!(role, Role::User | Role::Team) => {
                     let sentence = "only an account with the role user or team can join a team";
                     return Err(Refusal::Conflict(sentence.to_owned()));
                 }

@@ -130,6 +130,7 @@ impl Service {
             medals: settings.medals,
             warnings: Vec::new(),
             rules: settings.rules.clone(),
+            rules_html: settings.rules.as_deref().map(statements::prose_to_html),
             tenant: contest.tenant.clone(),
             public: settings.public,
             role: self.role_in(caller, contest),
@@ -147,6 +148,7 @@ impl Service {
             (true, _) if self.may_organise(caller).is_ok() => ContestRole::Organiser,
             (true, _) => ContestRole::Jury,
             (false, Some(_)) => ContestRole::Team,
+            (false, None) if caller.delivers_balloons(contest) => ContestRole::Balloon,
             (false, None) => ContestRole::Spectator,
         }
     }

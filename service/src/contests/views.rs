@@ -49,9 +49,12 @@ pub struct ContestView {
     /// Whether an unknown team is added by its first submission.
     pub open_registration: bool,
     pub medals: Medals,
-    /// A plain text for contestants.
+    /// A text for contestants, in Markdown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rules: Option<String>,
+    /// The rules as HTML without scripts, styles or images.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rules_html: Option<String>,
     /// The tenant that owns the contest.
     pub tenant: String,
     /// Whether users outside the tenant may view the contest.
@@ -86,6 +89,8 @@ pub enum ContestRole {
     Jury,
     /// May submit.
     Team,
+    /// Hands out balloons, and otherwise sees what a spectator does.
+    Balloon,
     Spectator,
 }
 
@@ -123,6 +128,6 @@ pub struct BrokenContest {
 #[serde(rename_all = "camelCase")]
 pub struct ContestChanged<'a> {
     pub(crate) contest_id: &'a str,
-    /// What to fetch again: `contest`, `clarifications` or `balloons`.
+    /// What to fetch again: `contest`, `problems`, `clarifications` or `balloons`.
     pub(crate) parts: Vec<&'static str>,
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use judging::ids::{ContestId, Timestamp};
+use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{AUDIT, RecordType};
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records, Transaction};
@@ -82,6 +82,15 @@ impl Subject<'_> {
             Self::Tenant(name) => format!("~{name}"),
         }
     }
+}
+
+/// Describes a submission for an entry. A team appears by its id, because an erasure can
+/// remove its name.
+pub(crate) fn submission(team: Option<&TeamId>, problem: &str) -> String {
+    team.map_or_else(
+        || format!("problem {problem}"),
+        |team| format!("team {team}, problem {problem}"),
+    )
 }
 
 /// Adds an entry to the commit of the change that it describes.

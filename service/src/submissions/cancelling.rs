@@ -33,7 +33,9 @@ impl Service {
             State::Judged(summary) => summary.judgement,
             State::Queued | State::Judging { .. } => {
                 if let Some(contest) = &found.submission.contest {
-                    let (subject, detail) = (Subject::Contest(contest), id.to_string());
+                    let head = &found.submission;
+                    let about = audit::submission(head.team.as_ref(), head.problem_name());
+                    let (subject, detail) = (Subject::Contest(contest), format!("{about} ({id})"));
                     audit::note(
                         &self.submissions.records,
                         caller,

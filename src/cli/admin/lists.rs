@@ -131,9 +131,9 @@ fn user(account: Account, tenant: Option<&str>) -> anyhow::Result<NewUser> {
     Ok(NewUser {
         name: account.login.context("it has no name or username")?,
         tenant: account.tenant.or(tenant.map(str::to_owned)),
-        role: role
-            .transpose()
-            .map_err(|_| anyhow!("the role must be user, team, judge, admin or operator"))?,
+        role: role.transpose().map_err(|_| {
+            anyhow!("the role must be user, team, balloon, judge, admin or operator")
+        })?,
         team: account.team,
         judge_of: account.judge_of,
         password: account.password.map(Secret),

@@ -143,10 +143,18 @@ fn clarification(one: &ClarificationView) {
     heading.extend(one.public.then(|| "public".to_owned()));
     heading.extend(one.answer.is_none().then(|| "unanswered".to_owned()));
     println!("{}", heading.join("  "));
-    for (message, mark) in [(&one.question, "Q"), (&one.answer, "A")] {
-        text(message)
+    let earlier = one
+        .earlier_answers
+        .iter()
+        .map(|it| (text(&it.answer), "Earlier A"));
+    let question = std::iter::once((text(&one.question), "Q"));
+    for (message, mark) in question.chain(earlier).chain([(text(&one.answer), "A")]) {
+        message
             .lines()
             .for_each(|line| println!("  {mark}: {line}"));
+    }
+    for warning in &one.warnings {
+        eprintln!("warning: {}", text(warning));
     }
 }
 

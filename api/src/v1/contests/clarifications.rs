@@ -38,10 +38,10 @@ pub(crate) async fn ask(
     Ok(HttpResponse::Created().json(service.ask(&caller, &id, body).await?))
 }
 
-/// Answers a question, or replaces its answer.
+/// Answers a question. Earlier answers stay visible.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/clarifications/{clarification}/answer", operation_id = "answer_question", tag = "contests", request_body = AnswerBody,
     params(("id" = String, Path, description = "a contest's id"), ("clarification" = String, Path, description = "a clarification's id")),
-    responses((status = 200, body = ClarificationView), (status = 404, body = ErrorBody)))]
+    responses((status = 200, body = ClarificationView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn answer(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,

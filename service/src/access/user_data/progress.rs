@@ -11,6 +11,7 @@ use store::Store;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Person, TenantQuery};
+use crate::problems::title;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -71,6 +72,9 @@ pub struct UserProgressView {
 pub struct ProblemProgressView {
     /// The id by which the tenant knows the problem.
     pub problem: String,
+    /// Its title, if you may read the problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem_name: Option<String>,
     /// The tenant that owns the problem.
     pub problem_owner: String,
     /// Judged submissions, without judge errors and those that were cancelled or ignored.
@@ -103,6 +107,7 @@ fn problem_view(tenant: &str, one: &ProblemProgress) -> ProblemProgressView {
     ProblemProgressView {
         problem: one.problem.name_for(tenant).to_owned(),
         problem_owner: one.problem.split().map_or(OPERATOR, |it| it.0).to_owned(),
+        problem_name: None,
         attempts: one.attempts,
         pending: one.pending,
         solved: one.solved_at.is_some(),
@@ -120,8 +125,15 @@ impl Service {
         user: &str,
         query: &TenantQuery,
     ) -> Result<UserProgressView, Refusal> {
-        self.progress_of_person(self.person(caller, Scope::Read, user, query)?)
-            .await
+        let person = self.person(caller, Scope::Read, user, query)?;
+        let mut view = self.progress_of_person(person).await?;
+        for one in &mut view.problems {
+            let name = one.problem.rsplit('~').next().unwrap_or_default();
+            let id = format!("{}~{name}", one.problem_owner);
+            let id = self.resolve_for(&view.tenant, &id.as_str().into());
+            one.problem_name = self.package(caller, &id).as_deref().map(title);
+        }
+        Ok(view)
     }
 
     pub(super) async fn progress_of_person(

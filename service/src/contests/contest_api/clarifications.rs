@@ -69,8 +69,16 @@ impl Service {
             }
             Some(asked) => {
                 let public = to.is_none();
-                self.answer(caller, (id, &asked.id), AnswerBody { text, public })
-                    .await?
+                self.answer(
+                    caller,
+                    (id, &asked.id),
+                    AnswerBody {
+                        text,
+                        public,
+                        known_answers: None,
+                    },
+                )
+                .await?
             }
             None => {
                 self.announce(
@@ -132,8 +140,12 @@ pub(super) fn section(contest: &Contest, all: &[ClarificationView], now: Timesta
         if view.question.is_some() && team.is_some() {
             objects.push(object(question(contest, view), Owner, Staff));
         }
-        let Some(text) = &view.answer else { continue };
-        for version in Version::ALL {
+        let answers = view.after_each_answer();
+        for (view, version) in answers
+            .iter()
+            .flat_map(|it| Version::ALL.map(|version| (it, version)))
+        {
+            let text = view.answer.as_deref().unwrap_or_default();
             let mut data = answer(version, contest, view);
             if team.is_some() {
                 objects.push(object(data.clone(), Owner, Staff).only_in(version));

@@ -99,7 +99,7 @@ impl Service {
         check_provisional(contest)?;
         self.check_rejudging_support().await?;
         let (id, action) = (&contest.id, format!("decision.{action}"));
-        let detail = format!("{token}.{id}: {detail}");
+        let detail = format!("{detail} ({token}.{id})");
         audit::add(&mut tx, caller, Subject::Contest(id), &action, &detail);
         tx.set(&decision.key(id, token), &decision);
         tx.commit().await?;

@@ -10,7 +10,7 @@ use super::key_reused;
 use super::of_submissions::{audit_amendment, views_of};
 use crate::contests::{Part, check_provisional};
 use crate::jury::views::decisions::DecisionView;
-use crate::operations::audit::Subject;
+use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
 /// With their reasons and their undoing, this many decisions fit into one record.
@@ -54,7 +54,14 @@ impl Service {
             by: signature.by,
             reason: Some(signature.reason),
         };
-        audit_amendment(&mut tx, caller, Subject::Contest(&contest.id), &amendment);
+        let about = audit::submission(Some(&result.team), result.problem.name_for(&contest.tenant));
+        audit_amendment(
+            &mut tx,
+            caller,
+            Subject::Contest(&contest.id),
+            &about,
+            &amendment,
+        );
         result.amendments.push(amendment);
         let decided = view(&result)?;
         let key = DECIDED_RESULTS.key([&contest.id, &submission]);

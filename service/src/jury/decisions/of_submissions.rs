@@ -161,7 +161,8 @@ impl Service {
             by: signature.by,
             reason: Some(signature.reason),
         };
-        audit_amendment(&mut tx, caller, subject, &amendment);
+        let about = audit::submission(head.team.as_ref(), head.problem_name());
+        audit_amendment(&mut tx, caller, subject, &about, &amendment);
         tx.amend(vec![amendment]);
         Ok(tx.commit().await?)
     }
@@ -177,21 +178,23 @@ pub(super) fn audit_amendment(
     tx: &mut Transaction,
     caller: &Caller,
     subject: Subject<'_>,
+    about: &str,
     amendment: &Amendment,
 ) {
     let Amendment {
         id, action, reason, ..
     } = amendment;
-    let what = match action {
+    let (what, id) = match action {
         Action::Override { verdict, score } => {
             let score = score.map(|it| format!(" with {it} points"));
-            format!("{id}: {verdict}{}", score.unwrap_or_default())
+            (format!(": {verdict}{}", score.unwrap_or_default()), id)
         }
-        Action::Undo { of } => of.clone(),
-        Action::Ignore | Action::Rejudging => id.clone(),
+        Action::Undo { of } => (String::new(), of),
+        Action::Ignore | Action::Rejudging => (String::new(), id),
     };
     let name = format!("decision.{}", action.name());
-    let detail = format!("{what}: {}", reason.as_deref().unwrap_or_default());
+    let reason = reason.as_deref().unwrap_or_default();
+    let detail = format!("{about}{what}: {reason} ({id})");
     audit::add(tx, caller, subject, &name, &detail);
 }
 

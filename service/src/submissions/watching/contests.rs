@@ -33,9 +33,15 @@ impl Watch {
         let Ok(contest) = self.service.watched(&self.caller, id, View::Public) else {
             return self.leave_contest(id);
         };
-        let is_staff = self.caller.is_staff_of(&contest);
+
         let mut parts = match notice {
             Notice::Edited => vec!["contest"],
+            Notice::Problem(problem) => {
+                let shown = self.service.listed_package(&self.caller, &contest, problem);
+                let is_listed = self.caller.is_staff_of(&contest)
+                    || contest.phase(times::now()) != contests::Phase::Before;
+                Vec::from_iter(shown.filter(|_| is_listed).map(|_| "problems"))
+            }
             Notice::Balloons => vec!["balloons"],
             Notice::Everything => vec!["contest", "clarifications", "balloons"],
             Notice::Clarification(which) => {
@@ -51,7 +57,7 @@ impl Watch {
                 }
             }
         };
-        parts.retain(|part| is_staff || *part != "balloons");
+        parts.retain(|part| self.caller.delivers_balloons(&contest) || *part != "balloons");
         if parts.is_empty() {
             return Vec::new();
         }

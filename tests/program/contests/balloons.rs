@@ -1,0 +1,63 @@
+//! The role of balloon runners.
+
+use serde_json::{Value, json};
+
+use super::{Arena, RIGHT};
+use crate::common::people::{Caller, admin, try_admin};
+
+#[test]
+fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
+    let arena = Arena::open();
+    arena.create(&json!({}));
+    let data = arena.server.data();
+    let [runner, stranger] = ["a/runner", "stranger"]
+        .map(|name| Caller::of(&admin(&data, &format!("user add {name} --role balloon"))));
+    let with_team = try_admin(&data, "user add a/both --role balloon --team otters");
+    assert!(!with_team.status.success());
+    let id = arena.judged(&arena.otters, "otters", RIGHT);
+    let question = json!({"text": "Why?"});
+    arena.ok(
+        &arena.otters,
+        "POST contests/final/clarifications",
+        &question,
+    );
+    arena.act("freeze");
+    arena.judged(&arena.newts, "newts", RIGHT);
+
+    let deliver = "POST contests/final/balloons/otters/sum";
+    arena.ok(&runner, deliver, &Value::Null);
+    assert_eq!(arena.send(&stranger, deliver, &Value::Null).status, 403);
+    let all = arena.get(&runner, "contests/final/balloons")["balloons"].take();
+    assert!(
+        all[0]["deliveredBy"] == "runner" && all[1].is_null(),
+        "{all}"
+    );
+    assert_eq!(arena.get(&runner, "contests/final")["role"], "balloon");
+
+    for path in [
+        &format!("submissions/{id}"),
+        "submissions",
+        "submissions?contest=final",
+        "contests/final/clarifications",
+        "problems/sum",
+    ] {
+        assert_eq!(arena.get(&runner, path), arena.get(&arena.guest, path));
+    }
+    for line in [
+        &format!("GET submissions/{id}/runs/1/input"),
+        "GET contests/final/scoreboard?view=jury",
+        "GET contests/final/audit",
+        "POST contests/final/announcements",
+        "POST contests/final/thaw",
+        "POST rejudgings",
+        "POST decisions",
+        "POST submissions",
+    ] {
+        let body = if line.starts_with("GET") {
+            &Value::Null
+        } else {
+            &question
+        };
+        assert_eq!(arena.send(&runner, line, body).status, 403, "{line}");
+    }
+}
