@@ -171,7 +171,7 @@ impl Usage {
                 || contest.is_some_and(|it| {
                     // Nobody can resume a paused contest that is not served.
                     let is_served = self.contests.get(&it.id).is_some();
-                    it.schedule.end >= cutoff || is_served && it.phase(now) != Phase::Over
+                    it.schedule.close() >= cutoff || is_served && it.phase(now) != Phase::Over
                 })
         };
         submission.received_at < cutoff && (target == Target::Outputs || !is_used())

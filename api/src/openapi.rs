@@ -10,8 +10,8 @@ use utoipa::OpenApi;
 use super::{health, metrics};
 use crate::v1::access::{admin, signing_in, users};
 use crate::v1::contests::{
-    balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
-    team_members,
+    balloons, clarifications, clocks, contest_actions, contest_editing, contest_imports, logos,
+    results, team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
 use crate::v1::operations::{audit, identities, members, retention, system};
@@ -122,6 +122,9 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         team_members::list,
         team_members::add,
         team_members::remove,
+        clocks::start,
+        clocks::late,
+        clocks::admit,
         logos::read,
         logos::set,
         logos::remove,

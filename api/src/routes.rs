@@ -8,8 +8,8 @@ use super::error::{ApiError, Code};
 use super::{health, metrics, openapi};
 use crate::v1::access::{admin, signing_in, users};
 use crate::v1::contests::{
-    balloons, clarifications, contest_actions, contest_editing, contest_imports, logos, results,
-    team_members,
+    balloons, clarifications, clocks, contest_actions, contest_editing, contest_imports, logos,
+    results, team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
 use crate::v1::operations::{audit, identities, members, retention, system};
@@ -212,6 +212,12 @@ fn of_contest_setup(all: &mut Routes) {
     all.add(
         "DELETE /api/v1/contests/{id}/teams/{team}/members/{name}",
         team_members::remove,
+    );
+    all.add("POST /api/v1/contests/{id}/clock", clocks::start);
+    all.add("GET /api/v1/contests/{id}/late-submissions", clocks::late);
+    all.add(
+        "POST /api/v1/contests/{id}/late-submissions/{submission}/admit",
+        clocks::admit,
     );
     all.add("GET /api/v1/contests/{id}/teams/{team}/logo", logos::read);
     all.add("POST /api/v1/contests/{id}/teams/{team}/logo", logos::set);

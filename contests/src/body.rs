@@ -1,5 +1,7 @@
 //! The request that creates or changes a contest, and its validation.
 
+mod texts;
+
 use std::collections::HashSet;
 use std::time::Duration;
 
@@ -10,10 +12,14 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
+pub use self::texts::{check_id, check_text};
+pub(crate) use self::texts::{is_rgb, line};
+use self::texts::{names, required};
 use super::{
-    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, Scoring, Settings,
-    Team, TeamStatus, Teams, Times,
+    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, ScoreboardVisibility,
+    Scoring, Settings, Team, TeamStatus, Teams, Times,
 };
+use crate::clocks::fields;
 use crate::contest::letters;
 use crate::contest_api::identifier;
 
@@ -100,6 +106,16 @@ pub struct ContestBody {
     pub languages: Option<Vec<String>>,
     /// Whether an unknown team is added by its first submission.
     pub open_registration: Option<bool>,
+    /// Who sees the scoreboard, and anything else about other teams. Defaults to `everyone`.
+    pub scoreboard_visibility: Option<ScoreboardVisibility>,
+    /// How long each team has from its own start, such as `3h`. Null or an empty text removes it.
+    #[serde(deserialize_with = "null_as_empty")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
+    /// The most tries of a team for each problem, up to 1,000. 0 removes the limit.
+    pub max_tries: Option<u32>,
+    /// Whether the tenant's users may start a clock of their own after the end.
+    pub virtual_participation: Option<bool>,
     /// How many ranks get each medal.
     pub medals: Option<MedalsBody>,
     /// A plain text for contestants.
@@ -161,6 +177,15 @@ pub struct TeamBody {
     pub registered_name: Option<String>,
     /// The id of its organisation, if that was imported.
     pub organization_id: Option<String>,
+    /// How much longer its clock runs, such as `30m`. Null or an empty text removes it.
+    #[serde(deserialize_with = "null_as_empty")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub extra_time: Option<String>,
+    /// The start of its window. With an empty text, the team can start again.
+    pub started_at: Option<String>,
+    /// Cannot be changed.
+    #[serde(rename = "virtual")]
+    pub is_virtual: Option<bool>,
     /// Ignored, so that a team from a response can be sent back.
     pub logo: Option<String>,
 }
@@ -192,6 +217,9 @@ impl ContestBody {
     /// discarded.
     pub fn apply(self, contest: &mut Contest, now: Timestamp) -> Result<(), EditError> {
         contest.schedule.change(self.times()?, now)?;
+        if let Some(text) = &self.window {
+            contest.schedule.window = fields::length("window", text)?;
+        }
         self.apply_settings(&mut contest.settings)?;
         if let Some(entries) = self.problems {
             contest.problems = problems(entries, contest)?;
@@ -201,6 +229,7 @@ impl ContestBody {
             contest.teams.retain(|team| ids.contains(&team.id.0));
             TeamBody::apply_all(teams, &mut contest.teams)?;
         }
+        contest.update_overtime();
         Ok(())
     }
 
@@ -263,6 +292,17 @@ impl ContestBody {
             let reason = format!("must be at most {}", Settings::MAX_PENALTY);
             return Err(EditError::field("penaltyMinutes", &reason));
         }
+        if self.max_tries > Some(Settings::MAX_TRIES) {
+            let reason = format!("must be at most {}", Settings::MAX_TRIES);
+            return Err(EditError::field("maxTries", &reason));
+        }
+        to.max_tries = self.max_tries.or(to.max_tries).filter(|it| *it > 0);
+        to.scoreboard_visibility = self
+            .scoreboard_visibility
+            .unwrap_or(to.scoreboard_visibility);
+        to.virtual_participation = self
+            .virtual_participation
+            .unwrap_or(to.virtual_participation);
         to.penalty_minutes = self.penalty_minutes.or(to.penalty_minutes);
         to.public = self.public.unwrap_or(to.public);
         to.sample_outputs = self.sample_outputs.unwrap_or(to.sample_outputs);
@@ -307,7 +347,7 @@ impl TeamBody {
     /// Names the first field that is wrong.
     pub fn over(self, teams: &Teams, position: u64, at: &str) -> Result<Team, EditError> {
         let field = |name: &str| format!("{at}{name}");
-        let id = TeamId(self.id.unwrap_or_default());
+        let id = TeamId(self.id.clone().unwrap_or_default());
         check_id(&field("id"), id.as_str())?;
         let known = teams.get(&id).map(|team| Team::clone(team));
         let mut team = known.unwrap_or_else(|| teams.restored_or_new(id, position));
@@ -346,6 +386,7 @@ impl TeamBody {
             team.groups = names(&field("groups"), groups, MAX_GROUPS)?;
         }
         team.status = self.status.unwrap_or(team.status);
+        self.apply_clock(&mut team, at)?;
         teams.check_inherits_nothing(&team)?;
         Ok(team)
     }
@@ -387,72 +428,6 @@ fn problems(entries: Vec<ProblemEntry>, old: &Contest) -> Result<Vec<ContestProb
             label,
             rgb,
         });
-    }
-    Ok(all)
-}
-
-pub(crate) fn is_rgb(text: &str) -> bool {
-    let digits = text.strip_prefix('#').unwrap_or_default();
-    digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
-}
-
-/// Checks a Contest API identifier: `[A-Za-z0-9_][A-Za-z0-9_.-]{0,35}`, not ending in a dot.
-///
-/// # Errors
-/// Names the field.
-pub fn check_id(field: &str, id: &str) -> Result<(), EditError> {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
-    let is_valid = (1..=36).contains(&id.len())
-        && id.bytes().all(is_allowed)
-        && !id.starts_with(['.', '-'])
-        && !id.ends_with('.');
-    let reason = "must be 1 to 36 characters from A-Z a-z 0-9 _ . -";
-    is_valid
-        .then_some(())
-        .ok_or_else(|| EditError::field(field, reason))
-}
-
-/// Trims a text of several lines, and checks its length in characters.
-///
-/// # Errors
-/// Fails if it is too long or has control characters other than line breaks and tabs.
-pub fn check_text(field: &str, text: &str, most: usize) -> Result<String, EditError> {
-    let text = text.trim().replace("\r\n", "\n");
-    if text.chars().count() > most {
-        let reason = format!("may have at most {most} characters");
-        return Err(EditError::field(field, &reason));
-    }
-    if text.contains(|it: char| it.is_control() && !matches!(it, '\n' | '\t')) {
-        return Err(EditError::field(field, "must not have control characters"));
-    }
-    Ok(text)
-}
-
-/// Checks a text of one line. An empty one is `None`.
-pub(crate) fn line(field: &str, text: &str, most: usize) -> Result<Option<String>, EditError> {
-    let text = check_text(field, text, most)?;
-    if text.contains(char::is_control) {
-        return Err(EditError::field(field, "must be one line without tabs"));
-    }
-    Ok(Some(text).filter(|text| !text.is_empty()))
-}
-
-fn required(field: &str, text: &str, most: usize) -> Result<String, EditError> {
-    line(field, text, most)?.ok_or_else(|| EditError::field(field, "must not be empty"))
-}
-
-/// Checks a list of names and removes repetitions.
-fn names(field: &str, given: &[String], most: usize) -> Result<Vec<String>, EditError> {
-    if given.len() > most {
-        let reason = format!("may have at most {most} entries");
-        return Err(EditError::field(field, &reason));
-    }
-    let mut all = Vec::new();
-    for name in given {
-        let name = required(field, name, MAX_NAME)?;
-        if !all.contains(&name) {
-            all.push(name);
-        }
     }
     Ok(all)
 }

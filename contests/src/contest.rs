@@ -9,6 +9,7 @@ use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::body::check_id;
+use crate::clocks::ClockState;
 use crate::files::FileState;
 use crate::schedule::{Phase, Schedule};
 use crate::settings::Settings;
@@ -74,6 +75,9 @@ pub enum EntryError {
     /// The submission arrived before the start.
     #[error("the contest has not begun")]
     NotStarted,
+    /// The submission arrived before the team's own start.
+    #[error("the team has not started its clock")]
+    ClockNotStarted,
     /// The submission arrived during a pause.
     #[error("the contest is paused")]
     Paused,
@@ -105,7 +109,7 @@ impl Contest {
     }
 
     /// Checks that a submission by `team` for `problem`, received at `at`, belongs to this contest.
-    /// Before the start, the result does not depend on the problem, whose id is a secret.
+    /// Before the team's start, the result does not depend on the problem, whose id is a secret.
     ///
     /// # Errors
     /// Returns the reason why it does not.
@@ -120,15 +124,31 @@ impl Contest {
             None if !self.would_register(team) => return Err(EntryError::UnknownTeam),
             _ => {}
         }
+        let state = self.clock(team).state(at);
         match self.phase(at) {
             Phase::Before => Err(EntryError::NotStarted),
+            Phase::Running | Phase::Frozen if state == ClockState::Waiting => {
+                Err(EntryError::ClockNotStarted)
+            }
             _ if !self.lists(problem) => Err(EntryError::UnknownProblem),
+            _ if state != ClockState::Running => Err(EntryError::Over),
+            phase if self.is_virtual(team) => {
+                (phase == Phase::Over).then_some(()).ok_or(EntryError::Over)
+            }
             Phase::Over => Err(EntryError::Over),
             // It has waited in a queue, and nothing else would keep it out of these results.
             _ if self.schedule.is_final_without_entries() => Err(EntryError::Over),
             _ if self.schedule.is_paused(at) => Err(EntryError::Paused),
             Phase::Running | Phase::Frozen => Ok(()),
         }
+    }
+
+    /// Returns whether both have the same owner, settings, times and problems.
+    #[must_use]
+    pub fn has_setup_of(&self, other: &Self) -> bool {
+        (&self.settings, &self.schedule) == (&other.settings, &other.schedule)
+            && (&self.tenant, &self.problems) == (&other.tenant, &other.problems)
+            && self.bindings == other.bindings
     }
 
     /// Returns whether a first submission adds this team to the contest.
@@ -167,7 +187,7 @@ pub(crate) fn letters(index: usize) -> String {
 impl From<EntryError> for drafts::DraftError {
     fn from(refusal: EntryError) -> Self {
         let code = match refusal {
-            EntryError::NotStarted => Code::ContestNotStarted,
+            EntryError::NotStarted | EntryError::ClockNotStarted => Code::ContestNotStarted,
             EntryError::Over => Code::ContestOver,
             EntryError::UnknownProblem => Code::ProblemNotInContest,
             EntryError::Paused => Code::ContestPaused,

@@ -107,7 +107,7 @@ pub fn state(schedule: &Schedule, now: Timestamp) -> Value {
     let phase = schedule.phase(now);
     let frozen = schedule.freeze.filter(|_| schedule.has_frozen(now));
     let thawed = frozen
-        .and(schedule.thaw)
+        .and(schedule.thaw.map(|at| at.max(schedule.close())))
         .filter(|_| schedule.is_thawed(now));
     let settled = schedule
         .finalised
@@ -117,7 +117,7 @@ pub fn state(schedule: &Schedule, now: Timestamp) -> Value {
     json!({
         "started": (phase != Phase::Before).then(|| format_time(schedule.start)),
         "frozen": frozen.map(format_time),
-        "ended": (phase == Phase::Over).then(|| format_time(schedule.end)),
+        "ended": (phase == Phase::Over).then(|| format_time(schedule.close())),
         "thawed": thawed.map(format_time),
         "finalized": schedule.finalised.map(format_time),
         "end_of_updates": last.map(format_time),

@@ -1,6 +1,6 @@
 //! Warns of the fields of a request that have no effect on its contest, or that changed another.
 
-use crate::{Contest, ContestBody, Scoring, Team, TeamBody};
+use crate::{Contest, ContestBody, Schedule, Scoring, Team, TeamBody};
 
 impl ContestBody {
     /// Returns the warnings about this request, which made `new`. `old` is the edited contest.
@@ -17,6 +17,10 @@ impl ContestBody {
         let had_pauses = old.is_some_and(|it| !it.schedule.pauses.is_empty());
         let had_thaw = old.and_then(|it| it.schedule.thaw);
         let all = [
+            (
+                self.window.is_some() && schedule.window > Some(schedule.elapsed(schedule.end)),
+                "window is longer than the contest, so every clock ends with the contest",
+            ),
             (
                 self.penalty_minutes > Some(0)
                     && !matches!(scoring, Scoring::Icpc | Scoring::Atcoder),
@@ -52,15 +56,33 @@ impl ContestBody {
 }
 
 impl TeamBody {
-    /// Returns a warning if this request tries to give `team` another logo.
+    /// Returns the warnings about this request, which made `team`.
     #[must_use]
-    pub fn warning(&self, team: &Team) -> Option<String> {
-        let url = self.logo.as_ref()?;
-        let is_own = team
-            .logo
-            .as_ref()
-            .is_some_and(|hash| url.contains(hash.as_str()));
-        (!is_own).then(|| "logo has no effect; logos come from a contest package".to_owned())
+    pub fn warnings(&self, team: &Team, schedule: &Schedule) -> Vec<String> {
+        let is_own = |url: &String| {
+            team.logo
+                .as_ref()
+                .is_some_and(|hash| url.contains(hash.as_str()))
+        };
+        let start = schedule.clock_of(team).span.map(|it| it.0);
+        let all = [
+            (
+                self.logo.as_ref().is_some_and(|url| !is_own(url)),
+                "logo has no effect; logos come from a contest package",
+            ),
+            (
+                self.started_at.is_some() && team.started_at.is_some() && team.started_at != start,
+                "startedAt has no effect, unless it lies within a contest that has a window",
+            ),
+            (
+                self.extra_time.is_some() && schedule.cutoff.is_some() && !team.is_virtual,
+                "all extra time was ended early; it runs again if the contest is extended",
+            ),
+        ];
+        all.into_iter()
+            .filter(|it| it.0)
+            .map(|it| it.1.to_owned())
+            .collect()
     }
 }
 

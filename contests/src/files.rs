@@ -144,6 +144,7 @@ impl ContestFile {
             );
             merged.problems = merge_problems(current, old, new);
             merge_teams(&mut merged, old, new);
+            merged.update_overtime();
         }
         let mut state = merged.file.take().unwrap_or_default();
         if !state.hash.is_empty() {
@@ -218,7 +219,14 @@ fn merge_schedule(merged: &mut Schedule, old: Option<&Schedule>, new: &Schedule,
             if old.freeze_length() != new.freeze_length() {
                 length = Some(new.freeze_length().unwrap_or_default());
             }
+            // Adding or removing a window would change which submissions count.
+            let may_change = merged.phase(now) == Phase::Before
+                || merged.window.is_some() == new.window.is_some();
+            if old.window != new.window && may_change {
+                merged.window = new.window;
+            }
             if old.end != new.end {
+                merged.cutoff = None;
                 merged.end = merged.end_after(new.elapsed(new.end));
             }
             if let Some(length) = length {

@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 mod body;
+mod clocks;
 mod contest;
 pub mod contest_api;
 pub mod decisions;
@@ -31,13 +32,14 @@ pub use self::body::{
     ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_text,
     parse_json,
 };
+pub use self::clocks::{Clock, ClockState};
 pub use self::contest::{Contest, ContestProblem, EntryError};
 pub use self::feedback::Feedback;
 pub use self::files::{ContestFile, FileState, Sighting, named_problems};
 pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
-pub use self::settings::{Medals, MedalsBody, Scoring, Settings};
+pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
 pub use self::teams::{
     Affiliation, Directory, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS, MAX_TEAMS, Team,
     TeamStatus, Teams,

@@ -14,10 +14,11 @@ use serde_json::{Map, Value};
 use super::body::is_rgb;
 use super::schedule::millis;
 use super::{Contest, ContestProblem, Freeze, Schedule, Scoring, Settings, Team, check_id};
+use crate::clocks::fields;
 use crate::contest::letters;
 
 /// The keys of a contest file.
-pub(crate) const KEYS: [&str; 23] = [
+pub(crate) const KEYS: [&str; 27] = [
     "id",
     "name",
     "formal_name",
@@ -41,6 +42,10 @@ pub(crate) const KEYS: [&str; 23] = [
     "problems",
     "teams",
     "end_time",
+    "window",
+    "scoreboard_visibility",
+    "max_tries",
+    "virtual_participation",
 ];
 
 /// All errors in a contest file. Each is one sentence that starts with the key.
@@ -83,7 +88,7 @@ impl Contest {
         if !reader.errors.is_empty() {
             return Err(ContestErrors(reader.errors));
         }
-        Ok(Self {
+        let mut contest = Self {
             id: ContestId(id),
             tenant,
             external_id: None,
@@ -93,7 +98,9 @@ impl Contest {
             teams: teams.into_iter().collect(),
             bindings: Default::default(),
             file: None,
-        })
+        };
+        contest.update_overtime();
+        Ok(contest)
     }
 
     /// Returns a warning about a file that [`Contest::parse`] accepts, if there is one.
@@ -188,6 +195,11 @@ impl<'a> Reader<'a> {
         };
         let scoring = self.typed("scoring", "icpc, ioi, ioi-best, ioi-last or atcoder");
         let feedback = self.typed("feedback", "verdict, testcase or full");
+        let max_tries = self.read("max_tries", "a whole number up to 1000", |value| {
+            u32::try_from(yaml::whole(value)?)
+                .ok()
+                .filter(|it| *it <= Settings::MAX_TRIES)
+        });
         let medals = self.typed("medals", "like {gold: 4, silver: 4, bronze: 4}");
         Settings {
             name: self.text("name").unwrap_or_else(|| id.to_owned()),
@@ -202,6 +214,11 @@ impl<'a> Reader<'a> {
             open_registration: self.flag("open_registration").unwrap_or(false),
             medals: medals.unwrap_or_default(),
             rules: self.text("rules"),
+            scoreboard_visibility: self
+                .typed("scoreboard_visibility", "everyone, teams or staff")
+                .unwrap_or_default(),
+            max_tries: max_tries.filter(|it| *it > 0),
+            virtual_participation: self.flag("virtual_participation").unwrap_or(false),
         }
     }
 
@@ -216,6 +233,7 @@ impl<'a> Reader<'a> {
             start,
             end: end.or(by_length).unwrap_or(start),
             thaw: self.time("scoreboard_thaw_time"),
+            window: self.clock_length("window"),
             ..Schedule::default()
         };
         if let Some(length) = self.length("scoreboard_freeze_duration", false) {
@@ -264,6 +282,12 @@ impl<'a> Reader<'a> {
             self.error(key, "must be longer than zero");
         }
         length
+    }
+
+    fn clock_length(&mut self, key: &str) -> Option<Duration> {
+        self.read(key, fields::LENGTHS, |it| {
+            fields::length(key, &yaml::text(it)?).ok()
+        })?
     }
 
     fn start(&mut self, now: Timestamp) -> Timestamp {
@@ -373,6 +397,7 @@ impl<'a> Reader<'a> {
                 "location",
                 "icpc_id",
                 "label",
+                "extra_time",
             ]);
             let id = reader.id("id");
             let status = reader.typed("status", "ranked, unranked, hidden or disqualified");
@@ -383,6 +408,7 @@ impl<'a> Reader<'a> {
                 groups: reader.texts("groups"),
                 location: reader.text("location"),
                 icpc_id: reader.text("icpc_id"),
+                extra_time: reader.clock_length("extra_time"),
                 label: reader.text("label"),
                 ..Team::new(TeamId(id), index as u64)
             }

@@ -142,7 +142,7 @@ impl Assembly {
             is_granted: placed.granted,
             ..placed.item.clone()
         });
-        Some(Contest {
+        let mut contest = Contest {
             id: id.clone(),
             tenant: head.tenant,
             external_id: head.external_id,
@@ -152,7 +152,9 @@ impl Assembly {
             bindings: self.bindings.clone(),
             teams: self.teams.clone(),
             file: self.file.clone(),
-        })
+        };
+        contest.update_overtime();
+        Some(contest)
     }
 }
 

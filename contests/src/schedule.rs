@@ -19,8 +19,20 @@ const MAX_PAUSES: usize = 100;
 pub struct Schedule {
     /// The start.
     pub start: Timestamp,
-    /// The end. A submission at exactly that time is too late.
+    /// The end for teams without extra time. A submission at exactly that time is too late.
     pub end: Timestamp,
+    /// How long each team has from its own start. With `None`, all teams start together.
+    #[serde(
+        with = "crate::clocks::fields",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub window: Option<Duration>,
+    /// The longest extra time of an official team. See [`crate::Contest::update_overtime`].
+    #[serde(skip)]
+    pub overtime: Duration,
+    /// When an organiser ended all extra time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cutoff: Option<Timestamp>,
     /// The public scoreboard shows submissions from this time on as pending.
     pub freeze: Option<Timestamp>,
     /// Whether the freeze keeps its distance from the end until it begins.
@@ -58,7 +70,7 @@ pub enum Phase {
     Running,
     /// The contest is running, and the public scoreboard is frozen.
     Frozen,
-    /// The contest has ended.
+    /// The contest has ended, also for teams with extra time.
     Over,
 }
 
@@ -103,7 +115,7 @@ pub enum Action {
     Extend(Duration),
     /// Freezes the public scoreboard.
     Freeze,
-    /// Ends the contest early.
+    /// Ends the regular time early, or the extra time once the regular time is over.
     End,
     /// Shows all results.
     Thaw,
@@ -137,7 +149,7 @@ impl Schedule {
     pub fn phase(&self, at: Timestamp) -> Phase {
         if self.clock(at) < self.start {
             Phase::Before
-        } else if self.clock(at) >= self.end {
+        } else if self.clock(at) >= self.close() {
             Phase::Over
         } else if self.has_frozen(at) {
             Phase::Frozen
@@ -171,18 +183,16 @@ impl Schedule {
         self.freeze.is_some_and(|freeze| received >= freeze) && !self.is_thawed(now)
     }
 
-    /// Returns whether a submission that was received at this time counts.
+    /// Returns whether a submission that was received at this time is within the contest.
     #[must_use]
     pub fn counts(&self, received: Timestamp) -> bool {
-        self.start <= received && received < self.end
+        self.start <= received && received < self.close()
     }
 
     /// Returns the contest time at `at`: the time since the start, without pauses.
     #[must_use]
     pub fn elapsed(&self, at: Timestamp) -> Duration {
-        let overlap = |it: &Pause| (it.until.min(at).0 - it.from.max(self.start).0).max(0);
-        let paused: i64 = self.pauses.iter().map(overlap).sum();
-        Duration::from_millis(u64::try_from(at.0 - self.start.0 - paused).unwrap_or(0))
+        crate::clocks::between(&self.pauses, self.start, at)
     }
 
     /// Returns the notice that a frozen scoreboard must show (CCS Requirements, "Freezing the
@@ -219,6 +229,7 @@ impl Schedule {
         }
         let by_duration = times.duration.map(|length| self.end_after(length));
         self.end = times.end.or(by_duration).unwrap_or(old.end);
+        self.cutoff.take_if(|_| self.end != old.end);
         let has_begun = old.has_frozen(now) && self.start == old.start;
         match times.freeze {
             Some(Freeze::BeforeEnd(length)) if has_begun && old.freeze_length() == Some(length) => {
@@ -253,7 +264,7 @@ impl Schedule {
             Action::Pause => self.paused_at = Some(now),
             Action::Resume => self.resume(now),
             Action::Extend(length) => {
-                let end = Some(plus(self.end, millis(length)));
+                let end = Some(self.after(self.end, length));
                 let times = Times {
                     end,
                     ..Times::default()
@@ -261,6 +272,10 @@ impl Schedule {
                 return self.change(times, now);
             }
             Action::Freeze => self.set_freeze(Freeze::At(self.clock(now))),
+            Action::End if self.end <= self.clock(now) => {
+                self.resume(now);
+                self.cutoff = Some(now);
+            }
             Action::End => {
                 self.resume(now);
                 self.freeze = self.freeze.filter(|freeze| *freeze <= now);
@@ -288,6 +303,7 @@ impl Schedule {
             (Pause | Freeze | End, Phase::Over) => "the contest is over",
             (Freeze | End, Phase::Before) => "the contest has not begun",
             (Freeze, Phase::Frozen) => "the scoreboard is frozen already",
+            (Freeze, _) if self.end < self.clock(now) => "only extra time is left",
             (Pause, _) if self.paused_at.is_some() => "the contest is paused already",
             (Pause, _) if self.pauses.len() >= MAX_PAUSES => "the contest has too many pauses",
             (Resume, _) if self.paused_at.is_none() => "the contest is not paused",
@@ -300,8 +316,7 @@ impl Schedule {
 
     /// Returns the end of a contest with this length and the current start and pauses.
     pub(crate) fn end_after(&self, length: Duration) -> Timestamp {
-        let paused: i64 = self.pauses.iter().map(|it| it.until.0 - it.from.0).sum();
-        plus(self.start, millis(length).saturating_add(paused))
+        self.after(self.start, length)
     }
 
     pub(crate) fn freeze_length(&self) -> Option<Duration> {
@@ -353,7 +368,7 @@ impl Schedule {
         if self.end <= self.start {
             return invalid("endTime", "must be after the start");
         }
-        if self.paused_at.is_some_and(|paused| self.end <= paused) {
+        if self.paused_at.is_some_and(|paused| self.close() <= paused) {
             return invalid("endTime", "must be after the start of the current pause");
         }
         if self
@@ -380,7 +395,7 @@ fn conflict(reason: &str) -> EditError {
     EditError::Conflict(reason.to_owned())
 }
 
-fn plus(time: Timestamp, ms: i64) -> Timestamp {
+pub(crate) fn plus(time: Timestamp, ms: i64) -> Timestamp {
     Timestamp(time.0.saturating_add(ms))
 }
 

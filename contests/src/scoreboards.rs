@@ -127,6 +127,17 @@ impl History {
         Scoreboard::of(self)
     }
 
+    /// Leaves out the virtual teams. Also returns the contest without them.
+    #[must_use]
+    pub fn official(mut self) -> (Arc<Contest>, Self) {
+        self.entries
+            .retain(|_, it| !self.contest.is_virtual(&it.team));
+        Arc::make_mut(&mut self.contest)
+            .teams
+            .retain(|it| !it.is_virtual);
+        (Arc::clone(&self.contest), self)
+    }
+
     /// Returns the entries, oldest first. Applying them in this order takes linear time.
     fn in_order(&self) -> Vec<(SubmissionId, &Entry)> {
         let mut all = Vec::from_iter(self.entries.iter().map(|(id, entry)| (*id, &**entry)));
@@ -202,8 +213,8 @@ impl Scoreboard {
     /// Returns the submissions that were stored after the results became final, ordered by id.
     #[must_use]
     pub fn excluded(&self) -> Vec<SubmissionId> {
-        let (schedule, all) = (&self.history.contest.schedule, self.history.entries.iter());
-        let excluded = all.filter(|(id, entry)| schedule.excludes(**id, &entry.team));
+        let (contest, all) = (&self.history.contest, self.history.entries.iter());
+        let excluded = all.filter(|(id, entry)| contest.excludes(**id, &entry.team));
         let mut ids = Vec::from_iter(excluded.map(|(id, _)| *id));
         ids.sort_unstable();
         ids
@@ -325,7 +336,26 @@ impl Scoreboard {
     /// Returns a team's results, including frozen ones. The team need not be in the contest.
     #[must_use]
     pub fn own_row(&self, team: &TeamId) -> OwnRow {
-        self.jury.row_of(team, &self.history).into()
+        let mut row = OwnRow::from(self.jury.row_of(team, &self.history));
+        let left = |it: &Cell| {
+            Some((
+                it.problem_id.to_string(),
+                self.tries_left(team, &it.problem_id)?,
+            ))
+        };
+        row.tries_left = row.problems.iter().filter_map(left).collect();
+        row
+    }
+
+    /// Returns how many more tries a team has for a problem, or `None` if there is no limit.
+    #[must_use]
+    pub fn tries_left(&self, team: &TeamId, problem: &ProblemId) -> Option<u32> {
+        let contest = &self.history.contest;
+        let limit = contest
+            .settings
+            .max_tries
+            .filter(|_| team.as_str() != crate::JURY_TEAM)?;
+        Some(limit.saturating_sub(self.jury.tries(team, problem, contest).unwrap_or(0)))
     }
 
     /// Returns the indices of the teams, in the order of [`Scoreboard::rows`].

@@ -34,6 +34,36 @@ pub struct Settings {
     pub medals: Medals,
     /// A text for contestants, which is shown before the start too.
     pub rules: Option<String>,
+    /// Who sees the scoreboard, and anything else about other teams.
+    #[serde(skip_serializing_if = "ScoreboardVisibility::is_everyone")]
+    pub scoreboard_visibility: ScoreboardVisibility,
+    /// The most tries of a team for each problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_tries: Option<u32>,
+    /// Whether the tenant's users may start a clock of their own after the end.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub virtual_participation: bool,
+}
+
+/// Who sees the scoreboard of a contest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ScoreboardVisibility {
+    /// Everybody who sees the contest.
+    #[default]
+    Everyone,
+    /// Its teams and its staff.
+    Teams,
+    /// Its staff. A team sees only its own results.
+    Staff,
+}
+
+impl ScoreboardVisibility {
+    /// Whether the scoreboard is hidden from nobody.
+    #[must_use]
+    pub fn is_everyone(&self) -> bool {
+        *self == Self::Everyone
+    }
 }
 
 /// The rules by which teams are ranked.
@@ -112,6 +142,9 @@ impl Default for Settings {
             open_registration: false,
             medals: Medals::default(),
             rules: None,
+            scoreboard_visibility: ScoreboardVisibility::default(),
+            max_tries: None,
+            virtual_participation: false,
         }
     }
 }
@@ -119,6 +152,9 @@ impl Default for Settings {
 impl Settings {
     /// The largest penalty, in minutes.
     pub const MAX_PENALTY: u32 = 1_000_000;
+
+    /// The largest limit on tries.
+    pub const MAX_TRIES: u32 = 1000;
 
     /// Returns the penalty for a rejected submission, in minutes.
     #[must_use]

@@ -7,8 +7,9 @@ mod keyed;
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use judging::ids::TeamId;
+use judging::ids::{TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization;
 use utoipa::ToSchema;
@@ -16,6 +17,7 @@ use utoipa::ToSchema;
 pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
 pub use self::keyed::Keyed;
 use crate::EditError;
+use crate::clocks::{ExtraTimes, fields};
 
 /// The team under which staff submit to a contest without being ranked. It is not a valid id of a
 /// real team.
@@ -58,6 +60,21 @@ pub struct Team {
     /// The id of its organisation, if that was imported.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub organization_id: Option<String>,
+    /// How much longer its clock runs. Only staff and the team see it.
+    #[serde(default, with = "fields", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "0:30:00.000")]
+    pub extra_time: Option<Duration>,
+    /// The start of its window or virtual participation. Only staff and the team see it.
+    #[serde(default, with = "fields", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub started_at: Option<Timestamp>,
+    /// Whether it takes part after the end. It is then never ranked.
+    #[serde(
+        default,
+        rename = "virtual",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub is_virtual: bool,
     /// Orders the teams by the time at which they were added.
     #[serde(skip)]
     pub position: u64,
@@ -108,7 +125,27 @@ impl Team {
             label: None,
             registered_name: None,
             organization_id: None,
+            extra_time: None,
+            started_at: None,
+            is_virtual: false,
             position,
+        }
+    }
+
+    /// Orders the parts of a scoreboard: ranked teams, other official ones, and virtual ones.
+    #[must_use]
+    pub fn tier(&self) -> u8 {
+        u8::from(!self.status.is_ranked()) + u8::from(self.is_virtual)
+    }
+
+    /// Returns what other teams may know of it.
+    #[must_use]
+    pub fn without_private_fields(&self) -> Self {
+        Self {
+            location: None,
+            extra_time: None,
+            started_at: None,
+            ..self.clone()
         }
     }
 
@@ -124,6 +161,7 @@ impl Team {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Teams {
     list: Vec<Arc<Team>>,
+    pub(crate) extra_times: ExtraTimes,
     /// The team for which each account plays, by the account's permanent id.
     pub members: Keyed<TeamId>,
     /// The teams that had submissions, questions or penalties when they were last removed.
@@ -178,6 +216,8 @@ impl Teams {
 
     /// Adds a team, or replaces the one with its id.
     pub fn put(&mut self, team: Team) {
+        let old = self.get(&team.id).cloned();
+        self.extra_times.replace(old.as_deref(), Some(&team));
         match self.search(&team.id) {
             Ok(at) if *self.list[at] == team => {}
             Ok(at) => self.list[at] = Arc::new(team),
@@ -192,12 +232,15 @@ impl Teams {
     }
 
     pub(crate) fn remove_record(&mut self, id: &TeamId) -> bool {
+        let old = self.get(id).cloned();
+        self.extra_times.replace(old.as_deref(), None);
         self.search(id).map(|at| self.list.remove(at)).is_ok()
     }
 
     /// Keeps only the teams for which `keep` holds, and their members.
     pub fn retain(&mut self, keep: impl Fn(&Team) -> bool) {
         let removed = self.list.extract_if(.., |team| !keep(team));
+        let removed = removed.inspect(|team| self.extra_times.replace(Some(team), None));
         let removed: HashSet<_> = removed.map(|team| team.id.clone()).collect();
         self.members.retain(|team| !removed.contains(team));
     }
@@ -207,7 +250,11 @@ impl Teams {
     pub fn restored_or_new(&self, id: TeamId, position: u64) -> Team {
         match self.removed.get(id.as_str()) {
             Some(team) => Team {
-                status: TeamStatus::Ranked,
+                status: if team.is_virtual {
+                    TeamStatus::Unranked
+                } else {
+                    TeamStatus::Ranked
+                },
                 logo: None,
                 position,
                 ..team.clone()
@@ -281,8 +328,13 @@ impl FromIterator<Team> for Teams {
     fn from_iter<I: IntoIterator<Item = Team>>(teams: I) -> Self {
         let mut teams: Vec<_> = teams.into_iter().map(Arc::new).collect();
         teams.sort_by(|one, other| one.id.cmp(&other.id));
+        let mut extra_times = ExtraTimes::default();
+        for team in &teams {
+            extra_times.replace(None, Some(team));
+        }
         Self {
             list: teams,
+            extra_times,
             ..Self::default()
         }
     }

@@ -35,6 +35,7 @@ codes! {
     ContestNotStarted: "contest_not_started", 403, "The contest has not started";
     ContestOver: "contest_over", 403, "The contest is over";
     ContestPaused: "contest_paused", 403, "The contest is paused";
+    NoTriesLeft: "no_tries_left", 403, "The team has used all its tries for the problem";
     Forbidden: "forbidden", 403, "The caller lacks the permission";
     ForbiddenOrigin: "forbidden_origin", 403, "The origin of the request is not allowed";
     ForbiddenReplyTo: "forbidden_reply_to", 403, "The reply queue is not allowed";

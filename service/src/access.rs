@@ -12,6 +12,7 @@ mod authentication;
 pub(crate) mod caller;
 pub mod feeds;
 pub mod importing;
+mod in_contests;
 pub mod keys;
 mod logins;
 mod names;

@@ -215,6 +215,7 @@ fn rank(row: &Row) -> String {
 fn name(row: &Row) -> String {
     match row.status {
         TeamStatus::Ranked => row.team_name.clone(),
+        TeamStatus::Unranked if row.is_virtual => format!("{} (virtual)", row.team_name),
         status => format!(
             "{} ({})",
             row.team_name,

@@ -1,5 +1,6 @@
 //! `gavel contest`: manages the contests on a server.
 
+mod clocks;
 mod export;
 mod fields;
 mod import;
@@ -69,6 +70,8 @@ pub(crate) enum Args {
     Check(Target),
     #[command(flatten)]
     Message(messages::Args),
+    #[command(flatten)]
+    Clock(clocks::Args),
 }
 
 /// The subcommands that change the clock or the state of the results.
@@ -253,6 +256,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             return Ok(ExitCode::from(u8::from(check["errors"] != 0)));
         }
         Args::Message(args) => args.run()?,
+        Args::Clock(args) => args.run()?,
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -55,7 +55,7 @@ impl Contests {
         self.embargoes.iter().any(names)
             || withheld.any(|contest| {
                 let removed = contest.file.as_ref().and_then(|file| file.removed);
-                let was_upcoming = removed.is_none_or(|at| contest.phase(at) == Phase::Before);
+                let was_upcoming = removed.is_none_or(|at| contest.hides_problems(at));
                 let is_due = removed.is_none() || contest.phase(now) != Phase::Over;
                 contest.lists(problem) && was_upcoming && is_due
             })

@@ -31,6 +31,13 @@ pub enum Content {
 /// What has changed in a contest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
+    /// Only teams or their members have changed.
+    Teams {
+        /// The teams.
+        ids: std::collections::BTreeSet<judging::ids::TeamId>,
+        /// Whether those who see the scoreboard can see the change.
+        is_public: bool,
+    },
     /// It was edited or deleted, or its phase changed.
     Edited,
     /// The clarification with this id was added, answered or deleted.

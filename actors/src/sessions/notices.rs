@@ -1,11 +1,11 @@
 //! Tells the subscribers of a contest about edits, new phases, problems, clarifications and balloons.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use contests::records::split_key;
-use contests::{Contest, Phase};
+use contests::{Contest, Phase, Team};
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
@@ -58,6 +58,26 @@ impl Version {
         let contest = Arc::clone(contests.get(id)?);
         let stage = (contest.phase(now), contest.schedule.is_thawed(now));
         Some(Self(contest, stage))
+    }
+
+    /// Returns the notice about the changes since `old`, if they concern only teams.
+    fn changed_teams(&self, old: &Self) -> Option<Notice> {
+        let (had, has) = (&old.0.teams, &self.0.teams);
+        if self.1 != old.1 || !self.0.has_setup_of(&old.0) {
+            return None;
+        }
+        let changes = has.changes_since(had);
+        let shown = |team: Option<&Arc<Team>>| {
+            team.filter(|it| it.status.is_public())
+                .map(|it| it.without_private_fields())
+        };
+        let is_public = changes.iter().any(|[old, new]| shown(*old) != shown(*new));
+        let mut ids =
+            BTreeSet::from_iter(changes.iter().flatten().flatten().map(|it| it.id.clone()));
+        for (account, team) in has.members.changes_since(&had.members) {
+            ids.extend(team.into_iter().chain(had.members.get(account)).cloned());
+        }
+        Some(Notice::Teams { ids, is_public })
     }
 }
 
@@ -124,7 +144,14 @@ impl Notices {
             let version = Version::of(&contests, id, now);
             let first = match keys {
                 None => Some(Notice::Everything),
-                Some(_) => (version != subscribers.known).then_some(Notice::Edited),
+                Some(_) if version == subscribers.known => None,
+                Some(_) => {
+                    let both = version.as_ref().zip(subscribers.known.as_ref());
+                    Some(
+                        both.and_then(|(new, old)| new.changed_teams(old))
+                            .unwrap_or(Notice::Edited),
+                    )
+                }
             };
             subscribers.known = version;
             let first = first

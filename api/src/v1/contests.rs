@@ -7,6 +7,7 @@
 
 pub(crate) mod balloons;
 pub(crate) mod clarifications;
+pub(crate) mod clocks;
 pub(crate) mod contest_actions;
 pub(crate) mod contest_editing;
 pub(crate) mod contest_imports;

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::ids::{JudgementId, SubmissionId, TeamId, Timestamp};
 use judging::times::{format_reltime, format_time, parse_length, parse_local_time};
 use judging::verdicts::Verdict;
 use serde_json::{Map, Value, json};
@@ -100,7 +100,7 @@ impl Feed {
         let current: HashMap<_, _> = judgements.map(|(_, it)| (&*it.submission, it)).collect();
         let mut counted = self.usable_submissions(&mut warnings);
         counted.retain(|(ms, _, it)| {
-            contest.schedule.counts(Timestamp(*ms))
+            self.clock_of(it, &contest).contains(ms)
                 && cutoff.is_none_or(|cutoff| match cutoff {
                     Cutoff::ContestMs(until) => *ms < until,
                     Cutoff::Time(until) => it.time.map_or(self.start() + ms, |it| it.0) < until.0,
@@ -112,7 +112,7 @@ impl Feed {
                 submission,
                 team: one.team.as_deref().unwrap_or_default().into(),
                 problem: one.problem.as_str().into(),
-                at: Timestamp(*ms),
+                at: Timestamp(ms - self.clock_of(one, &contest).start),
             });
             if let Some(judgement) = current.get(id) {
                 board.apply(&Change::Judged {
@@ -151,6 +151,17 @@ impl Feed {
         })
     }
 
+    /// Returns the contest times at which the team of a submission could submit.
+    fn clock_of(&self, one: &Submission, contest: &Contest) -> std::ops::Range<i64> {
+        let team = one.team.as_deref().unwrap_or_default();
+        self.own_clock(team).unwrap_or(0..contest.schedule.end.0)
+    }
+
+    fn own_clock(&self, team: &str) -> Option<std::ops::Range<i64>> {
+        let [start, end] = *self.supplement.as_ref()?.clocks.get(&TeamId::from(team))?;
+        Some(start.max(0)..end)
+    }
+
     fn known_start(&self) -> Option<Timestamp> {
         time(&self.state["started"]).or(time(&self.contest["start_time"]))
     }
@@ -180,6 +191,10 @@ impl Feed {
         let teams = teams.filter(|(_, it)| main.as_ref().is_none_or(|id| it.groups.contains(id)));
         let teams = teams.map(|(id, it)| Team {
             name: it.name.clone().unwrap_or_else(|| id.to_owned()),
+            // `clock_of` decides what counts, so the board only has to allow enough time.
+            extra_time: self
+                .own_clock(id)
+                .map(|it| Duration::from_millis(it.end.unsigned_abs())),
             ..Team::new(id.into(), 0)
         });
         Ok(Contest {

@@ -101,6 +101,7 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
         _ => None,
     };
     let of_type = entry.typed(&["scoreboard_type"], "pass-fail or score", notes, of_type);
+    let viewers = "everyone, teams or staff";
     let rules = "icpc, ioi, ioi-best, ioi-last or atcoder";
     let languages = entry.take(&["languages"]).and_then(|value| {
         let names = as_in_json(&value);
@@ -123,6 +124,10 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
         fork_server: entry.flag("fork_server", notes),
         open_registration: entry.flag("open_registration", notes),
         rules: entry.text(&["rules"], notes),
+        window: entry.text(&["window"], notes),
+        max_tries: entry.typed(&["max_tries"], "a whole number", notes, as_in_json),
+        virtual_participation: entry.flag("virtual_participation", notes),
+        scoreboard_visibility: entry.typed(&["scoreboard_visibility"], viewers, notes, as_in_json),
         scoring: entry
             .typed(&["scoring"], rules, notes, as_in_json)
             .or(of_type),

@@ -283,7 +283,8 @@ pub(super) fn team(
         organization,
         groups,
         location,
-        logo: None,
+        extra_time: entry.text(&["extra_time"], notes),
+        ..TeamBody::default()
     };
     entry.finish(&USUAL, notes);
     (ListedTeam { place, body }, organization_id)

@@ -144,6 +144,11 @@ impl Attempts {
         self.all.is_empty()
     }
 
+    /// Counts the submissions other than compile errors.
+    pub(super) fn tries(&self) -> u32 {
+        self.total.compiled + self.total.pending
+    }
+
     pub(super) fn pending(&self) -> impl Iterator<Item = Moment> {
         let pending = self.all.iter().filter(|(_, attempt)| attempt.is_none());
         pending.map(|(moment, _)| *moment)

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use judging::grading::Scale;
 use judging::ids::{ProblemId, SubmissionId, TeamId};
@@ -48,8 +49,8 @@ struct TeamLine {
 struct ProblemColumn {
     rule: Rule,
     /// The solving and the pending attempts of ranked teams, with the team if it is a solving one.
-    /// The earliest decides who is first to solve.
-    open: BTreeMap<Moment, Option<usize>>,
+    /// The earliest on its team's clock decides who is first to solve.
+    open: BTreeMap<(Duration, Moment), Option<usize>>,
     first_to_solve: Option<usize>,
     /// The scales of the accepted attempts, in the contest's points.
     scales: BTreeMap<Moment, Scale>,
@@ -76,6 +77,7 @@ impl TeamLine {
             organization: team.organization.clone(),
             logo: team.logo.clone(),
             status: team.status,
+            is_virtual: team.is_virtual,
             groups: groups.map(|name| GroupRank { name, rank: 0 }).collect(),
             medal: None,
             num_solved: 0,
@@ -120,7 +122,7 @@ impl TeamLine {
         (cell.num_pending, cell.solved) = (worth.pending, worth.solved);
         cell.time = worth
             .at
-            .map(|at| contest.schedule.elapsed(at).as_secs() / 60);
+            .map(|at| contest.schedule.clock_of(&self.team).elapsed(at).as_secs() / 60);
         let has_score = rule.scoring != Scoring::Icpc && worth.judged > 0;
         cell.score = has_score.then(|| to_score(worth.points));
         true
@@ -131,8 +133,9 @@ impl TeamLine {
         let Contest {
             settings, schedule, ..
         } = &*history.contest;
+        let clock = schedule.clock_of(&self.team);
         let worths = || self.tried.values().map(|(_, worth)| worth);
-        let times = || worths().filter_map(|it| Some(schedule.elapsed(it.at?).as_secs()));
+        let times = || worths().filter_map(|it| Some(clock.elapsed(it.at?).as_secs()));
         let rejected = worths().filter(|it| it.at.is_some());
         let rejected: u64 = rejected.map(|it| u64::from(it.penalised)).sum();
         let added = history.penalties.get(&self.team.id).copied().unwrap_or(0);
@@ -154,7 +157,7 @@ impl TeamLine {
         self.row.total_seconds = (settings.scoring == Scoring::Atcoder).then_some(seconds);
         self.row.score = (settings.scoring != Scoring::Icpc).then(|| to_score(points));
         self.score = Score {
-            is_unranked: !self.team.status.is_ranked(),
+            tier: self.team.tier(),
             points: Reverse(points),
             seconds,
             last_solved,
@@ -214,7 +217,7 @@ impl Board {
     /// Updates the board after a submission was added to `history`, changed there or removed.
     pub(super) fn update(&mut self, id: SubmissionId, entry: &Entry, history: &History) {
         let contest = &history.contest;
-        if contest.schedule.excludes(id, &entry.team) {
+        if contest.excludes(id, &entry.team) {
             return;
         }
         let Some(&team) = self.team_index.get(&entry.team) else {
@@ -225,7 +228,8 @@ impl Board {
             return;
         };
         let problem = self.column(&entry.problem, contest);
-        let Some(problem) = problem.filter(|_| contest.schedule.counts(entry.at)) else {
+        let clock = contest.schedule.clock_of(&self.teams[team].team);
+        let Some(problem) = problem.filter(|_| clock.counts(entry.at)) else {
             return;
         };
         let (moment, rule) = ((entry.at, id), self.problems[problem].rule);
@@ -233,10 +237,11 @@ impl Board {
         let attempt = is_present.then(|| self.attempt(rule, entry, history));
         let scales = &mut self.problems[problem].scales;
         match attempt.iter().flatten().find_map(|it| it.scale()) {
-            Some(scale) => scales.insert(moment, scale),
-            None => scales.remove(&moment),
+            Some(scale) if !self.teams[team].team.is_virtual => scales.insert(moment, scale),
+            _ => scales.remove(&moment),
         };
         if self.teams[team].team.status.is_ranked() {
+            let moment = (clock.elapsed(entry.at), moment);
             let open = &mut self.problems[problem].open;
             match &attempt {
                 Some(None) => open.insert(moment, None),
@@ -256,6 +261,16 @@ impl Board {
         if let Some(&team) = self.team_index.get(team) {
             self.rescore(team, history);
         }
+    }
+
+    pub(super) fn tries(
+        &self,
+        team: &TeamId,
+        problem: &ProblemId,
+        contest: &Contest,
+    ) -> Option<u32> {
+        let line = &self.teams[*self.team_index.get(team)?];
+        Some(line.tried.get(&self.column(problem, contest)?)?.0.tries())
     }
 
     pub(super) fn has_submissions(&self) -> bool {
@@ -360,8 +375,13 @@ impl Board {
         })
     }
 
+    /// Returns the attempts of the official teams.
     fn attempts(&self) -> impl Iterator<Item = &Attempts> {
-        let cells = self.teams.iter().flat_map(|line| line.tried.values());
+        let cells = self
+            .teams
+            .iter()
+            .filter(|line| !line.team.is_virtual)
+            .flat_map(|line| line.tried.values());
         cells.map(|(attempts, _)| attempts)
     }
 

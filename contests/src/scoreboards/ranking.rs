@@ -10,7 +10,7 @@ use crate::{Medals, Team};
 /// Sorts teams best first. Teams with equal scores share a rank.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Score {
-    pub(super) is_unranked: bool,
+    pub(super) tier: u8,
     /// Under ICPC rules, the number of solved problems.
     pub(super) points: Reverse<Points>,
     pub(super) seconds: u64,
@@ -60,7 +60,7 @@ impl<'a> Ranking<'a> {
         let gold = u32::from(self.medals.gold);
         let silver = gold + u32::from(self.medals.silver);
         let medal = match rank {
-            _ if score.is_unranked || score.points.0 == 0 => None,
+            _ if score.tier > 0 || score.points.0 == 0 => None,
             _ if rank <= gold => Some(Medal::Gold),
             _ if rank <= silver => Some(Medal::Silver),
             _ => (rank <= silver + u32::from(self.medals.bronze)).then_some(Medal::Bronze),

@@ -1,5 +1,7 @@
 //! The rows and cells of a scoreboard, as clients receive them.
 
+use std::collections::BTreeMap;
+
 use judging::ids::{ProblemId, TeamId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -27,6 +29,13 @@ pub struct Row {
     /// Absent for ranked teams.
     #[serde(skip_serializing_if = "TeamStatus::is_ranked", default)]
     pub status: TeamStatus,
+    /// Whether the team took part after the end. Such rows come last.
+    #[serde(
+        default,
+        rename = "virtual",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub is_virtual: bool,
     /// The team's rank in each of its groups.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub groups: Vec<GroupRank>,
@@ -66,6 +75,9 @@ pub struct OwnRow {
     pub score: Option<f64>,
     /// One cell per problem, in contest order. `firstToSolve` is always false.
     pub problems: Vec<Cell>,
+    /// For the id of each problem, the remaining tries. Absent if they are not limited.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub tries_left: BTreeMap<String, u32>,
 }
 
 impl From<Row> for OwnRow {
@@ -80,6 +92,7 @@ impl From<Row> for OwnRow {
             total_seconds: row.total_seconds,
             score: row.score,
             problems: row.problems,
+            tries_left: BTreeMap::new(),
         }
     }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{History, Valuation};
 use crate::Scoring;
+use crate::schedule::millis;
 
 /// The data of the extra event in an exported feed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -19,6 +20,10 @@ pub struct Supplement {
     pub penalty_minutes: BTreeMap<TeamId, u64>,
     /// The names and scores of the subtasks, by the id of the submission.
     pub subtasks: BTreeMap<String, Vec<(String, f64)>>,
+    /// The start and the end of each clock that differs from the contest's, in milliseconds of
+    /// contest time.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub clocks: BTreeMap<TeamId, [i64; 2]>,
 }
 
 impl Supplement {
@@ -44,8 +49,20 @@ impl History {
                 )
             })
         });
+        let schedule = &self.contest.schedule;
+        let clocks = self.contest.teams.iter().filter_map(|team| {
+            let (start, end) = schedule
+                .clock_of(team)
+                .span
+                .filter(|it| *it != (schedule.start, schedule.end))?;
+            Some((
+                team.id.clone(),
+                [start, end].map(|at| millis(schedule.elapsed(at))),
+            ))
+        });
         Supplement {
             scoring: settings.scoring,
+            clocks: clocks.collect(),
             penalty_time: settings.penalty(),
             penalty_minutes: self.penalties.clone().into_iter().collect(),
             subtasks: subtasks.collect(),

@@ -86,6 +86,8 @@ kinds! {
     DECISION = "decision" [Journaled];
     /// The result of a deleted submission, with the jury's decisions about it.
     DECIDED_RESULT = "decided-result" [Journaled];
+    /// The submissions of a team that have taken a limited try and may not be stored yet.
+    TRY = "try" [Quiet];
     /// A retention period of a tenant, or a deletion that has steps left.
     RETENTION = "retention" [];
     /// The erasure of a user's data.

@@ -11,6 +11,7 @@ use contests::imports::{Known, Logins};
 use contests::records::MEMBERS;
 use contests::{Contest, Phase};
 use judging::ids::{ContestId, TeamId};
+use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 use utoipa::ToSchema;
@@ -165,6 +166,21 @@ impl Access {
             .into_iter()
             .map(|it| (it.name, !members.contains_key(&it.id)))
             .collect())
+    }
+
+    /// Returns the team for which the author of a practice submission plays in a contest.
+    pub(crate) fn team_of_author(
+        &self,
+        contest: &Contest,
+        submission: &Submission,
+    ) -> Result<Option<TeamId>, Refusal> {
+        Ok(
+            match self.account(&Account::key_of(&contest.tenant, submission.user.as_str()))? {
+                Some(account) => account.team_in(contest).map(TeamId::from),
+                // A token names the team of a user without an account.
+                None => submission.extras.by_team.clone(),
+            },
+        )
     }
 
     /// Returns what the rows of a sheet are matched with. Blocks.

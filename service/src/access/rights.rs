@@ -159,7 +159,9 @@ impl Caller {
     ) -> Option<Visibility> {
         let audience = self.audience(submission, contest)?;
         let is_public = audience == Audience::Public;
-        if is_public && !contest.is_some_and(|contest| is_on_scoreboard(submission, contest, now)) {
+        let is_shown =
+            |it: &Contest| self.sees_scoreboard(it) && is_on_scoreboard(submission, it, now);
+        if is_public && !contest.is_some_and(is_shown) {
             return None;
         }
         let hides = |contest: &Contest| contest.schedule.hides(submission.received_at, now);

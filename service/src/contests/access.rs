@@ -17,6 +17,20 @@ impl Service {
     }
 
     /// Returns a contest if the caller may see the given view of its scoreboard.
+    pub(crate) fn board_for(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        view: View,
+    ) -> Result<Arc<Contest>, Refusal> {
+        let contest = self.watched(caller, id, view)?;
+        match caller.sees_scoreboard(&contest) {
+            true => Ok(contest),
+            false => Err(caller.may_not("see the scoreboard of this contest")),
+        }
+    }
+
+    /// Returns a contest if the caller may read it, which for the jury's view only staff may.
     pub(crate) fn watched(
         &self,
         caller: &Caller,

@@ -32,6 +32,15 @@ impl Service {
             }
             edit.new.schedule.act(action, times::now())?;
             let mut warnings = Vec::new();
+            if action == Action::End
+                && edit.new.schedule.cutoff.is_none()
+                && !edit.new.schedule.overtime.is_zero()
+            {
+                warnings.push(format!(
+                    "extra time runs until {}; end the contest again to stop it",
+                    times::iso(edit.new.schedule.close())
+                ));
+            }
             if action == Action::Finalise {
                 for part in [Part::Questions, Part::Decisions] {
                     edit.tx.rely_on(part.of(id))?;

@@ -126,7 +126,11 @@ impl Service {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
         let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
         let mut balloons = Vec::new();
-        for row in table.ranked().map(|line| &line.row) {
+        for row in table
+            .ranked()
+            .map(|line| &line.row)
+            .filter(|row| !row.is_virtual)
+        {
             let team = table.contest.teams.get(&row.team_id);
             let cells = row.problems.iter().zip(&table.contest.problems);
             balloons.extend(

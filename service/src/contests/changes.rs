@@ -69,6 +69,8 @@ fn times(schedule: &Schedule) -> Value {
     json!({
         "startTime": iso(schedule.start),
         "endTime": iso(schedule.end),
+        "window": schedule.window.map(judging::times::format_reltime),
+        "extraTimeEndedAt": schedule.cutoff.map(iso),
         "freezeTime": schedule.freeze.map(iso),
         "thawTime": schedule.thaw.map(iso),
         "pausedAt": schedule.paused_at.map(iso),

@@ -295,7 +295,13 @@ impl Clarification {
         answers.retain(|it| is_own || it.is_public);
         let answer = answers.pop();
         let public = answer.as_ref().is_some_and(|it| it.is_public);
-        let is_early = first.problem.is_some() && contest.phase(times::now()) == Phase::Before;
+        // Any message to the teams that have started may be about a problem.
+        let is_for_started = !is_own
+            && answer
+                .as_ref()
+                .is_some_and(|it| contest.phase(it.at) != Phase::Before);
+        let is_early = first.problem.is_some() && !caller.sees_problems(contest)
+            || is_for_started && caller.awaits_start(contest);
         (is_staff || (is_own || public) && !is_early).then(|| ClarificationView {
             id,
             contest_id: contest.id.to_string(),
@@ -409,7 +415,7 @@ fn problem(
     let Some(named) = named.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
-    if contest.phase(times::now()) == Phase::Before && !caller.is_staff_of(contest) {
+    if !caller.sees_problems(contest) {
         return Err(drafts::DraftError::from(NotStarted).into());
     }
     let by_label = || contest.problems.iter().find(|it| it.label == named);

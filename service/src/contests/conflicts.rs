@@ -15,7 +15,7 @@ impl Service {
             let id = self.listed_problem(contest, &listed.id);
             let mut later = self.contests_with(&id);
             later.retain(|it| {
-                caller.is_staff_of(it) && it.phase(now) == Phase::Before && is_earlier(contest, it)
+                caller.is_staff_of(it) && it.hides_problems(now) && is_earlier(contest, it)
             });
             let reveals = later.first().map(|it| {
                 format!(
@@ -36,7 +36,7 @@ impl Service {
         contest: &Contest,
         id: &ProblemId,
     ) -> Option<String> {
-        if contest.phase(times::now()) != Phase::Before {
+        if !contest.hides_problems(times::now()) {
             return None;
         }
         // Only the owner learns that other tenants use a problem.
@@ -56,9 +56,11 @@ impl Service {
     }
 }
 
-/// Whether a contest is not over, and starts before another one.
+/// Whether a contest is not over, and starts before some team of another one does.
 fn is_earlier(one: &Contest, other: &Contest) -> bool {
-    one.id != other.id
-        && one.phase(times::now()) != Phase::Over
-        && one.schedule.start < other.schedule.start
+    let last_start = match other.schedule.window {
+        Some(_) => other.schedule.close(),
+        None => other.schedule.start,
+    };
+    one.id != other.id && one.phase(times::now()) != Phase::Over && one.schedule.start < last_start
 }

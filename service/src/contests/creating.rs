@@ -9,7 +9,7 @@ use actors::usage::Object;
 use contests::decisions::{PAUSES, PENALTIES};
 use contests::kept::DECIDED_RESULTS;
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
-use contests::{Contest, ContestBody, Schedule, Settings, Teams, check_id};
+use contests::{Contest, ContestBody, Schedule, Settings, Team, Teams, check_id};
 use judging::ids::ContestId;
 use judging::records::{Aggregate, Write};
 use judging::tenants::OPERATOR;
@@ -17,7 +17,7 @@ use store::records::{RecordError, Records, Transaction};
 
 use super::aggregates::Part;
 use super::editing::Editing;
-use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES};
+use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES, RESERVED_TRIES};
 use super::views::ContestView;
 use super::{Precondition, changes};
 use crate::access::random;
@@ -69,6 +69,13 @@ impl Service {
             let whole = with_lengths_of(&std::mem::take(&mut copy.schedule), body.clone());
             if !with_teams {
                 copy.teams = Teams::default();
+            }
+            copy.teams.retain(|it| !it.is_virtual);
+            for team in Vec::from_iter(copy.teams.iter().cloned()) {
+                copy.teams.put(Team {
+                    started_at: None,
+                    ..Team::clone(&team)
+                });
             }
             let keeps_problems = copy.tenant == tenant && body.problems.is_none();
             copy.bindings
@@ -206,6 +213,7 @@ impl Service {
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
         let problems = Requested::by(&body, &contest.tenant);
         body.apply(&mut contest, times::now())?;
+        self.check_gateways_know(&contest)?;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
@@ -295,6 +303,7 @@ pub(super) fn check_length(body: &ContestBody) -> Result<(), Refusal> {
 fn with_lengths_of(schedule: &Schedule, mut body: ContestBody) -> ContestBody {
     let length = schedule.elapsed(schedule.end);
     let text = judging::times::format_reltime;
+    body.window = body.window.or(schedule.window.map(text));
     if body.end_time.is_none() {
         body.duration.get_or_insert_with(|| text(length));
     }
@@ -342,6 +351,7 @@ fn deletions(records: &Records, id: &ContestId) -> Result<Vec<Write>, RecordErro
     all.extend(records.deletions(&MESSAGES.below([id]))?);
     all.extend(records.deletions(&DELIVERED_BALLOONS.below([id]))?);
     all.extend(records.deletions(&LOGOS.below([id]))?);
+    all.extend(records.deletions(&RESERVED_TRIES.below([id]))?);
     // A pause that stayed would hold its submissions forever.
     all.extend(records.deletions(&PAUSES.below([id]))?);
     all.extend(records.deletions(&PENALTIES.below([id]))?);

@@ -92,6 +92,12 @@ impl Service {
                 return Err(Refusal::Conflict(sentence.to_owned()));
             }
 
+            if edit.new.schedule.window.is_some() != old.schedule.window.is_some()
+                && self.has_submissions(id)?
+            {
+                let sentence = "a window cannot be added or removed, because teams have submitted";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
             self.check_references(caller, Some(&old), &mut edit.new)?;
             let requested = Requested::by(&body, &old.tenant);
             self.bind_problems(
@@ -138,7 +144,13 @@ impl Service {
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
         let contest = self.organised(caller, id)?;
-        let warning = contest.teams.get(team).and_then(|it| body.warning(it));
+        let named = TeamBody {
+            id: Some(team.0.clone()),
+            ..body.clone()
+        };
+        let warnings = named
+            .over(&contest.teams, 0, "")
+            .map(|it| body.warnings(&it, &contest.schedule));
         self.change_teams(caller, id, expected, "team.edit", |edit| {
             edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
             let mut body = body.clone();
@@ -150,7 +162,7 @@ impl Service {
         })
         .await
         .map(|view| ContestView {
-            warnings: Vec::from_iter(warning),
+            warnings: warnings.unwrap_or_default(),
             ..view
         })
     }
@@ -238,6 +250,8 @@ impl Service {
         mut edit: Editing,
         action: &str,
     ) -> Result<ContestView, Refusal> {
+        edit.new.update_overtime();
+        self.check_gateways_know(&edit.new)?;
         self.renew_loans(&edit.old, &mut edit.new);
         if edit.new.teams.lacks_any_of(&edit.old.teams) {
             let id = edit.old.id.clone();

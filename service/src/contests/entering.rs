@@ -37,6 +37,9 @@ impl Service {
             let admitted = contest.admits(team, problem, submission.received_at);
             admitted.map_err(drafts::DraftError::from)?;
             self.check_language(&contest, submission)?;
+            if contest.is_virtual(team) {
+                self.may_practise(caller, submission)?;
+            }
         } else if !caller.is_staff_of(&contest) {
             return Err(caller.may_not("submit as the jury"));
         }
@@ -89,7 +92,8 @@ impl Service {
             .as_ref()
             .and_then(|id| self.find_contest(id));
         let is_telling = |it: &Contest| {
-            let is_early = it.phase(submission.received_at) == Phase::Before;
+            let is_early =
+                it.phase(submission.received_at) == Phase::Before || caller.awaits_start(it);
             caller.watches(it)
                 && !caller.is_staff_of(it)
                 && (is_early || it.lists(&submission.problem))
@@ -191,7 +195,11 @@ impl Service {
         }))
     }
 
-    fn check_language(&self, contest: &Contest, submission: &Submission) -> Result<(), Refusal> {
+    pub(super) fn check_language(
+        &self,
+        contest: &Contest,
+        submission: &Submission,
+    ) -> Result<(), Refusal> {
         let (allowed, used) = (&contest.settings.languages, submission.language.as_str());
         let catalogue = &self.contests.catalogue;
         let package = self.contests.library.get(&submission.problem);

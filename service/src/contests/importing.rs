@@ -270,6 +270,7 @@ impl Service {
             .warnings
             .extend(self.conflict_warnings(caller, &edit.new));
         logos::write_used(&mut edit, &import.logos)?;
+        self.check_gateways_know(&edit.new)?;
         edit.write(caller, "import");
         let Editing { old, new, mut tx } = edit;
         self.access()

@@ -25,12 +25,10 @@ impl Service {
         team: &TeamId,
     ) -> Result<Logo, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let is_shown = |it: &Team| {
-            it.status.is_public()
-                || caller.is_staff_of(&contest)
-                || caller.team_in(&contest).as_ref() == Some(team)
-        };
-        let team = contest.teams.get(team).filter(|it| is_shown(it));
+        let team = contest
+            .teams
+            .get(team)
+            .filter(|it| caller.view_of_team(&contest, it).is_some());
         let hash = team.and_then(|it| it.logo.as_ref());
         let key = LOGOS.key([id, hash.ok_or(Refusal::NoSuch("logo"))?]);
         let logo = self.contests.records.get(&key)?;

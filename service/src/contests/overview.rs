@@ -1,8 +1,8 @@
 //! The problems of a contest with their titles and limits, and how the teams have fared.
 
 use actors::scoreboard::View;
+use contests::ContestProblem;
 use contests::scoreboards::Cell;
-use contests::{ContestProblem, Phase};
 use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -63,14 +63,18 @@ impl Service {
             .ok_or_else(|| self.no_board(id))?
             .table;
         let contest = &table.contest;
-        let is_shown = table.phase != Phase::Before || caller.is_staff_of(contest);
+        let is_shown = caller.sees_problems(contest);
+        let has_totals = caller.sees_scoreboard(contest);
         self.check_arrived(contest)?;
         let full = FullScores::of(self, contest, view);
         let summary = |(index, listed): (usize, &ContestProblem)| {
             let id = self.listed_problem(contest, &listed.id);
             let package = self.listed_package(caller, contest, &listed.id);
             let package = package.as_deref();
-            let ranked = table.lines.iter().filter(|it| it.row.status.is_ranked());
+            let ranked = table
+                .lines
+                .iter()
+                .filter(|it| has_totals && it.row.status.is_ranked());
             let cells: Vec<&Cell> = ranked.map(|it| &it.row.problems[index]).collect();
             let solved = || cells.iter().filter(|cell| cell.solved);
             ProblemSummary {

@@ -51,7 +51,7 @@ impl Service {
         .await
     }
 
-    /// Computes something from a copy of a scoreboard's inputs, on a thread that may block.
+    /// Computes something from the inputs of the official results, on a thread that may block.
     pub(super) async fn with_history<T: Send + 'static>(
         &self,
         id: &ContestId,
@@ -62,7 +62,9 @@ impl Service {
         let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
         let done = self.blocking(move |_| {
             let _turn = turn;
-            let found = boards.inspect(&own, |it| (Arc::clone(it.contest()), it.history().clone()));
+            let found = boards
+                .inspect(&own, |it| it.history().clone())
+                .map(History::official);
             Ok(found.map(|(contest, history)| work(contest, history)))
         });
         done.await?.ok_or_else(|| self.no_board(id))

@@ -1,9 +1,10 @@
 //! Lists and describes contests.
 
 use actors::scoreboard::View;
-use contests::{Contest, PauseBody, Phase, Team};
+use contests::{Contest, PauseBody};
 use judging::ids::ContestId;
 
+use super::clocks::OwnView;
 use super::views::{BrokenContest, ContestList, ContestRole, ContestView, ContestWarning};
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
@@ -86,7 +87,7 @@ impl Service {
     pub(super) fn contest_view(&self, caller: &Caller, contest: &Contest) -> ContestView {
         let (settings, schedule, now) = (&contest.settings, &contest.schedule, times::now());
         let (is_staff, own) = (caller.is_staff_of(contest), caller.team_in(contest));
-        let problems = match is_staff || contest.phase(now) != Phase::Before {
+        let problems = match caller.sees_problems(contest) {
             true => contest.problems.clone(),
             false => Vec::new(),
         };
@@ -95,12 +96,7 @@ impl Service {
             (listed.id.0.clone(), self.absolute_id(&id))
         });
         let teams = contest.teams.in_order().into_iter();
-        let teams =
-            teams.filter(|it| is_staff || it.status.is_public() || own.as_ref() == Some(&it.id));
-        let teams = teams.map(|team| Team {
-            location: team.location.clone().filter(|_| is_staff),
-            ..Team::clone(team)
-        });
+        let teams = teams.filter_map(|it| caller.view_of_team(contest, it));
         let pauses = schedule.pauses.iter().map(|pause| PauseBody {
             from: iso(pause.from),
             until: iso(pause.until),
@@ -135,6 +131,7 @@ impl Service {
             public: settings.public,
             role: self.role_in(caller, contest),
             own_team: own.as_ref().map(ToString::to_string),
+            own: OwnView::new(caller, contest, now),
             has_file: is_staff && contest.file.is_some(),
             problem_count: contest.problems.len(),
             problem_ids: problem_ids.collect(),

@@ -63,6 +63,8 @@ pub struct ContestView {
     /// The id of the team for which the caller plays in this contest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own_team: Option<String>,
+    #[serde(flatten)]
+    pub own: super::clocks::OwnView,
     /// For staff: whether a contest file defines it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_file: bool,

@@ -123,9 +123,7 @@ impl Service {
 /// Returns up to `limit` contests that the caller may be told of, and the others.
 fn split(caller: &Caller, uses: &Uses, limit: usize) -> (Vec<Arc<Contest>>, Vec<Arc<Contest>>) {
     // The problems of a contest are secret until it starts, even if the contest is public.
-    let is_known = |it: &Arc<Contest>| {
-        caller.is_staff_of(it) || caller.watches(it) && it.phase(times::now()) != Phase::Before
-    };
+    let is_known = |it: &Arc<Contest>| caller.watches(it) && caller.sees_problems(it);
     let (mut shown, mut others): (Vec<_>, Vec<_>) =
         uses.contests.iter().cloned().partition(is_known);
     shown.sort_by_key(|it| std::cmp::Reverse(it.schedule.end));

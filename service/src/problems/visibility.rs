@@ -235,6 +235,7 @@ impl Service {
         let needs_it = |it: &Arc<Contest>| {
             it.is_open(times::now())
                 && (caller.team_in(it).is_some() || caller.is_staff_of(it))
+                && caller.sees_problems(it)
                 && self.is_guaranteed(it, id)
         };
         self.is_released(caller, id) || self.contests_listing(id).iter().any(needs_it)
@@ -261,7 +262,7 @@ impl Service {
             return false;
         }
         let contests = self.contests_with(id);
-        if contests.iter().any(|it| it.phase(now) == Phase::Before) {
+        if contests.iter().any(|it| !caller.sees_problems(it)) {
             return false;
         }
         let running = || contests.iter().filter(|it| it.is_open(now));

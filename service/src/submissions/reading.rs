@@ -153,6 +153,16 @@ impl Service {
     ) -> Result<SubmissionPage, Refusal> {
         caller.needs(Scope::Read)?;
         caller.narrow(&mut filter)?;
+        let contest = self.named_contest(caller, filter.contest.as_ref());
+        if let Some(contest) = contest.filter(|it| !caller.sees_scoreboard(it)) {
+            // A search through hidden submissions would be slow, and its limit would count them.
+            match caller.team_in(&contest) {
+                Some(own) if filter.team.as_ref().is_none_or(|it| *it == own) => {
+                    filter.team = Some(own)
+                }
+                _ => filter.user = filter.user.or_else(|| Some(caller.user.clone())),
+            }
+        }
         let limit = limit.unwrap_or(USUAL_PAGE);
         if !(1..=PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!(

@@ -142,6 +142,17 @@ impl Service {
         matches!(self.submissions.store.has_submission(id), Ok(false))
     }
 
+    /// Returns the receipt of a stored submission with the same id or idempotency key.
+    pub(crate) fn earlier_receipt(
+        &self,
+        submission: &Submission,
+    ) -> Result<Option<Receipt>, Refusal> {
+        match self.is_new(submission.id) {
+            true => Ok(self.submissions.reception.earlier(submission)?),
+            false => self.under_the_id_of(&Envelope::pack(submission.clone()).0),
+        }
+    }
+
     fn under_the_id_of(&self, own: &Envelope) -> Result<Option<Receipt>, Refusal> {
         let (store, id) = (&self.submissions.store, own.id());
         let Some(known) = Envelope::stored(store, id)? else {
@@ -180,7 +191,17 @@ impl Service {
         }
         if submission.contest.is_some() {
             Box::pin(self.enter(caller, &submission)).await?;
+            return Box::pin(self.accept_within_tries(caller, submission)).await;
         }
+        self.pass_to_admission(caller, submission).await
+    }
+
+    /// The last step of [`Service::take`].
+    pub(crate) async fn pass_to_admission(
+        &self,
+        caller: &Caller,
+        submission: Box<Submission>,
+    ) -> Result<Receipt, Refusal> {
         let client = Client {
             pools_back_in: self.pools_back_in(&submission),
             is_run: submission.is_awaited(),

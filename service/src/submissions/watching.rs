@@ -114,7 +114,7 @@ impl Watch {
                 return Ok(None);
             }
             Topic::Board(contest, view) => {
-                let found = self.service.watched(&self.caller, contest, *view)?;
+                let found = self.service.board_for(&self.caller, contest, *view)?;
                 let feed = BoardFeed::new(board, &self.caller, &found, *view)?;
                 match self.session.subscribe(topic.clone(), None) {
                     Err(SubscribeError::UnknownContest) => {

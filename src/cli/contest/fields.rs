@@ -67,6 +67,18 @@ pub(crate) struct ContestFields {
     /// Whether Python starts once for a submission and forks for each testcase
     #[arg(long, value_name = "BOOL")]
     fork_server: Option<bool>,
+    /// Who sees the scoreboard and other teams
+    #[arg(long, value_name = "WHO", value_parser = ["everyone", "teams", "staff"])]
+    scoreboard_visibility: Option<String>,
+    /// How long each team has from its own start; 0 for a common start
+    #[arg(long, value_name = "LENGTH")]
+    window: Option<String>,
+    /// The most tries of a team for each problem; 0 for no limit
+    #[arg(long, value_name = "N")]
+    max_tries: Option<u32>,
+    /// Whether users can take part with their own clock after the end
+    #[arg(long, value_name = "BOOL")]
+    virtual_participation: Option<bool>,
     /// A text file with rules for contestants
     #[arg(long, value_name = "FILE")]
     rules: Option<PathBuf>,
@@ -103,6 +115,12 @@ pub(crate) struct TeamFields {
     /// How it takes part
     #[arg(long, value_parser = ["ranked", "unranked", "hidden", "disqualified"])]
     status: Option<String>,
+    /// How much longer its clock runs, such as 30m; 0 for none
+    #[arg(long, value_name = "LENGTH")]
+    extra_time: Option<String>,
+    /// The start of its window; empty lets it start again
+    #[arg(long, value_name = "TIME")]
+    started_at: Option<String>,
     /// A PNG, JPEG or WebP image of at most 47 KiB
     #[arg(long, value_name = "FILE")]
     pub(super) logo: Option<PathBuf>,
@@ -153,6 +171,10 @@ impl ContestFields {
             ("feedback", json!(self.feedback)),
             ("languages", json!(listed(&self.languages))),
             ("public", json!(self.public)),
+            ("scoreboardVisibility", json!(self.scoreboard_visibility)),
+            ("window", json!(self.window)),
+            ("maxTries", json!(self.max_tries)),
+            ("virtualParticipation", json!(self.virtual_participation)),
             ("openRegistration", json!(self.open_registration)),
             ("sampleOutputs", json!(self.sample_outputs)),
             ("forkServer", json!(self.fork_server)),
@@ -174,6 +196,8 @@ impl TeamFields {
             ("location", json!(self.location)),
             ("groups", json!(listed(&self.groups))),
             ("status", json!(self.status)),
+            ("extraTime", json!(self.extra_time)),
+            ("startedAt", json!(self.started_at)),
         ];
         add(&mut body, fields);
         body

@@ -9,6 +9,7 @@ use gavel_service::access::importing::AccountState;
 use gavel_service::contests::ImportReport;
 use gavel_service::contests::TeamMembers;
 use gavel_service::contests::views::{ContestList, ContestView};
+use judging::times::{format_reltime, format_time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -67,6 +68,19 @@ pub(super) fn contest(contest: &ContestView) {
         ("feedback", text(&contest.feedback)),
         ("languages", text(&contest.languages)),
         ("openRegistration", text(&contest.open_registration)),
+        ("scoreboard", text(&contest.own.scoreboard_visibility)),
+        ("window", text(&contest.own.window)),
+        ("maxTries", text(&contest.own.max_tries)),
+        ("virtual", text(&contest.own.virtual_participation)),
+        (
+            "clock",
+            contest
+                .own
+                .clock
+                .iter()
+                .map(super::clocks::describe)
+                .collect(),
+        ),
     ];
     for (name, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
         println!("{:<18}{value}", format!("{name}:"));
@@ -84,6 +98,7 @@ pub(super) fn contest(contest: &ContestView) {
 }
 
 pub(super) fn team(contest: &ContestView, id: &str) {
+    warn(contest);
     let team = contest.teams.iter().find(|it| it.id.as_str() == id);
     table(team, team_row);
 }
@@ -105,7 +120,7 @@ pub(super) fn columns(sheet: &SheetPreview) {
     });
 }
 
-fn team_row(team: &Team) -> [(&'static str, String); 6] {
+fn team_row(team: &Team) -> [(&'static str, String); 9] {
     let unusual_status = Some(team.status).filter(|it| *it != TeamStatus::Ranked);
     [
         ("id", text(&team.id)),
@@ -114,6 +129,9 @@ fn team_row(team: &Team) -> [(&'static str, String); 6] {
         ("groups", text(&team.groups)),
         ("location", text(&team.location)),
         ("status", text(&unusual_status)),
+        ("virtual", text(&team.is_virtual.then_some(true))),
+        ("extraTime", text(&team.extra_time.map(format_reltime))),
+        ("startedAt", text(&team.started_at.map(format_time))),
     ]
 }
 
@@ -220,6 +238,7 @@ fn summary(contest: &ContestView) -> String {
     let [id, start, end] = [&contest.id, &contest.start_time, &contest.end_time].map(text);
     let mut parts = vec![format!("{id} {phase}"), format!("{start} to {end}")];
     for (time, what) in [
+        (&contest.own.last_end_time, "extra time until"),
         (&contest.paused_at, "paused since"),
         (&contest.freeze_time, "freeze at"),
         (&contest.thaw_time, "thaw at"),

@@ -20,7 +20,7 @@ const MAX_IDLE: usize = 16;
 /// Whether a contest's board is only built on demand.
 pub(super) fn is_past(contest: &Contest, now: Timestamp) -> bool {
     let schedule = &contest.schedule;
-    schedule.paused_at.is_none() && now.0.saturating_sub(schedule.end.0) > RECENT_MS
+    schedule.paused_at.is_none() && now.0.saturating_sub(schedule.close().0) > RECENT_MS
 }
 
 impl Boards {

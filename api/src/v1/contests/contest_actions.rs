@@ -73,7 +73,7 @@ action!(
     End,
     "/api/v1/contests/{id}/end",
     "end_contest",
-    "Ends a contest now."
+    "Ends a contest now. Extra time goes on until the contest is ended again."
 );
 action!(
     thaw,

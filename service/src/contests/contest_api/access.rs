@@ -34,7 +34,9 @@ pub(super) fn access(
     ];
     let capabilities = Vec::from_iter(capabilities.iter().filter(|it| it.1).map(|it| it.0));
     let mut endpoints = Vec::from(Kind::ALL.map(|it| (it.name(), properties(it, contest, viewer))));
-    endpoints.push(("scoreboard", vec!["time", "contest_time", "state", "rows"]));
+    if viewer.sees_scoreboard {
+        endpoints.push(("scoreboard", vec!["time", "contest_time", "state", "rows"]));
+    }
     endpoints.push(("event-feed", vec!["type", "id", "data", "token"]));
     let endpoints = endpoints
         .iter()

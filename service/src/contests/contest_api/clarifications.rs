@@ -127,15 +127,19 @@ pub(super) fn section(contest: &Contest, all: &[ClarificationView], now: Timesta
     let mut objects = Vec::new();
     for view in all.iter().rev() {
         let team = view.team.as_deref().map(TeamId::from);
-        // Nothing may refer to a team that was removed.
-        let team = team.filter(|it| contest.teams.get(it).is_some());
+        // Nothing may refer to a team that is virtual or was removed.
+        let team = team.filter(|it| contest.teams.get(it).is_some_and(|it| !it.is_virtual));
         let is_early = view.problem.is_some() && contest.phase(now) == Phase::Before;
+        let answered = view.answered_at.as_deref().and_then(parse_time);
+        let is_for_started = answered.is_some_and(|at| contest.phase(at) != Phase::Before);
         let object = |data: Value, least, most| {
+            let needs_start = view.problem.is_some() || least == Public && is_for_started;
             let least = if is_early { Staff } else { least };
             let id = data["id"].as_str().unwrap_or_default();
             Object::new(Kind::Clarifications, id, &data)
                 .seen_by(least..=most)
                 .owned_by(team.clone())
+                .needing_start(needs_start)
         };
         if view.question.is_some() && team.is_some() {
             objects.push(object(question(contest, view), Owner, Staff));

@@ -100,8 +100,9 @@ impl<'a> HistoryView<'a> {
         let team = self.contest.teams.get(&head.team)?;
         let is_rival = self.audience(entry) == Audience::Public;
         let is_shown = self.has_started
-            && schedule.counts(head.received_at)
-            && (!is_rival || team.status.is_public());
+            && !team.is_virtual
+            && schedule.clock_of(team).counts(head.received_at)
+            && (!is_rival || team.status.is_public() && self.viewer.sees_scoreboard);
         let is_frozen = is_rival
             && entry.step == Step::Judged
             && schedule.freeze.is_some_and(|at| head.received_at >= at);

@@ -34,6 +34,9 @@ pub(super) enum Kind {
 pub(super) struct Viewer {
     pub(super) version: Version,
     pub(super) is_staff: bool,
+    pub(super) sees_scoreboard: bool,
+    /// See [`Caller::awaits_start`].
+    pub(super) awaits_start: bool,
     pub(super) team: Option<TeamId>,
 }
 
@@ -50,6 +53,8 @@ pub(super) struct Object {
     /// The teams that count as its owners. With `None`, all do.
     owners: Option<Box<[TeamId]>>,
     version: Option<Version>,
+    /// Whether it is hidden from those who await their own start.
+    needs_start: bool,
 }
 
 impl Kind {
@@ -103,6 +108,8 @@ impl Viewer {
         Self {
             version,
             is_staff,
+            sees_scoreboard: caller.sees_scoreboard(contest),
+            awaits_start: caller.awaits_start(contest),
             team: caller.team_in(contest).filter(|_| !is_staff),
         }
     }
@@ -118,7 +125,15 @@ impl Viewer {
 
     pub(super) fn sees(&self, object: &Object) -> bool {
         let owners = object.owners.as_deref().unwrap_or(self.team.as_slice());
-        object.version.is_none_or(|it| it == self.version) && object.is_for(self.audience(owners))
+        let audience = self.audience(owners);
+        let is_hidden = match object.kind {
+            Kind::Awards => !self.sees_scoreboard,
+            Kind::Groups | Kind::Organizations | Kind::Teams => {
+                !self.sees_scoreboard && audience == Audience::Public
+            }
+            _ => self.awaits_start && object.needs_start,
+        };
+        object.version.is_none_or(|it| it == self.version) && object.is_for(audience) && !is_hidden
     }
 }
 
@@ -150,6 +165,7 @@ impl Object {
             audiences: Audience::Public..=Audience::Staff,
             owners: None,
             version: None,
+            needs_start: kind == Kind::Problems,
         }
     }
 
@@ -160,6 +176,13 @@ impl Object {
     pub(super) fn owned_by(self, teams: impl IntoIterator<Item = TeamId>) -> Self {
         Self {
             owners: Some(teams.into_iter().collect()),
+            ..self
+        }
+    }
+
+    pub(super) fn needing_start(self, needs_start: bool) -> Self {
+        Self {
+            needs_start,
             ..self
         }
     }

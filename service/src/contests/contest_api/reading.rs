@@ -53,6 +53,7 @@ impl Service {
             "account" => Ok(account(self, caller, &contest)?.to_string()),
             "state" => Ok(state(&contest.schedule, times::now()).to_string()),
             "scoreboard" => {
+                self.board_for(caller, id, View::Public)?;
                 let group = query.into_iter().find(|(name, _)| name == "group_id");
                 self.api_scoreboard(contest, viewer, group.map(|it| it.1))
                     .await

@@ -71,7 +71,9 @@ pub(super) fn problems(
         let reader = representative(contest, audience);
         for (ordinal, listed) in contest.problems.iter().enumerate() {
             let id = service.listed_problem(contest, &listed.id);
-            let is_shown = audience == Staff && listed.is_granted || service.shows(&reader, &id);
+            let is_shown = audience == Staff && listed.is_granted
+                || audience == Owner && contest.is_open(now) && service.is_guaranteed(contest, &id)
+                || service.shows(&reader, &id);
             let package = service.contests.library.get(&id).filter(|_| is_shown);
             let forms = problem(service, contest, ordinal, package.as_deref(), &full);
             objects.extend(forms.map(|it| it.seen_by(audience..=audience)));
@@ -188,15 +190,29 @@ pub(super) fn teams(
         objects.push(shown_with(Object::new(Kind::Groups, &id, data), &members));
     }
     for (id, (mut data, members)) in directory.organizations() {
+        let form = |data: &Value| shown_with(Object::new(Kind::Organizations, &id, data), &members);
+        let plain = form(&data);
         if let Some(logo) = logo(service, contest, &members, logos)? {
             data["logo"] = logo;
         }
-        objects.push(shown_with(
-            Object::new(Kind::Organizations, &id, data),
-            &members,
-        ));
+        // The address of a logo names a team, which may be hidden from the other members.
+        if contest.settings.scoreboard_visibility.is_everyone() && contest.schedule.window.is_none()
+        {
+            objects.push(form(&data));
+        } else {
+            let least = if plain.is_for(Public) { Public } else { Owner };
+            objects.extend([
+                plain.seen_by(least..=Owner),
+                form(&data).seen_by(Staff..=Staff),
+            ]);
+        }
     }
-    for team in contest.teams.in_order() {
+    for team in contest
+        .teams
+        .in_order()
+        .into_iter()
+        .filter(|it| !it.is_virtual)
+    {
         let data = directory.team(team);
         objects.push(shown_with(
             Object::new(Kind::Teams, team.id.as_str(), data),
@@ -208,11 +224,10 @@ pub(super) fn teams(
 
 /// Shows an object only to those who see one of these teams.
 fn shown_with(object: Object, teams: &[&Team]) -> Object {
+    let object = object.owned_by(teams.iter().map(|it| it.id.clone()));
     match teams.iter().any(|it| it.status.is_public()) {
         true => object,
-        false => object
-            .seen_by(Owner..=Staff)
-            .owned_by(teams.iter().map(|it| it.id.clone())),
+        false => object.seen_by(Owner..=Staff),
     }
 }
 

@@ -144,9 +144,9 @@ impl Updater {
         self.missing.extend(outcomes.missing);
         entries.retain(|it| changed.is_none() || it.seq > since);
         entries.sort_by_key(|it| it.seq);
-        let of_teams = entries
-            .iter()
-            .filter(|it| it.head.team.as_str() != JURY_TEAM);
+        let of_teams = entries.iter().filter(|it| {
+            it.head.team.as_str() != JURY_TEAM && !inputs.contest.is_virtual(&it.head.team)
+        });
         self.languages
             .extend(of_teams.map(|it| it.head.language.clone()));
         let sections = self.sections(service, &mut inputs)?;

@@ -117,6 +117,10 @@ fn settings(contest: &Contest) -> Value {
         "open_registration": settings.open_registration,
         "medals": settings.medals,
         "rules": settings.rules,
+        "window": schedule.window.map(format_reltime),
+        "max_tries": settings.max_tries,
+        "scoreboard_visibility": settings.scoreboard_visibility,
+        "virtual_participation": settings.virtual_participation,
     })
 }
 
@@ -132,6 +136,7 @@ fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Re
         let mut data = directory.team(team);
         data["status"] = json!(team.status);
         data["room"] = json!(team.location);
+        data["extra_time"] = json!(team.extra_time.map(format_reltime));
         data
     });
     zip.add_json("teams.json", teams.collect())

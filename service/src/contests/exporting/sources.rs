@@ -47,7 +47,7 @@ impl Service {
             let label = contest
                 .listing(&one.problem)
                 .map_or(one.problem_name(), |it| &it.label);
-            let minute = contest.schedule.elapsed(one.received_at).as_secs() / 60;
+            let minute = contest.clock(&team).elapsed(one.received_at).as_secs() / 60;
             let [by, to] = [team.as_str(), label].map(directory_name);
             let dir = format!("sources/{by}/{to}/{minute:03}-{verdict}-{}", one.id);
             for file in &one.files {
@@ -100,6 +100,9 @@ impl Service {
             ..Filter::default()
         };
         let (store, mut all, mut before) = (&self.contests.store, Vec::new(), Some(u64::MAX));
+        // `contest` has only the official teams.
+        let whole = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
+        let is_virtual = |it: &Submission| it.team.iter().any(|team| whole.is_virtual(team));
         while before.is_some() {
             let page = store.list(&filter, before, PAGE_SIZE)?;
             let seen = page
@@ -107,6 +110,7 @@ impl Service {
                 .into_iter()
                 .filter_map(|it| self.seen(caller, it));
             let seen = seen.filter(|(_, visibility)| sees(visibility.audience, "", "files"));
+            let seen = seen.filter(|(it, _)| !is_virtual(&it.submission));
             all.extend(seen.map(|(it, _)| (it.submission.received_at, it.submission.id, it.state)));
             before = page.next;
         }

@@ -93,6 +93,7 @@ impl Service {
             notes.error(CONTEST, error);
         }
         people::apply(import, &mut to.teams, notes);
+        to.update_overtime();
     }
 
     fn plan_problems(
@@ -182,6 +183,7 @@ fn keep_times(body: &mut ContestBody, old: &Contest, notes: &mut Notes) {
     if applied.is_err() || changed.schedule != old.schedule {
         notes.warn("the contest has started, so it keeps its times");
     }
+    body.window = None;
     (body.start_time, body.end_time, body.duration) = (None, None, None);
     (body.freeze_time, body.freeze_duration, body.thaw_time) = (None, None, None);
 }

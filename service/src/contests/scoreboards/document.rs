@@ -32,7 +32,7 @@ impl Service {
         range: &Range,
         at: Option<&str>,
     ) -> Result<BoardDocument, Refusal> {
-        let contest = self.watched(caller, id, view)?;
+        let contest = self.board_for(caller, id, view)?;
         let selection = Selection::new(range, caller, &contest, view)?;
         let snapshot = if self.contests.boards.is_ready(id) {
             self.contests.boards.snapshot(id, view)

@@ -5,11 +5,10 @@
 
 use std::sync::Arc;
 
+use contests::JURY_TEAM;
 use contests::scoreboards::{OwnRow, View};
-use contests::{JURY_TEAM, Phase};
 use judging::ids::{ContestId, TeamId};
 
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 impl Service {
@@ -34,7 +33,8 @@ impl Service {
         let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
         let row = self.blocking(move |_| Ok(boards.inspect(&own, |it| it.own_row(&team))));
         let mut row = row.await?.ok_or_else(|| self.no_board(id))?;
-        if !is_staff && contest.phase(times::now()) == Phase::Before {
+        if !caller.sees_problems(&contest) {
+            row.tries_left.clear();
             row.problems.clear();
         }
         Ok(row)

@@ -4,8 +4,8 @@
 use actors::scoreboard::{Table, View};
 use actors::sessions::{Frame, Notice, Topic};
 use bytestring::ByteString;
-use judging::ids::ContestId;
-use serde_json::json;
+use judging::ids::{ContestId, TeamId};
+use serde_json::{Value, json};
 
 use super::Watch;
 use crate::Refusal;
@@ -21,8 +21,17 @@ impl Watch {
         after: u64,
     ) -> Vec<ByteString> {
         let id = &table.contest.id;
-        if !self.caller.watches(&table.contest) {
-            return self.leave_contest(id);
+        match self.service.board_for(&self.caller, id, table.view) {
+            Ok(_) => {}
+            Err(Refusal::NoContest) => return self.leave_contest(id),
+            Err(refusal) => {
+                let subscription = json!({"contestId": id, "view": table.view});
+                return self.leave(
+                    &[Topic::Board(id.clone(), table.view)],
+                    &refusal,
+                    &subscription,
+                );
+            }
         }
         let feed = self.boards.get_mut(&(id.clone(), table.view));
         feed.map(|feed| feed.shared_messages(frame, table, after))
@@ -36,6 +45,16 @@ impl Watch {
 
         let mut parts = match notice {
             Notice::Edited => vec!["contest"],
+            Notice::Teams { ids, is_public } => {
+                let own = self
+                    .caller
+                    .rights
+                    .team_for(self.caller.account.as_deref(), &contest);
+                let is_own = self.caller.is_of(&contest.tenant)
+                    && own.is_some_and(|it| ids.contains(&TeamId::from(it)));
+                let is_shown = *is_public && self.caller.sees_scoreboard(&contest);
+                Vec::from_iter((is_staff || is_own || is_shown).then_some("contest"))
+            }
             Notice::Problem(problem) => {
                 let shown = self.service.listed_package(&self.caller, &contest, problem);
                 let is_listed = self.caller.is_staff_of(&contest)
@@ -68,22 +87,27 @@ impl Watch {
 
     /// Ends all subscriptions to a contest that the caller can no longer see.
     fn leave_contest(&mut self, id: &ContestId) -> Vec<ByteString> {
-        let before = self.session.topics().len();
-        for topic in [
+        let topics = [
             Topic::Contest(id.clone()),
             Topic::Submissions(id.clone()),
             Topic::Board(id.clone(), View::Public),
             Topic::Board(id.clone(), View::Jury),
-        ] {
-            self.unsubscribe(&topic);
+        ];
+        self.leave(&topics, &Refusal::NoContest, &json!({"contestId": id}))
+    }
+
+    fn leave(&mut self, topics: &[Topic], why: &Refusal, subscription: &Value) -> Vec<ByteString> {
+        let before = self.session.topics().len();
+        for topic in topics {
+            self.unsubscribe(topic);
         }
         if self.session.topics().len() == before {
             return Vec::new();
         }
         let error = json!({
-            "code": Refusal::NoContest.code(),
-            "message": Refusal::NoContest.to_string(),
-            "subscription": {"contestId": id},
+            "code": why.code(),
+            "message": why.to_string(),
+            "subscription": subscription,
         });
         vec![feed::envelope("error", 0, times::now(), error).into()]
     }

@@ -1,0 +1,69 @@
+//! Checks of the ids, names and texts in a request.
+
+use super::{EditError, MAX_NAME};
+
+pub(crate) fn is_rgb(text: &str) -> bool {
+    let digits = text.strip_prefix('#').unwrap_or_default();
+    digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// Checks a Contest API identifier: `[A-Za-z0-9_][A-Za-z0-9_.-]{0,35}`, not ending in a dot.
+///
+/// # Errors
+/// Names the field.
+pub fn check_id(field: &str, id: &str) -> Result<(), EditError> {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
+    let is_valid = (1..=36).contains(&id.len())
+        && id.bytes().all(is_allowed)
+        && !id.starts_with(['.', '-'])
+        && !id.ends_with('.');
+    let reason = "must be 1 to 36 characters from A-Z a-z 0-9 _ . -";
+    is_valid
+        .then_some(())
+        .ok_or_else(|| EditError::field(field, reason))
+}
+
+/// Trims a text of several lines, and checks its length in characters.
+///
+/// # Errors
+/// Fails if it is too long or has control characters other than line breaks and tabs.
+pub fn check_text(field: &str, text: &str, most: usize) -> Result<String, EditError> {
+    let text = text.trim().replace("\r\n", "\n");
+    if text.chars().count() > most {
+        let reason = format!("may have at most {most} characters");
+        return Err(EditError::field(field, &reason));
+    }
+    if text.contains(|it: char| it.is_control() && !matches!(it, '\n' | '\t')) {
+        return Err(EditError::field(field, "must not have control characters"));
+    }
+    Ok(text)
+}
+
+/// Checks a text of one line. An empty one is `None`.
+pub(crate) fn line(field: &str, text: &str, most: usize) -> Result<Option<String>, EditError> {
+    let text = check_text(field, text, most)?;
+    if text.contains(char::is_control) {
+        return Err(EditError::field(field, "must be one line without tabs"));
+    }
+    Ok(Some(text).filter(|text| !text.is_empty()))
+}
+
+pub(super) fn required(field: &str, text: &str, most: usize) -> Result<String, EditError> {
+    line(field, text, most)?.ok_or_else(|| EditError::field(field, "must not be empty"))
+}
+
+/// Checks a list of names and removes repetitions.
+pub(super) fn names(field: &str, given: &[String], most: usize) -> Result<Vec<String>, EditError> {
+    if given.len() > most {
+        let reason = format!("may have at most {most} entries");
+        return Err(EditError::field(field, &reason));
+    }
+    let mut all = Vec::new();
+    for name in given {
+        let name = required(field, name, MAX_NAME)?;
+        if !all.contains(&name) {
+            all.push(name);
+        }
+    }
+    Ok(all)
+}

@@ -1,0 +1,204 @@
+//! The clock of each team: extra time, windows and virtual participation.
+//!
+//! **Invariants**: no official clock runs outside the contest's open phases, and pauses stop all of
+//! them. A virtual clock has no effect on the contest or on another team.
+
+pub(crate) mod fields;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::ids::{SubmissionId, TeamId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::schedule::{millis, plus};
+use crate::{Contest, Pause, Phase, Schedule, Team, TeamStatus};
+
+/// The time in which the submissions of one team count.
+#[derive(Clone, Copy, Debug)]
+pub struct Clock<'a> {
+    /// Its start and its exclusive end. `None` until the team starts its window.
+    pub span: Option<(Timestamp, Timestamp)>,
+    pauses: &'a [Pause],
+    paused_at: Option<Timestamp>,
+}
+
+/// The state of a team's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ClockState {
+    /// It has not started.
+    Waiting,
+    /// It has started and not ended. The contest may be paused.
+    Running,
+    /// It has ended.
+    Ended,
+}
+
+/// How many official teams have each length of extra time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ExtraTimes(Arc<BTreeMap<Duration, usize>>);
+
+impl Clock<'_> {
+    /// Returns the state at time `at`.
+    #[must_use]
+    pub fn state(&self, at: Timestamp) -> ClockState {
+        let at = self.paused_at.map_or(at, |paused| at.min(paused));
+        match self.span {
+            Some((_, end)) if end <= at => ClockState::Ended,
+            Some((start, _)) if start <= at => ClockState::Running,
+            _ => ClockState::Waiting,
+        }
+    }
+
+    /// Returns whether a submission that was received at this time counts.
+    #[must_use]
+    pub fn counts(&self, received: Timestamp) -> bool {
+        self.span
+            .is_some_and(|(start, end)| start <= received && received < end)
+    }
+
+    /// Returns the time from the start to `at`, without pauses.
+    #[must_use]
+    pub fn elapsed(&self, at: Timestamp) -> Duration {
+        self.span
+            .map_or(Duration::ZERO, |(start, _)| between(self.pauses, start, at))
+    }
+}
+
+impl Schedule {
+    /// Returns the time after which no official clock can run.
+    #[must_use]
+    pub fn close(&self) -> Timestamp {
+        self.end_with(self.overtime)
+    }
+
+    /// Returns the time at which a team's clock ends however late it starts.
+    #[must_use]
+    pub fn deadline_of(&self, team: &Team) -> Timestamp {
+        self.end_with(team.extra_time.unwrap_or_default())
+    }
+
+    /// Returns the clock of a team.
+    #[must_use]
+    pub fn clock_of(&self, team: &Team) -> Clock<'_> {
+        let extra = team.extra_time.unwrap_or_default();
+        if team.is_virtual {
+            let whole = self.elapsed(self.end);
+            let length = self.window.map_or(whole, |it| it.min(whole)) + extra;
+            return Clock {
+                span: team
+                    .started_at
+                    .map(|start| (start, plus(start, millis(length)))),
+                pauses: &[],
+                paused_at: None,
+            };
+        }
+        let deadline = self.deadline_of(team);
+        let span = match self.window {
+            None => Some((self.start, deadline)),
+            // A start outside the contest was made before its times were moved.
+            Some(window) => team
+                .started_at
+                .filter(|start| (self.start..deadline).contains(start))
+                .map(|start| (start, self.after(start, window + extra).min(deadline))),
+        };
+        Clock {
+            span,
+            pauses: &self.pauses,
+            paused_at: self.paused_at,
+        }
+    }
+
+    /// Returns the time at which `length` has passed since `from`, without pauses.
+    pub(crate) fn after(&self, from: Timestamp, length: Duration) -> Timestamp {
+        self.pauses
+            .iter()
+            .fold(plus(from, millis(length)), |at, pause| {
+                let begin = pause.from.max(from);
+                match begin < at {
+                    true => plus(at, (pause.until.0 - begin.0).max(0)),
+                    false => at,
+                }
+            })
+    }
+
+    fn end_with(&self, extra: Duration) -> Timestamp {
+        let end = self.after(self.end, extra);
+        self.cutoff.map_or(end, |cutoff| end.min(cutoff))
+    }
+}
+
+impl Contest {
+    /// Returns the clock of a team, which need not be in the contest yet.
+    #[must_use]
+    pub fn clock(&self, team: &TeamId) -> Clock<'_> {
+        match self.teams.get(team) {
+            Some(team) => self.schedule.clock_of(team),
+            None => self.schedule.clock_of(&Team::new(team.clone(), 0)),
+        }
+    }
+
+    /// Returns whether the problems are a secret for everybody but staff and started teams.
+    #[must_use]
+    pub fn hides_problems(&self, now: Timestamp) -> bool {
+        match self.phase(now) {
+            Phase::Before => true,
+            Phase::Running | Phase::Frozen => self.schedule.window.is_some(),
+            Phase::Over => false,
+        }
+    }
+
+    /// Returns whether a team takes part virtually.
+    #[must_use]
+    pub fn is_virtual(&self, team: &TeamId) -> bool {
+        self.teams.get(team).is_some_and(|it| it.is_virtual)
+    }
+
+    /// Returns whether an official submission was stored after the results became final.
+    #[must_use]
+    pub fn excludes(&self, id: SubmissionId, team: &TeamId) -> bool {
+        self.schedule.excludes(id, team) && !self.is_virtual(team)
+    }
+
+    /// Returns whether it has a rule that a gateway of 0.2.0 would ignore.
+    #[must_use]
+    pub fn needs_upgrade(&self) -> bool {
+        !self.settings.scoreboard_visibility.is_everyone()
+            || self.settings.max_tries.is_some()
+            || self.settings.virtual_participation
+            || self.schedule.window.is_some()
+            || !self.teams.extra_times.0.is_empty()
+    }
+
+    /// Gives the schedule the longest extra time. Call it after a change of the teams.
+    pub fn update_overtime(&mut self) {
+        let longest = self.teams.extra_times.0.keys().next_back();
+        self.schedule.overtime = longest.copied().unwrap_or_default();
+    }
+}
+
+impl ExtraTimes {
+    /// Notes that a team was added, replaced or removed.
+    pub(crate) fn replace(&mut self, old: Option<&Team>, new: Option<&Team>) {
+        for (team, by) in [(old, -1), (new, 1)] {
+            let team = team.filter(|it| !it.is_virtual && it.status != TeamStatus::Disqualified);
+            let Some(length) = team.and_then(|it| it.extra_time) else {
+                continue;
+            };
+            let all = Arc::make_mut(&mut self.0);
+            let count = all.remove(&length).unwrap_or(0).saturating_add_signed(by);
+            all.extend((count > 0).then_some((length, count)));
+        }
+    }
+}
+
+/// Returns the length of an interval without its pauses.
+pub(crate) fn between(pauses: &[Pause], from: Timestamp, until: Timestamp) -> Duration {
+    let overlap = |it: &Pause| (it.until.min(until).0 - it.from.max(from).0).max(0);
+    let paused: i64 = pauses.iter().map(overlap).sum();
+    Duration::from_millis(u64::try_from(until.0 - from.0 - paused).unwrap_or(0))
+}

@@ -1,0 +1,119 @@
+//! Tests of the clocks of teams.
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::records::{Assembly, split_key, writes};
+use crate::{Action, ContestBody, ContestFile, EditError, EntryError};
+
+const FILE: &str = "{id: c, start_time: now, duration: 100m, scoreboard_freeze_duration: 10m, \
+    problems: [{id: p}], teams: [{id: a}, {id: b, extra_time: 30m}]}";
+
+fn minute(number: i64) -> Timestamp {
+    Timestamp(number * 60_000)
+}
+
+fn edited(body: Value) -> Result<Contest, EditError> {
+    let mut contest = Contest::parse(FILE, minute(0)).unwrap();
+    serde_json::from_value::<ContestBody>(body)
+        .unwrap()
+        .apply(&mut contest, minute(0))?;
+    Ok(contest)
+}
+
+fn ends_after(contest: &mut Contest, actions: &[(Action, i64)]) -> [i64; 2] {
+    for (action, at) in actions {
+        contest.schedule.act(*action, minute(*at)).unwrap();
+    }
+    ["a", "b"].map(|team| contest.clock(&team.into()).span.unwrap().1.0 / 60_000)
+}
+
+#[test]
+fn a_pause_in_extra_time_moves_only_the_running_clocks() {
+    let mut contest = edited(json!({"thawTime": "1970-01-01T01:40:00Z"})).unwrap();
+    let pause = [(Action::Pause, 110), (Action::Resume, 150)];
+    assert_eq!(ends_after(&mut contest, &pause), [100, 170]);
+    let admits = |team: &str, at| contest.admits(&team.into(), &"p".into(), minute(at));
+    assert_eq!(admits("a", 100), Err(EntryError::Over));
+    assert_eq!(admits("b", 120), Err(EntryError::Paused));
+    assert_eq!(
+        [admits("b", 169), admits("b", 170)],
+        [Ok(()), Err(EntryError::Over)]
+    );
+    assert_eq!(
+        [169, 170].map(|at| contest.schedule.is_thawed(minute(at))),
+        [false, true]
+    );
+    assert!(contest.schedule.act(Action::Finalise, minute(169)).is_err());
+}
+
+#[test]
+fn only_a_second_end_stops_extra_time() {
+    let mut contest = edited(json!({})).unwrap();
+    assert_eq!(ends_after(&mut contest, &[(Action::End, 50)]), [50, 80]);
+    assert_eq!(ends_after(&mut contest, &[(Action::End, 60)]), [50, 60]);
+    assert_eq!(contest.phase(minute(60)), Phase::Over);
+    let extend = Action::Extend(Duration::from_secs(1200));
+    assert_eq!(ends_after(&mut contest, &[(extend, 61)]), [70, 100]);
+}
+
+#[test]
+fn a_window_ends_with_the_contest_and_survives_the_store() {
+    let team = |id, at| json!({"id": id, "startedAt": format!("1970-01-01T{at}:00.123Z")});
+    let teams = [team("a", "00:10"), team("b", "01:30")];
+    let mut contest = edited(json!({"window": "20m", "teams": teams})).unwrap();
+    assert_eq!(
+        ends_after(&mut contest, &[(Action::Pause, 20), (Action::Resume, 25)]),
+        [35, 135]
+    );
+    let mut assembly = Assembly::default();
+    for write in writes(None, &contest).concat() {
+        assembly.set(split_key(&write.key).1, &write.value).unwrap();
+    }
+    assert_eq!(assembly.contest(&contest.id), Some(contest));
+}
+
+#[test]
+fn extra_time_that_nobody_can_use_keeps_no_contest_open() {
+    for team in [
+        json!({"id": "a"}),
+        json!({"id": "b", "extraTime": ""}),
+        json!({"id": "b", "extraTime": null}),
+        json!({"id": "b", "status": "disqualified"}),
+    ] {
+        assert_eq!(
+            edited(json!({"teams": [team]})).unwrap().schedule.close(),
+            minute(100)
+        );
+    }
+}
+
+#[test]
+fn a_file_adds_a_window_only_before_the_start() {
+    let [old, new] = [FILE.to_owned(), FILE.replace("id: c", "id: c, window: 1h")]
+        .map(|text| ContestFile::parse(text, minute(0)).unwrap());
+    let merged = [-1, 1].map(|at| new.merge(Some(&old.contest), Some(&old), minute(at)));
+    assert_eq!(merged.map(|it| it.schedule.window.is_some()), [true, false]);
+}
+
+#[test]
+fn invalid_fields_are_named() {
+    for (body, field) in [
+        (json!({"window": "367d"}), "window"),
+        (json!({"maxTries": 1001}), "maxTries"),
+        (
+            json!({"teams": [{"id": "a", "extraTime": "-5m"}]}),
+            "teams[0].extraTime",
+        ),
+        (
+            json!({"teams": [{"id": "a", "startedAt": "soon"}]}),
+            "teams[0].startedAt",
+        ),
+        (
+            json!({"teams": [{"id": "a", "virtual": true}]}),
+            "teams[0].virtual",
+        ),
+    ] {
+        assert!(edited(body).unwrap_err().to_string().starts_with(field));
+    }
+}

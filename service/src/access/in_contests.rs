@@ -1,0 +1,55 @@
+//! What a caller who sees a contest may know about its problems and about other teams.
+//!
+//! **Invariant**: signing out shows nothing more. While a contest with a window is open,
+//! spectators therefore know as little as a team that has not started.
+
+use contests::{ClockState, Contest, Phase, ScoreboardVisibility, Team};
+
+use crate::Caller;
+use crate::views::times;
+
+impl Caller {
+    /// Whether the caller may know the problems of a contest.
+    pub(crate) fn sees_problems(&self, contest: &Contest) -> bool {
+        self.is_staff_of(contest)
+            || contest.phase(times::now()) != Phase::Before && !self.awaits_start(contest)
+    }
+
+    /// Whether a contest with a window is not over, and the caller has started no clock in it.
+    pub(crate) fn awaits_start(&self, contest: &Contest) -> bool {
+        let now = times::now();
+        contest.schedule.window.is_some()
+            && contest.phase(now) != Phase::Over
+            && !self.is_staff_of(contest)
+            && self
+                .team_in(contest)
+                .is_none_or(|it| contest.clock(&it).state(now) == ClockState::Waiting)
+    }
+
+    /// Whether the caller may see the scoreboard, or anything else about other teams.
+    pub(crate) fn sees_scoreboard(&self, contest: &Contest) -> bool {
+        let is_allowed = match contest.settings.scoreboard_visibility {
+            ScoreboardVisibility::Everyone => true,
+            ScoreboardVisibility::Teams => self
+                .team_in(contest)
+                .is_some_and(|it| contest.teams.get(&it).is_some()),
+            ScoreboardVisibility::Staff => false,
+        };
+        self.is_staff_of(contest) || is_allowed && !self.awaits_start(contest)
+    }
+
+    /// Returns what the caller may know of a team.
+    pub(crate) fn view_of_team(&self, contest: &Contest, team: &Team) -> Option<Team> {
+        if self.is_staff_of(contest) {
+            return Some(team.clone());
+        }
+        if self.is_of(&contest.tenant) && self.is_team(contest, &team.id) {
+            return Some(Team {
+                location: None,
+                ..team.clone()
+            });
+        }
+        (team.status.is_public() && self.sees_scoreboard(contest))
+            .then(|| team.without_private_fields())
+    }
+}

@@ -1,0 +1,265 @@
+//! Starts the clock of a team, and describes it.
+
+use std::sync::Arc;
+
+use contests::records::{MEMBERS, team_write};
+use contests::{
+    ClockState, Contest, EntryError, MAX_TEAMS, Phase, ScoreboardVisibility, Team, TeamBody,
+    TeamStatus,
+};
+use judging::drafts::DraftError;
+use judging::ids::{ContestId, TeamId, Timestamp};
+use judging::records::Aggregate;
+use judging::times::format_reltime;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::aggregates::Part;
+use crate::access::random;
+use crate::commands::retrying;
+use crate::identities::are_bound;
+use crate::operations::audit::{self, Subject};
+use crate::views::times::{self, iso};
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+/// The rules for single participants, and what they mean for the caller.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", default)]
+pub struct OwnView {
+    pub scoreboard_visibility: ScoreboardVisibility,
+    /// How long each team has from its own start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
+    /// The most tries of a team for each problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_tries: Option<u32>,
+    /// Whether the tenant's users may start a clock of their own after the end.
+    pub virtual_participation: bool,
+    /// When the longest extra time ends. Only staff see it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_end_time: Option<String>,
+    /// Whether the caller may see the scoreboard and other teams.
+    pub sees_scoreboard: bool,
+    /// Whether the caller may know the problems.
+    pub sees_problems: bool,
+    /// Whether the caller can start a window or a virtual participation now.
+    pub may_start_clock: bool,
+    /// The clock of the caller's team, if it differs from the contest's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clock: Option<ClockView>,
+}
+
+/// The clock of a team.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ClockView {
+    pub team_id: String,
+    pub state: ClockState,
+    /// Absent until the team starts its window.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_time: Option<String>,
+    /// Without `startTime`, the latest possible end. A pause moves it.
+    pub end_time: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub extra_time: Option<String>,
+    /// Whether the team takes part after the end.
+    #[serde(rename = "virtual")]
+    pub is_virtual: bool,
+}
+
+/// Whose clock to start.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ClockBody {
+    /// Defaults to the caller's team. Services and admins can name any.
+    pub team: Option<String>,
+    /// The name of a team that this request adds. Defaults to its id.
+    pub name: Option<String>,
+}
+
+impl OwnView {
+    pub(super) fn new(caller: &Caller, contest: &Contest, now: Timestamp) -> Self {
+        let (settings, schedule) = (&contest.settings, &contest.schedule);
+        let own = caller
+            .team_in(contest)
+            .map(|id| match contest.teams.get(&id) {
+                Some(team) => Arc::clone(team),
+                None => Arc::new(Team::new(id, 0)),
+            });
+        let own =
+            own.filter(|it| schedule.window.is_some() || it.extra_time.is_some() || it.is_virtual);
+        let is_shown = caller.is_staff_of(contest) && schedule.close() > schedule.end;
+        let may_start = || {
+            matches!(
+                plan(caller, contest, &ClockBody::default(), now),
+                Ok(Start::New(_))
+            )
+        };
+        Self {
+            scoreboard_visibility: settings.scoreboard_visibility,
+            window: schedule.window.map(format_reltime),
+            max_tries: settings.max_tries,
+            virtual_participation: settings.virtual_participation,
+            last_end_time: is_shown.then(|| iso(schedule.close())),
+            sees_scoreboard: caller.sees_scoreboard(contest),
+            sees_problems: caller.sees_problems(contest),
+            may_start_clock: (own.is_some() || settings.virtual_participation) && may_start(),
+            clock: own.map(|it| ClockView::new(contest, &it, now)),
+        }
+    }
+}
+
+impl ClockView {
+    fn new(contest: &Contest, team: &Team, now: Timestamp) -> Self {
+        let clock = contest.schedule.clock_of(team);
+        Self {
+            team_id: team.id.to_string(),
+            state: clock.state(now),
+            start_time: clock.span.map(|it| iso(it.0)),
+            end_time: iso(clock
+                .span
+                .map_or(contest.schedule.deadline_of(team), |it| it.1)),
+            extra_time: team.extra_time.map(format_reltime),
+            is_virtual: team.is_virtual,
+        }
+    }
+}
+
+/// The result of a request to start a clock.
+enum Start {
+    /// The team has a start already.
+    Known(Team),
+    /// The team has to be stored.
+    New(Team),
+}
+
+impl Service {
+    /// Starts a team's window, or a virtual participation. Repeating it changes nothing.
+    pub async fn start_clock(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        body: ClockBody,
+    ) -> Result<ClockView, Refusal> {
+        caller.needs(Scope::Submit)?;
+        // A request that changes nothing must not make others wait.
+        let contest = self.visible_contest(caller, id)?;
+        let mut aggregates = vec![Part::Teams.of(id)];
+        match plan(caller, &contest, &body, times::now())? {
+            Start::Known(team) => return Ok(ClockView::new(&contest, &team, times::now())),
+            Start::New(team) if team.is_virtual => {
+                aggregates.push(Aggregate::accounts_of(&contest.tenant))
+            }
+            Start::New(_) => {}
+        }
+        self.store_file(id).await?;
+        retrying(|| async {
+            let mut tx = self.contests.records.begin(aggregates.clone()).await?;
+            tx.rely_on(Aggregate::contest(id))?;
+            let (contest, now) = (self.visible_contest(caller, id)?, times::now());
+            let mut team = match plan(caller, &contest, &body, now)? {
+                Start::Known(team) => return Ok(ClockView::new(&contest, &team, now)),
+                Start::New(team) => team,
+            };
+            if contest.teams.get(&team.id).is_none() {
+                team.position = contest.teams.next_position();
+            }
+            if let Some(account) = caller
+                .account
+                .as_ref()
+                .filter(|_| named_team(caller, &contest, &body).is_none())
+            {
+                tx.set(&MEMBERS.key([id, account]), &team.id);
+            }
+            audit::add(
+                &mut tx,
+                caller,
+                Subject::Contest(id),
+                "team.start",
+                &format!("team {}", team.id),
+            );
+            tx.write_all([team_write(id, &team)]);
+            tx.commit().await?;
+            Ok(ClockView::new(&contest, &team, now))
+        })
+        .await
+    }
+
+    /// Fails if an older gateway would show what a contest hides, or score it differently.
+    pub(super) fn check_gateways_know(&self, contest: &Contest) -> Result<(), Refusal> {
+        if contest.needs_upgrade() && !are_bound(&self.contests.records)? {
+            return Err(Refusal::UpgradeUnfinished(
+                "hidden scoreboards, personal clocks and limits on tries are available once all \
+                 gateways are upgraded"
+                    .to_owned(),
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn named_team(caller: &Caller, contest: &Contest, body: &ClockBody) -> Option<TeamId> {
+    let own = caller.rights.team_for(caller.account.as_deref(), contest);
+    body.team.as_deref().or(own).map(TeamId::from)
+}
+
+/// Decides what a request to start a clock does.
+fn plan(
+    caller: &Caller,
+    contest: &Contest,
+    body: &ClockBody,
+    now: Timestamp,
+) -> Result<Start, Refusal> {
+    let (schedule, phase) = (&contest.schedule, contest.phase(now));
+    let mut team = starting_team(caller, contest, body, phase)?;
+    let obstacle = match phase {
+        _ if team.status == TeamStatus::Disqualified => Some(EntryError::Disqualified),
+        _ if !team.is_virtual && schedule.window.is_none() => {
+            let sentence = "the team has the clock of the contest, which has no window";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        _ if schedule.clock_of(&team).span.is_some() => return Ok(Start::Known(team)),
+        Phase::Before => Some(EntryError::NotStarted),
+        _ if team.is_virtual => (phase != Phase::Over).then_some(EntryError::UnknownTeam),
+        _ if schedule.is_paused(now) => Some(EntryError::Paused),
+        _ => (schedule.deadline_of(&team) <= now).then_some(EntryError::Over),
+    };
+    team.started_at = Some(now);
+    obstacle.map_or(Ok(Start::New(team)), |it| Err(DraftError::from(it).into()))
+}
+
+/// Returns the team that a request means, which may be a new one.
+fn starting_team(
+    caller: &Caller,
+    contest: &Contest,
+    body: &ClockBody,
+    phase: Phase,
+) -> Result<Team, Refusal> {
+    let is_virtual = phase == Phase::Over && contest.settings.virtual_participation;
+    let may_join = matches!(caller.rights.role, Role::User | Role::Team)
+        && caller.account.is_some()
+        && caller.is_of(&contest.tenant);
+    let id = match named_team(caller, contest, body) {
+        Some(id) => caller.may_enter(contest, &id).map(|()| id)?,
+        None if is_virtual && may_join => TeamId(format!("virtual-{}", random(12))),
+        None => return Err(caller.may_not("start a clock without a team")),
+    };
+    let teams = &contest.teams;
+    if let Some(team) = teams.get(&id) {
+        return Ok(Team::clone(team));
+    }
+    let has_room = is_virtual && teams.len() < MAX_TEAMS || contest.would_register(&id);
+    if !has_room || teams.removed.get(id.as_str()).is_some() {
+        return Err(DraftError::from(EntryError::UnknownTeam).into());
+    }
+    let new = TeamBody {
+        id: Some(id.0),
+        name: body.name.clone(),
+        status: is_virtual.then_some(TeamStatus::Unranked),
+        ..TeamBody::default()
+    };
+    Ok(Team {
+        is_virtual,
+        ..new.over(teams, 0, "")?
+    })
+}

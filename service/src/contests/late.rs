@@ -1,0 +1,252 @@
+//! Lists and admits the late submissions of a contest's teams: practice submissions to its
+//! problems, and contest submissions that an earlier end has cut off.
+//!
+//! Admitting submits a copy with a time on the team's clock. The copy is an ordinary submission of
+//! the contest, and its id follows from the original's, so nothing is admitted twice.
+
+use std::sync::Arc;
+
+use contests::Contest;
+use judging::ids::{ContestId, SubmissionId, TeamId, TenantId, Timestamp};
+use judging::submissions::{Extras, Priority, Submission};
+use serde::{Deserialize, Serialize};
+use store::{Filter, State, SubmissionView as Stored};
+use utoipa::ToSchema;
+use uuid::Uuid;
+
+use super::check_provisional;
+use crate::jury::amending::checked_reason;
+use crate::paging::PageQuery;
+use crate::views::times::iso;
+use crate::{Caller, Refusal, Role, Scope, Service};
+
+const USUAL_PAGE: usize = 100;
+/// One request looks at this many batches of submissions.
+const MAX_BATCHES: usize = 20;
+const BATCH: usize = 250;
+
+/// Late submissions, newest first.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LateSubmissions {
+    pub submissions: Vec<LateSubmission>,
+    /// Continues the search, even after an empty page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// A submission that the jury can admit.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LateSubmission {
+    pub id: String,
+    pub team: String,
+    pub problem: String,
+    pub received_at: String,
+    /// How long after the end of the team's clock it arrived. It is 0 if the clock was extended.
+    pub late_seconds: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<String>,
+    /// The id of its copy in the contest, once it is admitted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub admitted_as: Option<String>,
+}
+
+/// The decision to admit a late submission.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AdmitBody {
+    /// For the audit log. At most 500 characters.
+    pub reason: String,
+    /// Defaults to the author's team. Services and admins name it for users without accounts.
+    pub team: Option<String>,
+}
+
+impl Service {
+    /// Lists the late submissions of a contest's teams.
+    pub async fn late_submissions(
+        self: Arc<Self>,
+        caller: &Caller,
+        id: &ContestId,
+        page: &PageQuery,
+    ) -> Result<LateSubmissions, Refusal> {
+        let contest = self.staffed(caller, id, Scope::Read)?;
+        let pager = page
+            .clone()
+            .or_limit(USUAL_PAGE)
+            .open::<u64>("late-submissions")?;
+        let (service, tenant) = (
+            Arc::clone(&self),
+            caller
+                .tenant
+                .name()
+                .map(|_| TenantId::named(&contest.tenant)),
+        );
+        let filter = Filter {
+            tenant,
+            snippets: Some(false),
+            ..Filter::default()
+        };
+        let (before, limit) = (pager.after, pager.limit);
+        let (submissions, next) = self
+            .blocking(move |_| Ok(service.search_late(&contest, &filter, before, limit)))
+            .await??;
+        Ok(LateSubmissions {
+            submissions,
+            next_cursor: next.map(|it| pager.cursor(&it)),
+        })
+    }
+
+    /// Makes a late submission count, at the end of its team's clock at the latest.
+    pub async fn admit_late(
+        &self,
+        caller: &Caller,
+        (id, which): (&ContestId, SubmissionId),
+        body: AdmitBody,
+    ) -> Result<LateSubmission, Refusal> {
+        let contest = self.staffed(caller, id, Scope::Judge)?;
+        let reason = checked_reason(&body.reason)?;
+        check_provisional(&contest)?;
+        if body.team.is_some() && caller.rights.role < Role::Service {
+            return Err(caller.may_not("choose the team of a submission"));
+        }
+        let absent = || Refusal::NoSuch("late submission by a team of this contest");
+        let found = self.contests.store.view(which)?.ok_or_else(absent)?;
+        let (mut late, at) = self
+            .as_late(&contest, &found, body.team.map(TeamId))?
+            .ok_or_else(absent)?;
+        if late.admitted_as.is_some() {
+            return Ok(late);
+        }
+        let original = self
+            .blocking(move |store| store.submission(which))
+            .await?
+            .ok_or_else(absent)?;
+        self.check_language(&contest, &original)?;
+        let mut copy = Box::new(Submission {
+            id: copy_id(id, which),
+            contest: Some(id.clone()),
+            team: Some(late.team.as_str().into()),
+            priority: Priority::usual(true),
+            received_at: at,
+            idempotency_key: None,
+            extras: Extras {
+                dialect: original.extras.dialect.clone(),
+                incarnations: original.extras.incarnations,
+                fork_server: contest.settings.fork_server,
+                ..Extras::default()
+            },
+            ..original
+        });
+        if !self.contests.store.must_wait(&copy) {
+            copy.extras.accepted_with = self.contests.library.in_use(&copy.problem).map(Box::new);
+        }
+        let detail = format!("{which} by {} as {}: {reason}", late.team, copy.id);
+        self.audit(caller, id, "submit.admit", &detail).await?;
+        // The limits of its author do not apply to a decision of the jury.
+        let receipt = self
+            .pass_to_admission(&Caller::command("server"), copy)
+            .await?;
+        late.admitted_as = Some(receipt.submission.to_string());
+        Ok(late)
+    }
+
+    /// Returns late submissions, and where the search goes on. Blocks.
+    fn search_late(
+        &self,
+        contest: &Contest,
+        filter: &Filter,
+        mut before: Option<u64>,
+        limit: usize,
+    ) -> Result<(Vec<LateSubmission>, Option<u64>), Refusal> {
+        let (mut all, mut last) = (Vec::new(), None);
+        for _ in 0..MAX_BATCHES {
+            let page = self.contests.store.list(filter, before, BATCH)?;
+            for found in &page.items {
+                let Some((late, _)) = self.as_late(contest, found, None)? else {
+                    continue;
+                };
+                if all.len() == limit {
+                    return Ok((all, last));
+                }
+                all.push(late);
+                last = Some(found.seq);
+            }
+            let newest = page.items.iter().map(|it| it.submission.received_at).max();
+            before = page
+                .next
+                .filter(|_| newest.is_none_or(|at| at >= contest.schedule.start));
+            if before.is_none() {
+                break;
+            }
+        }
+        Ok((all, before))
+    }
+
+    /// Describes a submission if it is a late one, and returns the time at which it would count.
+    fn as_late(
+        &self,
+        contest: &Contest,
+        found: &Stored,
+        named: Option<TeamId>,
+    ) -> Result<Option<(LateSubmission, Timestamp)>, Refusal> {
+        let (one, store) = (&found.submission, &self.contests.store);
+        let (at, listed) = (one.received_at, contest.listing(&one.problem));
+        let Some(listed) = listed.filter(|it| self.listed_problem(contest, &it.id) == one.problem)
+        else {
+            return Ok(None);
+        };
+        let is_candidate = one.tenant.owner() == contest.tenant
+            && !one.tenant.is_for_reruns()
+            && !one.is_snippet()
+            && !one.extras.samples_only
+            && self.contests.library.is_for_current(one)
+            && !store.is_erased(&one.tenant, &one.user, at)?;
+        let team = match &one.contest {
+            _ if !is_candidate => None,
+            Some(id) => one.team.clone().filter(|it| {
+                *id == contest.id
+                    && !contest.clock(it).counts(at)
+                    && named.as_ref().is_none_or(|named| named == it)
+            }),
+            // Without a tenant, the name of the author is not that of an account.
+            None if named.is_some() || one.tenant.name().is_none() => named,
+            None if store
+                .user_holder(&one.tenant, &one.user)?
+                .is_meant(one.extras.incarnations.user, at) =>
+            {
+                self.access().team_of_author(contest, one)?
+            }
+            None => None,
+        };
+        let team = team
+            .and_then(|id| contest.teams.get(&id))
+            .filter(|it| !it.is_virtual);
+        let span = team.and_then(|it| contest.schedule.clock_of(it).span);
+        let Some((team, (_, end))) = team.zip(span.filter(|it| it.0 <= at)) else {
+            return Ok(None);
+        };
+        let copy = copy_id(&contest.id, one.id);
+        let late = LateSubmission {
+            id: one.id.to_string(),
+            team: team.id.to_string(),
+            problem: listed.id.to_string(),
+            received_at: iso(at),
+            late_seconds: u64::try_from(at.0 - end.0).unwrap_or(0).div_ceil(1000),
+            verdict: match &found.state {
+                State::Judged(summary) => Some(summary.verdict.code().to_owned()),
+                State::Queued | State::Judging { .. } => None,
+            },
+            admitted_as: store.has_submission(copy)?.then(|| copy.to_string()),
+        };
+        Ok(Some((late, at.min(Timestamp(end.0 - 1)))))
+    }
+}
+
+/// Returns the id of an admitted copy. It begins like the original's, so copies keep their order.
+fn copy_id(contest: &ContestId, original: SubmissionId) -> SubmissionId {
+    let hash = blake3::hash(format!("{contest}/{original}").as_bytes());
+    let mut bytes = original.0.into_bytes();
+    bytes[9..].copy_from_slice(&hash.as_bytes()[..7]);
+    SubmissionId(Uuid::from_bytes(bytes))
+}

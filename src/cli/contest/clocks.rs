@@ -1,0 +1,97 @@
+//! The subcommands for the clocks of teams and for late submissions.
+
+use anstream::println;
+use gavel_service::contests::clocks::ClockView;
+use gavel_service::contests::late::{LateSubmission, LateSubmissions};
+use serde_json::json;
+
+use super::show::{table, text};
+use super::{Target, escaped, parse};
+
+/// The subcommands.
+#[derive(clap::Subcommand)]
+pub(crate) enum Args {
+    /// Starts a team's window, or a virtual participation in a finished contest
+    StartClock {
+        #[command(flatten)]
+        target: Target,
+        /// The team's id [default: your team]
+        #[arg(long)]
+        team: Option<String>,
+        /// The name of a new team
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// Lists what teams submitted after their time
+    Late(Target),
+    /// Makes a late submission count
+    Admit {
+        #[command(flatten)]
+        target: Target,
+        /// The submission's id
+        submission: String,
+        /// The reason, for the audit log
+        #[arg(long)]
+        reason: String,
+        /// The team's id [default: the author's team]
+        #[arg(long)]
+        team: Option<String>,
+    },
+}
+
+impl Args {
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        match self {
+            Self::StartClock { target, team, name } => {
+                let show = |it: &ClockView| println!("{}", describe(it));
+                target.run(
+                    ("POST", "/clock"),
+                    Some(&json!({"team": team, "name": name})),
+                    show,
+                )
+            }
+            Self::Late(target) => {
+                let (mut all, mut next) = (Vec::new(), Some(String::new()));
+                while let Some(cursor) = next {
+                    let rest = format!("/late-submissions?cursor={}", escaped(&cursor));
+                    let page: LateSubmissions = parse(&target.ask("GET", &rest, None)?)?;
+                    all.extend(page.submissions);
+                    next = page.next_cursor;
+                }
+                let show = |it: &LateSubmissions| table(&it.submissions, row);
+                target.connection.print(&json!({"submissions": all}), show)
+            }
+            Self::Admit {
+                target,
+                submission,
+                reason,
+                team,
+            } => {
+                let rest = format!("/late-submissions/{}/admit", escaped(&submission));
+                let body = json!({"reason": reason, "team": team});
+                target.run(("POST", &rest), Some(&body), |it: &LateSubmission| {
+                    table([it], row)
+                })
+            }
+        }
+    }
+}
+
+pub(super) fn describe(clock: &ClockView) -> String {
+    let [team, end] = [&clock.team_id, &clock.end_time].map(text);
+    match &clock.start_time {
+        Some(start) => format!("{team} has from {} to {end}", text(start)),
+        None => format!("{team} has not started, and must finish by {end}"),
+    }
+}
+
+fn row(late: &LateSubmission) -> [(&'static str, String); 6] {
+    [
+        ("id", text(&late.id)),
+        ("team", text(&late.team)),
+        ("problem", text(&late.problem)),
+        ("lateSeconds", text(&late.late_seconds)),
+        ("verdict", text(&late.verdict)),
+        ("admittedAs", text(&late.admitted_as)),
+    ]
+}
