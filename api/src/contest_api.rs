@@ -1,6 +1,7 @@
 //! The routes of the ICPC Contest API. Its own specification describes them, so they are not in the
 //! OpenAPI document. `tests/program/contests/secrecy.rs` fails if it lacks one of them.
 
+mod domjudge;
 mod reading;
 mod writing;
 
@@ -22,6 +23,7 @@ type ApiResult = Result<HttpResponse, ApiError>;
 
 /// Registers the routes. They must follow all others below `/api`.
 pub(crate) fn mount(app: &mut web::ServiceConfig) {
+    domjudge::mount(app);
     for (base, version) in BASES {
         let mut all = Routes::default();
         all.add("GET ", reading::information);
@@ -52,7 +54,10 @@ pub(crate) fn error_response(path: &str, error: &ApiError) -> HttpResponse {
         .strip_prefix("/api/")
         .and_then(|rest| rest.split('/').next());
     let response = error.error_response();
-    if path != "/api" && !matches!(first, Some("" | "contests" | "2026-01")) {
+    if path != "/api"
+        && !path.starts_with(domjudge::BASE)
+        && !matches!(first, Some("" | "contests" | "2026-01"))
+    {
         return response;
     }
     let body = json!({"code": response.status().as_u16(), "message": error.message()});

@@ -1,6 +1,7 @@
 //! The ICPC Contest API of the contest `final`.
 
 mod clients;
+mod domjudge;
 mod feed;
 mod replica;
 mod writing;

@@ -4,6 +4,7 @@
 //! when the client is ready for it.
 
 mod cursor;
+mod removals;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,6 +74,7 @@ impl Service {
         id: &ContestId,
     ) -> Result<String, Refusal> {
         let mut feed = self.event_feed(caller, (Version::V2023, id), None).await?;
+        feed.cursor.use_for_export(id);
         let whole = self.blocking(move |_| {
             let chunks = std::iter::repeat_with(|| feed.read());
             let chunks = chunks.take_while(|it| it.as_deref() != Some(""));

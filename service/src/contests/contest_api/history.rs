@@ -50,6 +50,8 @@ pub(super) struct Entry {
 #[derive(Default)]
 pub(super) struct History {
     pub(super) entries: Vec<Entry>,
+    /// Whether a team's submission is missing because its problem has left the contest.
+    pub(super) has_lost_problem: bool,
     /// The index of each submission's last entry.
     last: HashMap<SubmissionId, usize>,
 }
@@ -157,7 +159,7 @@ impl<'a> HistoryView<'a> {
         (sum == position.history).then_some(cursors)
     }
 
-    fn is_readable(&self, entry: &Entry) -> bool {
+    pub(super) fn is_readable(&self, entry: &Entry) -> bool {
         self.partition(entry)
             .is_some_and(|partition| partition == OPEN || self.is_thawed)
     }

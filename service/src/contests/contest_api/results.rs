@@ -262,7 +262,7 @@ impl Rules {
         }
     }
 
-    fn points(&self, problem: &ProblemId) -> Option<Valuation> {
+    pub(super) fn points(&self, problem: &ProblemId) -> Option<Valuation> {
         self.problems.get(problem.name_for(&self.tenant)).copied()
     }
 }

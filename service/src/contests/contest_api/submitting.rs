@@ -64,11 +64,27 @@ impl Service {
         if body.time.is_some() && !caller.is_operator() {
             return Err(caller.may_not("set the time of a submission"));
         }
-        let team = body.team_id.or_else(|| caller.team_in(&contest));
+        let [archive] = body.files;
+        let names = (body.problem_id, body.language_id, body.team_id);
+        let mut packed = self.empty_draft(caller, &contest, names)?;
+        packed.draft.body.source = Source::Lone(archive.decode()?);
+        packed.draft.body.entry_point = body.entry_point;
+        packed.time = body.time;
+        Ok(packed)
+    }
+
+    /// Returns a draft without sources, given the identifiers of its problem, language and team.
+    pub(super) fn empty_draft(
+        &self,
+        caller: &Caller,
+        contest: &Contest,
+        (problem, language, team): (String, Option<String>, Option<TeamId>),
+    ) -> Result<PackedDraft, Refusal> {
+        let team = team.or_else(|| caller.team_in(contest));
         let team = team.ok_or_else(|| Refusal::invalid("team_id is missing"))?;
-        let problem = ProblemId(problem_named(&contest, body.problem_id));
-        let package = self.required_package(caller, &self.listed_problem(&contest, &problem))?;
-        let language = body.language_id.map(|given| {
+        let problem = ProblemId(problem_named(contest, problem));
+        let package = self.required_package(caller, &self.listed_problem(contest, &problem))?;
+        let language = language.map(|given| {
             let known = self
                 .contests
                 .catalogue
@@ -76,20 +92,19 @@ impl Service {
                 .find(|it| identifier(&it.id) == given);
             known.map_or(given, |it| it.id.clone())
         });
-        let [archive] = body.files;
         Ok(PackedDraft {
             draft: Draft::new(Body {
                 problem,
                 language,
-                entry_point: body.entry_point,
-                source: Source::Lone(archive.decode()?),
-                entry: Some((id.clone(), team)),
+                entry_point: None,
+                source: Source::Files(Vec::new()),
+                entry: Some((contest.id.clone(), team)),
                 priority: None,
                 samples_only: false,
             }),
             max_bytes: source_bytes(package.as_deref(), self.contests.usual),
             has_answers: package.is_some_and(|it| it.kind.submit_answer),
-            time: body.time,
+            time: None,
         })
     }
 

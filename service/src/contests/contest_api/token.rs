@@ -1,5 +1,8 @@
 //! The tokens of the event feed. A token describes what its client has received, so every gateway
 //! can resume from it. It grants nothing, and its checksum only detects mistakes.
+//!
+//! A client can return to an earlier position, and some skip a token that they know. Each token
+//! therefore also has a serial number. Version 0.2.0 ignores its bits, and writes zero there.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -11,6 +14,8 @@ use super::sections::SECTIONS;
 /// Part of the checksum, so that tokens with another layout are refused.
 const FORMAT: u32 = 1;
 const WORDS: usize = 11;
+/// The serial number is above the flags, in the same word.
+const FLAG_BITS: u32 = 3;
 
 /// What a client has received. The default is nothing.
 #[derive(Clone, Copy, Default)]
@@ -34,22 +39,27 @@ pub(super) struct Position {
 /// Writes and reads the tokens of one contest, version and audience.
 pub(super) struct Tokens {
     seed: u32,
+    /// The serial number of the last token.
+    serial: u32,
 }
 
 impl Tokens {
-    pub(super) fn new(contest: &ContestId, viewer: &Viewer) -> Self {
+    pub(super) fn new(contest: &ContestId, viewer: &Viewer, serial: u32) -> Self {
         let team = viewer.team.as_ref().map_or("", TeamId::as_str);
         let (version, is_staff) = (viewer.version.name(), viewer.is_staff);
         Self {
+            serial,
             seed: short_hash(&format!("{FORMAT} {contest} {version} {is_staff} {team}")),
         }
     }
 
-    pub(super) fn write(&self, position: &Position, out: &mut String) {
+    pub(super) fn write(&mut self, position: &Position, out: &mut String) {
+        self.serial = self.serial.wrapping_add(1);
         let ([a, b, c, d, e], [open, frozen]) = (position.sections, position.counts);
         let flags = u32::from(position.partition == 1)
             | u32::from(position.is_clearing) << 1
-            | u32::from(position.is_closed) << 2;
+            | u32::from(position.is_closed) << 2
+            | self.serial << FLAG_BITS;
         let (history, missing) = (position.history, position.missing_lines);
         let mut words = [flags, a, b, c, d, e, open, frozen, history, missing, 0];
         words[WORDS - 1] = self.checksum(&words);
@@ -60,7 +70,8 @@ impl Tokens {
         out.push_str(str::from_utf8(&text).expect("base64 is ASCII"));
     }
 
-    pub(super) fn read(&self, token: &str) -> Option<Position> {
+    /// Returns the position in a token, and continues after its serial number if it has one.
+    pub(super) fn resume(&mut self, token: &str) -> Option<Position> {
         let bytes: [u8; WORDS * 4] = URL_SAFE_NO_PAD.decode(token).ok()?.try_into().ok()?;
         let word = |index: usize| u32::from_le_bytes([0, 1, 2, 3].map(|it| bytes[index * 4 + it]));
         let words: [u32; WORDS] = std::array::from_fn(word);
@@ -73,6 +84,9 @@ impl Tokens {
             missing_lines,
             checksum,
         ] = words;
+        if flags >> FLAG_BITS != 0 {
+            self.serial = flags >> FLAG_BITS;
+        }
         (checksum == self.checksum(&words)).then_some(Position {
             sections,
             counts: [open, frozen],
@@ -87,5 +101,23 @@ impl Tokens {
     fn checksum(&self, words: &[u32; WORDS]) -> u32 {
         let mix = |sum: u32, word: &u32| (sum ^ word).wrapping_mul(0x9e37_79b1).rotate_left(15);
         words[..WORDS - 1].iter().fold(self.seed, mix)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_of_version_0_2_resumes_and_is_not_written_again() {
+        const RELEASED: &str = "AAAAANXwObc70THf6PqWGwAAAAC3G59NAgAAAAAAAADe8UEoAAAAABgzg98";
+        let mut tokens = Tokens {
+            seed: short_hash("1 c 2023-06 true "),
+            serial: 7,
+        };
+        let (position, mut next) = (tokens.resume(RELEASED).unwrap(), String::new());
+        assert_eq!(position.counts, [2, 0]);
+        tokens.write(&position, &mut next);
+        assert!(next != RELEASED && next.len() == RELEASED.len());
     }
 }

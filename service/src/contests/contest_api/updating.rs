@@ -59,6 +59,8 @@ pub(super) struct Inputs {
     is_continuous: bool,
     /// Whether the contest or its state has changed.
     is_new_contest: bool,
+    /// Set while the entries are read. See [`History::has_lost_problem`].
+    has_lost_problem: bool,
     /// Whether that has happened, or a clarification has changed.
     pub(super) has_edits: bool,
     /// Only needed with `has_edits`.
@@ -109,6 +111,7 @@ impl Updater {
                 && last.is_some_and(|it| it.rules == rules && it.seq <= seq),
             has_edits: is_new_contest || records.is_none_or(|it| it.iter().any(is_message)),
             is_new_contest,
+            has_lost_problem: false,
             clarifications: Vec::new(),
             began,
             seq,
@@ -134,11 +137,11 @@ impl Updater {
         };
         let mut outcomes = Outcomes::new(&service.contests.library);
         let mut entries = match &changed {
-            Some(ids) => read_entries(service, &inputs, &mut outcomes, ids.iter().copied())?,
+            Some(ids) => read_entries(service, &mut inputs, &mut outcomes, ids.iter().copied())?,
             None => {
                 self.languages.clear();
                 self.missing.clear();
-                read_all_entries(service, &inputs, &mut outcomes)?
+                read_all_entries(service, &mut inputs, &mut outcomes)?
             }
         };
         self.missing.extend(outcomes.missing);
@@ -163,6 +166,7 @@ impl Updater {
             content.history = History::default();
         }
         entries.into_iter().for_each(|it| content.history.push(it));
+        content.history.has_lost_problem |= inputs.has_lost_problem;
         content.revision += u64::from(changed.is_none() || inputs.is_new_contest);
         content.contest = Arc::clone(&inputs.contest);
         content.now = inputs.now;
@@ -245,13 +249,18 @@ fn changed_submissions(
 
 fn read_entries(
     service: &Service,
-    inputs: &Inputs,
+    inputs: &mut Inputs,
     outcomes: &mut Outcomes<'_>,
     ids: impl IntoIterator<Item = SubmissionId>,
 ) -> Result<Vec<Entry>, Refusal> {
     let mut entries = Vec::new();
     for id in ids {
         let history = service.contests.store.submission_history(id, inputs.seq)?;
+        inputs.has_lost_problem |= history.as_ref().is_some_and(|it| {
+            let team = it.submission.team.as_ref();
+            team.is_some_and(|team| team.as_str() != JURY_TEAM)
+                && inputs.rules.points(&it.submission.problem).is_none()
+        });
         entries.extend(
             history
                 .and_then(|it| inputs.rules.entries(it, outcomes))
@@ -263,10 +272,10 @@ fn read_entries(
 
 fn read_all_entries(
     service: &Service,
-    inputs: &Inputs,
+    inputs: &mut Inputs,
     outcomes: &mut Outcomes<'_>,
 ) -> Result<Vec<Entry>, Refusal> {
-    let (store, id) = (&service.contests.store, &inputs.contest.id);
+    let (store, id) = (&service.contests.store, &inputs.contest.id.clone());
     let mut entries = read_entries(service, inputs, outcomes, store.contest_submission_ids(id)?)?;
     let decided = store.decided_results(id, None)?;
     let decided: HashSet<_> = decided.iter().map(|it| it.judgement.submission).collect();

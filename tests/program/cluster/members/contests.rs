@@ -67,7 +67,10 @@ impl Play {
             Vec::from_iter(results.map(|line| line["data"].clone()))
         };
         let resumed = [received, &self.events(at, received.last())].concat();
-        assert_eq!(results(resumed), results(self.events(at, None)));
+        let fresh = self.events(at, None);
+        let is_new = |line: &Value| resumed.iter().all(|it| it["token"] != line["token"]);
+        assert!(fresh.iter().all(is_new), "no gateway repeats a token");
+        assert_eq!(results(resumed), results(fresh));
     }
 
     /// Waits until a view shows each team with these numbers of solved and pending problems.

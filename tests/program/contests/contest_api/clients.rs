@@ -150,7 +150,7 @@ fn an_unusable_token_gets_400(admin: &Client, public: &Client) {
     let path = feed_path(admin.events(None).last());
     public.refuses(400, &path);
     admin.newest().refuses(400, &path);
-    admin.refuses(400, &path.replace("token=A", "token=B"));
+    admin.refuses(400, &path.replacen("AAAA", "ABAA", 1));
     for query in [
         "since_token=",
         "since_token=999999",
@@ -258,7 +258,7 @@ fn objects(client: &Client, kind: &str) -> Vec<Value> {
     let lines = client
         .events(None)
         .into_iter()
-        .filter(|it| it["type"] == kind);
+        .filter(|it| it["type"] == kind && it["data"].is_object());
     let objects = Vec::from_iter(lines.map(|mut it| it["data"].take()));
     assert!(!objects.is_empty(), "the feed has no {kind}");
     objects

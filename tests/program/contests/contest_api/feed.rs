@@ -1,7 +1,10 @@
 //! The event feed gives what the endpoints return, however it is read.
 
+use std::collections::HashSet;
 use std::io::{BufRead, Lines};
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 
 use super::replica::Replica;
@@ -17,6 +20,8 @@ struct Follower {
     stream: Lines<Box<dyn BufRead>>,
     streamed: Vec<Value>,
     resumed: Vec<Value>,
+    /// The lines of all connections without a token.
+    repeated: Vec<Value>,
 }
 
 impl Follower {
@@ -32,6 +37,7 @@ impl Follower {
             stream: client.open("contests/final/event-feed").lines(),
             streamed: Vec::new(),
             resumed: Vec::new(),
+            repeated: Vec::new(),
             client,
         })
     }
@@ -40,7 +46,8 @@ impl Follower {
         let expected = Replica::of_endpoints(&self.client);
         let fresh = self.client.events(None);
         assert_eq!(Replica::of_events(&fresh), expected);
-        assert!(fresh.iter().all(|it| it["data"].is_object()), "{fresh:?}");
+        assert_passes_the_official_check(&fresh);
+        self.repeated.extend(fresh);
         self.resumed.extend(self.client.events(self.resumed.last()));
         assert_eq!(Replica::of_events(&self.resumed), expected);
         while Replica::of_events(&self.streamed) != expected {
@@ -48,6 +55,23 @@ impl Follower {
             self.streamed
                 .extend((!line.is_empty()).then(|| line.parse::<Value>().unwrap()));
         }
+    }
+
+    /// Checks what an overlay needs: it skips known tokens, and reconnects without one.
+    fn assert_serves_an_overlay(&self) {
+        let mut tokens = HashSet::new();
+        for line in self
+            .streamed
+            .iter()
+            .chain(&self.resumed)
+            .chain(&self.repeated)
+        {
+            assert!(tokens.insert(line["token"].as_str()), "{line}");
+        }
+        assert_eq!(
+            Replica::of_events(&self.repeated).results(),
+            Replica::of_endpoints(&self.client).results()
+        );
     }
 
     fn resume_from_every_token(&self) {
@@ -63,7 +87,32 @@ impl Follower {
 }
 
 fn catch_up(followers: &mut [Follower]) {
-    followers.iter_mut().for_each(Follower::catch_up);
+    for follower in followers {
+        follower.catch_up();
+        follower.assert_serves_an_overlay();
+    }
+}
+
+/// The check allows an array only before a deletion, and few deletions of a type.
+fn assert_passes_the_official_check(fresh: &[Value]) {
+    let others = Vec::from_iter(fresh.iter().filter(|it| !it["data"].is_object()));
+    let mut kinds = HashSet::new();
+    for pair in others.chunks(2) {
+        assert_eq!(json!([pair[0]["data"], pair[1]["data"]]), json!([[], null]));
+        assert!(pair[0]["type"] == pair[1]["type"] && kinds.insert(pair[0]["type"].as_str()));
+    }
+}
+
+/// Returns a new feed, without the random serial number and the checksum of each token.
+fn comparable_feed(client: &Client) -> Vec<Value> {
+    let mut lines = client.events(None);
+    for line in &mut lines {
+        let bytes = URL_SAFE_NO_PAD
+            .decode(line["token"].as_str().unwrap())
+            .unwrap();
+        line["token"] = json!([bytes[0] & 7, &bytes[4..40]]);
+    }
+    lines
 }
 
 fn rejudge(arena: &Arena) {
@@ -132,13 +181,13 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
         "a team gets its runs on samples"
     );
 
-    let before = [&public, &team].map(|it| it.events(None));
+    let before = [&public, &team].map(comparable_feed);
     decide(
         &arena,
         json!({"type": "override", "submission": frozen, "verdict": "WA"}),
     );
     assert_eq!(
-        [&public, &team].map(|it| it.events(None)),
+        [&public, &team].map(comparable_feed),
         before,
         "even the tokens stay"
     );
@@ -157,11 +206,11 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
 }
 
 fn resume_after_a_restart(arena: &mut Arena, followers: [Follower; 3]) {
-    let before = followers.each_ref().map(|it| it.client.events(None));
+    let before = followers.each_ref().map(|it| comparable_feed(&it.client));
     arena.restart();
     for (mut follower, lines) in followers.into_iter().zip(before) {
         follower.client.url = arena.url().to_owned();
-        assert_eq!(follower.client.events(None), lines);
+        assert_eq!(comparable_feed(&follower.client), lines);
         assert!(follower.client.events(follower.streamed.last()).is_empty());
         let last = lines
             .iter()

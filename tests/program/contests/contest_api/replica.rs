@@ -41,6 +41,13 @@ impl Replica {
         Self::of_events(&Vec::from_iter(lines))
     }
 
+    /// Keeps only submissions, judgements and runs.
+    pub(super) fn results(mut self) -> Self {
+        self.0
+            .retain(|(kind, _), _| ["submissions", "judgements", "runs"].contains(&kind.as_str()));
+        self
+    }
+
     /// Applies a notification, which may only refer to known objects.
     fn apply(&mut self, line: &Value) {
         let kind = line["type"].as_str().unwrap();

@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use judging::ids::ContestId;
 
+use super::removals;
+use crate::access::random_bytes;
 use crate::contests::contest_api::history::{FROZEN, HistoryView, OPEN, Step};
 use crate::contests::contest_api::objects::{Kind, Object, Viewer, digest};
 use crate::contests::contest_api::projection::Content;
@@ -31,14 +33,17 @@ pub(super) struct Cursor {
     next: [usize; 2],
     /// The entries below this index existed before the client had any, so they delete nothing.
     deletes_from: usize,
+    /// Whether the client may have objects from an earlier connection that no token describes.
+    may_be_stale: bool,
 }
 
 impl Cursor {
     /// Returns `None` if the token is not of this contest and viewer.
     pub(super) fn new(contest: &ContestId, viewer: Viewer, token: Option<&str>) -> Option<Self> {
-        let tokens = Tokens::new(contest, &viewer);
+        // A random start needs no state that gateways share, and reveals no count of changes.
+        let mut tokens = Tokens::new(contest, &viewer, u32::from_le_bytes(random_bytes()));
         Some(Self {
-            position: token.map_or(Some(Position::default()), |it| tokens.read(it))?,
+            position: token.map_or(Some(Position::default()), |it| tokens.resume(it))?,
             viewer: Arc::new(viewer),
             tokens,
             sent: Default::default(),
@@ -46,7 +51,14 @@ impl Cursor {
             revision: None,
             next: [0; 2],
             deletes_from: 0,
+            may_be_stale: token.is_none(),
         })
+    }
+
+    /// Makes a new cursor write only the current objects, with the same tokens each time.
+    pub(super) fn use_for_export(&mut self, contest: &ContestId) {
+        self.tokens = Tokens::new(contest, &self.viewer, 0);
+        self.may_be_stale = false;
     }
 
     pub(super) fn viewer(&self) -> &Viewer {
@@ -77,7 +89,9 @@ impl Cursor {
         while out.len() < CHUNK_BYTES {
             let has_advanced = self.write_pending(&mut out)
                 || self.relocate(content.revision, &history, &mut out)
-                || self.begin_section(content, 0..SETUP_SECTIONS)
+                || self.begin_section(content, 0..1)
+                || self.remove_stale(content, &mut out)
+                || self.begin_section(content, 1..SETUP_SECTIONS)
                 || self.advance(&history, &mut out)
                 || self.begin_section(content, SETUP_SECTIONS..SECTIONS)
                 || self.close(content, &mut out);
@@ -146,6 +160,17 @@ impl Cursor {
         let missing = std::mem::take(&mut self.position.missing_lines);
         if let Some(index) = self.next[self.position.partition].checked_sub(1) {
             self.write_entry(history, index, missing, out);
+        }
+        true
+    }
+
+    /// Empties, once, the collections in which the client may have objects that no longer exist.
+    fn remove_stale(&mut self, content: &Content, out: &mut String) -> bool {
+        if !std::mem::take(&mut self.may_be_stale) {
+            return false;
+        }
+        for line in removals::lines(content, &self.viewer) {
+            self.write_line(&line, out);
         }
         true
     }
@@ -235,7 +260,7 @@ impl Cursor {
         self.write_with_token(line, out);
     }
 
-    fn write_with_token(&self, line: &str, out: &mut String) {
+    fn write_with_token(&mut self, line: &str, out: &mut String) {
         out.push_str(line);
         out.push_str(r#","token":""#);
         self.tokens.write(&self.position, out);
