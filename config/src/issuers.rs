@@ -15,7 +15,7 @@ use super::units::Span;
 pub struct Issuer {
     /// The required `iss` claim.
     pub issuer: String,
-    /// The audience that the `aud` claim must contain.
+    /// The audience that the claim at `claims.audience` must contain.
     pub audience: String,
     /// The tenant of the issuer's users.
     pub tenant: String,
@@ -46,6 +46,8 @@ pub struct Issuer {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Claims {
+    /// The audience.
+    pub audience: String,
     /// The user's name.
     pub user: String,
     /// The user's team. Empty: tokens assign no team.
@@ -61,6 +63,7 @@ pub struct Claims {
 impl Default for Claims {
     fn default() -> Self {
         Self {
+            audience: "/aud".to_owned(),
             user: "/sub".to_owned(),
             team: "/team".to_owned(),
             team_prefix: String::new(),
@@ -108,7 +111,10 @@ impl Issuer {
         let optional = [&self.claims.team, &self.claims.judge_of];
         let optional = optional.into_iter().filter(|it| !it.is_empty());
         let required = self.require.iter().map(|it| &it.claim);
-        for pointer in optional.chain(required).chain([&self.claims.user]) {
+        for pointer in optional
+            .chain(required)
+            .chain([&self.claims.user, &self.claims.audience])
+        {
             if let Some(problem) = pointer_error(pointer) {
                 must(false, &problem);
             }

@@ -1,7 +1,7 @@
 //! Verifies JSON Web Tokens (RFC 7519) from the configured issuers.
 //!
-//! **Invariant**: the key determines the signature algorithm, never the token, and keys are never
-//! taken from a token (RFC 8725, sections 3.1 and 3.10).
+//! **Invariant**: a token can name only an algorithm that its key is for, and keys are never taken
+//! from a token (RFC 8725, sections 3.1 and 3.10).
 
 mod claims;
 mod key_sets;
@@ -19,7 +19,7 @@ use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use serde_json::Value;
 
-use self::key_sets::Key;
+use self::key_sets::{ALGORITHMS, Key};
 use self::remote_keys::{RETRY_INTERVAL, RemoteKeys};
 use crate::renewed::{ReloadError, Reloadable};
 use crate::views::times;
@@ -87,17 +87,24 @@ impl Issuers {
         Ok(Self(all))
     }
 
-    /// Verifies a token and returns its identity. Errors are specific only if the signature is
-    /// valid.
+    /// Verifies a token and returns its identity. Errors depend on the configuration only if the
+    /// signature is valid.
     pub(super) async fn verify(&self, token: &str) -> Result<Bearer, Refusal> {
         let token = Token::parse(token).ok_or_else(|| refused("malformed", FORGED))?;
+        if !ALGORITHMS.split(", ").any(|it| token.header["alg"] == it) {
+            let reason = format!("the token's algorithm must be one of {ALGORITHMS}");
+            return Err(refused("signature", &reason));
+        }
         let mut signers = self.signers(&token).await?;
-        signers.retain(|it| token.is_for(&it.config.audience));
+        let place = signers
+            .first()
+            .map_or("", |&it| it.config.claims.audience.trim_start_matches('/'));
+        signers.retain(|it| token.is_for(&it.config));
         // Entries that differ only in their requirements divide an issuer's users among tenants.
         let is_met = |it: &&&Issuer| claims::may_meet(&token.claims, &it.config.require);
         let Some(issuer) = signers.iter().find(is_met).or(signers.first()) else {
-            let reason = "this token is for another audience: check its `aud` claim";
-            return Err(refused("audience", reason));
+            let reason = format!("this token is for another audience: check its `{place}` claim");
+            return Err(refused("audience", &reason));
         };
         let expires_at =
             claims::expiry(&token.claims, times::now()).map_err(|it| refused("time", it))?;
@@ -120,7 +127,7 @@ impl Issuers {
                 .filter(|it| token.claims["iss"] == it.config.issuer),
         );
         let mut signers = token.signers_among(&named);
-        let is_addressed = |it: &&Issuer| token.is_for(&it.config.audience);
+        let is_addressed = |it: &&Issuer| token.is_for(&it.config);
         let remotes = named.iter().copied().filter(is_addressed);
         let remotes = Vec::from_iter(remotes.filter_map(|it| it.remote.as_ref()));
         // No fetch can provide a shared secret.
@@ -180,10 +187,9 @@ impl<'a> Token<'a> {
         signers
     }
 
-    fn is_for(&self, audience: &str) -> bool {
-        claims::items(&self.claims["aud"])
-            .iter()
-            .any(|it| it == audience)
+    fn is_for(&self, config: &issuers::Issuer) -> bool {
+        let claim = self.claims.pointer(&config.claims.audience);
+        claim.is_some_and(|all| claims::items(all).iter().any(|it| *it == config.audience))
     }
 }
 

@@ -38,6 +38,9 @@ fn a_claim_is_understood_or_refused() {
         {"judge_of": "final"} => judge null [final]
         {"judge_of": "one, two three"} => judge null [one,two,three]
         {"judge_of": ["final", 2027]} => judge null [final,2027]
+        {"sub": "b/ada"} => a/sub:b%2Fada user null []
+        {"sub": "b%2Fada"} => a/b%2Fada user null []
+        {"sub": "sub:b%2Fada"} => a/sub:sub:b%252Fada user null []
         {"sub": 12} => a/12 user null []
         {"team": ["7", "8"]} => !/team has several values
         {"team": {"id": "7"}} => !/team must be a string

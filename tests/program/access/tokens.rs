@@ -6,12 +6,15 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::rand::SystemRandom;
 use ring::signature::{
-    ECDSA_P256_SHA256_FIXED_SIGNING as P256, EcdsaKeyPair, Ed25519KeyPair, KeyPair,
+    ECDSA_P256_SHA256_FIXED_SIGNING as P256, ECDSA_P384_SHA384_FIXED_SIGNING as P384, EcdsaKeyPair,
+    Ed25519KeyPair, KeyPair,
 };
 use serde_json::{Value, json};
 
+use super::issuer::{entry, response, site_with};
 use super::{Site, openssl};
 use crate::common::people::{Caller, assert_disconnected};
+use crate::common::receiver::Receiver;
 use crate::common::waiting::until;
 
 const SECRET: &[u8] = b"a secret of thirty-two bytes, or more";
@@ -116,7 +119,7 @@ fn only_genuine_tokens_count() {
         bad.extend([format!("{claimed}.{signature}"), format!("{claimed}.")]);
         let claims = json!([
             {"exp": now() - 1}, {"exp": null}, {"nbf": now() + 600}, {"aud": "others"}, {"aud": null}, {"iss": "others"},
-            {"sub": null}, {"sub": "b/ada"}, {"sub": "boss"},
+            {"sub": null}, {"sub": "boss"},
         ]);
         bad.extend(
             claims
@@ -163,4 +166,57 @@ fn a_token_ends_with_its_time_or_its_key() {
     until("a key that was withdrawn counts no more", || {
         role(&lasting) == "unauthorized"
     });
+}
+
+#[test]
+fn a_key_verifies_only_the_algorithms_that_it_is_for() {
+    let (dir, random) = (tempfile::tempdir().unwrap(), SystemRandom::new());
+    openssl(dir.path(), "genrsa -out rsa.pem 2048");
+    let der = openssl(dir.path(), "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
+    let made = EcdsaKeyPair::generate_pkcs8(&P384, &random).unwrap();
+    let curve = EcdsaKeyPair::from_pkcs8(&P384, made.as_ref(), &random).unwrap();
+    let (x, y) = curve.public_key().as_ref()[1..].split_at(48);
+    let edwards = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
+    let set = json!({"keys": [
+        {"kty": "RSA", "kid": "any", "n": text(&der[9..265]), "e": "AQAB"},
+        {"kty": "RSA", "kid": "one", "alg": "PS256", "n": text(&der[9..265]), "e": "AQAB"},
+        {"kty": "EC", "alg": "ES384", "crv": "P-384", "x": text(x), "y": text(y)},
+        {"kty": "OKP", "alg": "Ed25519", "crv": "Ed25519", "x": text(edwards.public_key())},
+    ]});
+    let provider = Receiver::with(response(&set.to_string()));
+    let site = site_with(&entry(&provider, "claims.audience = '/client_id'"));
+    let role = |token: String| Caller::bearer(&token).role(site.url());
+    let accepts = |alg: &str, kid: &str, sign: &Signer| {
+        let claims = json!({"aud": null, "client_id": "us"});
+        role(token(&json!({"alg": alg, "kid": kid}), &claims, sign)) == "user"
+    };
+    for alg in ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"] {
+        let dir = dir.path().to_owned();
+        let padding = if alg.starts_with('P') {
+            "pss -sigopt rsa_pss_saltlen:digest"
+        } else {
+            "pkcs1"
+        };
+        let sign: Signer = Box::new(move |signed| {
+            std::fs::write(dir.join("signed"), signed).unwrap();
+            let options = format!("-sha{} -sigopt rsa_padding_mode:{padding}", &alg[2..]);
+            openssl(&dir, &format!("dgst {options} -sign rsa.pem signed"))
+        });
+        assert_eq!(
+            ["any", "one"].map(|kid| accepts(alg, kid, &sign)),
+            [true, alg == "PS256"],
+            "{alg}"
+        );
+    }
+    let sign: Signer = Box::new(move |it| curve.sign(&random, it).unwrap().as_ref().to_vec());
+    assert!(accepts("ES384", "", &sign) && !accepts("ES256", "", &sign));
+    let sign: Signer = Box::new(move |it| edwards.sign(it).as_ref().to_vec());
+    assert!(accepts("Ed25519", "", &sign) && accepts("EdDSA", "", &sign));
+    // The first has only `aud`, and no fetch can help the second.
+    for alg in ["EdDSA", "ES512"] {
+        assert_eq!(
+            role(token(&json!({"alg": alg}), &json!({}), &sign)),
+            "unauthorized"
+        );
+    }
 }

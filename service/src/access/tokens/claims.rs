@@ -62,6 +62,7 @@ pub(super) fn check(claims: &Value, requirements: &[Requirement]) -> Result<(), 
 pub(super) fn identity(claims: &Value, places: &Claims) -> Result<(String, Rights), String> {
     let user = single(texts(claims, &places.user)?, &places.user)?;
     let user = user.ok_or_else(|| format!("the claim {} is missing", places.user))?;
+    let user = user_name(user);
     check_user_name(&user).map_err(|rule| format!("the claim {} {rule}", places.user))?;
     let is_list = !places.team_prefix.is_empty();
     let team = single(
@@ -78,6 +79,16 @@ pub(super) fn identity(claims: &Value, places: &Claims) -> Result<(String, Right
             judge_of,
         },
     ))
+}
+
+/// Returns the name for a subject. A name has no slash, so `a/b` becomes `sub:a%2Fb`. A subject
+/// that looks like such a name is escaped too, so that two subjects never share a name.
+fn user_name(subject: String) -> String {
+    let looks_escaped = subject.starts_with("sub:") && subject.contains('%');
+    if !subject.contains('/') && !looks_escaped {
+        return subject;
+    }
+    format!("sub:{}", subject.replace('%', "%25").replace('/', "%2F"))
 }
 
 /// Treats a single value as a list of one, and null as an empty list.

@@ -1,21 +1,34 @@
-//! The keys of an issuer (RFC 7517, 7518, 8037), each for exactly one algorithm.
+//! The keys of an issuer (RFC 7517, 7518, 8037), each with the algorithms that it may verify.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::hmac;
 use ring::signature::{
-    ECDSA_P256_SHA256_FIXED, ED25519, RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents,
-    UnparsedPublicKey,
+    self, ECDSA_P256_SHA256_FIXED, ECDSA_P384_SHA384_FIXED, ED25519, RsaParameters,
+    RsaPublicKeyComponents, UnparsedPublicKey,
 };
 use serde_json::Value;
 
 /// The maximum number of keys in a fetched set. A token without `kid` is tried with each.
 const MAX_FETCHED_KEYS: usize = 100;
 
+/// All supported algorithms. `Ed25519` is the name of RFC 9864 for `EdDSA` with that curve.
+pub(super) const ALGORITHMS: &str =
+    "HS256, RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, EdDSA, Ed25519";
+
+static RSA: [(&str, &RsaParameters); 6] = [
+    ("RS256", &signature::RSA_PKCS1_2048_8192_SHA256),
+    ("RS384", &signature::RSA_PKCS1_2048_8192_SHA384),
+    ("RS512", &signature::RSA_PKCS1_2048_8192_SHA512),
+    ("PS256", &signature::RSA_PSS_2048_8192_SHA256),
+    ("PS384", &signature::RSA_PSS_2048_8192_SHA384),
+    ("PS512", &signature::RSA_PSS_2048_8192_SHA512),
+];
+
 /// A key.
 pub(super) struct Key {
     id: Option<String>,
-    algorithm: &'static str,
+    algorithms: Vec<&'static str>,
     material: Material,
 }
 
@@ -29,7 +42,8 @@ impl Key {
     /// Whether the token header selects this key.
     pub(super) fn is_named_by(&self, header: &Value) -> bool {
         let ids = header.get("kid").zip(self.id.as_ref());
-        header["alg"] == self.algorithm && ids.is_none_or(|(named, own)| named == own)
+        self.algorithms.iter().any(|it| header["alg"] == *it)
+            && ids.is_none_or(|(named, own)| named == own)
     }
 
     /// Whether the token header selects this key and the signature is valid for it.
@@ -39,7 +53,10 @@ impl Key {
         }
         let checked = match &self.material {
             Material::Secret(key) => hmac::verify(key, signed, signature),
-            Material::Rsa(key) => key.verify(&RSA_PKCS1_2048_8192_SHA256, signed, signature),
+            Material::Rsa(key) => match RSA.iter().find(|it| header["alg"] == it.0) {
+                Some((_, parameters)) => key.verify(parameters, signed, signature),
+                None => return false,
+            },
             Material::Curve(key) => key.verify(signed, signature),
         };
         checked.is_ok()
@@ -50,7 +67,7 @@ impl Key {
 pub(super) fn of_secret(content: &[u8]) -> Result<Vec<Key>, String> {
     Ok(vec![Key {
         id: None,
-        algorithm: "HS256",
+        algorithms: vec!["HS256"],
         material: secret(judging::text::strip_bom(content).trim_ascii_end())?,
     }])
 }
@@ -70,7 +87,7 @@ pub(super) fn of_response(content: &[u8]) -> Result<Vec<Key>, String> {
     let public = list.iter().filter(|key| key["kty"] != "oct");
     let keys = Vec::from_iter(public.filter_map(|key| read(key).ok()?));
     if keys.is_empty() && !list.is_empty() {
-        return Err("it has no valid key for RS256, ES256 or EdDSA".to_owned());
+        return Err("it has no valid key of the types RSA, P-256, P-384 or Ed25519".to_owned());
     }
     Ok(keys)
 }
@@ -100,7 +117,7 @@ pub(super) fn of_list(list: &Value) -> Result<Vec<Key>, String> {
     let keys = list.iter().filter_map(|key| read(key).transpose());
     let keys: Vec<Key> = keys.collect::<Result<_, _>>()?;
     if keys.is_empty() && !list.is_empty() {
-        return Err("no key is for HS256, RS256, ES256 or EdDSA".to_owned());
+        return Err(format!("no key is for one of {ALGORITHMS}"));
     }
     Ok(keys)
 }
@@ -114,30 +131,43 @@ fn read(key: &Value) -> Result<Option<Key>, String> {
     // Some libraries encode numbers with a leading zero byte.
     let number =
         |member| bytes(member).map(|it| it.into_iter().skip_while(|byte| *byte == 0).collect());
-    let (algorithm, material) = match (key["kty"].as_str(), key["crv"].as_str()) {
+    let (mut algorithms, material) = match (key["kty"].as_str(), key["crv"].as_str()) {
         _ if key.get("use").is_some_and(|purpose| purpose != "sig") => return Ok(None),
-        (Some("oct"), _) => ("HS256", secret(&bytes("k")?)?),
+        (Some("oct"), _) => (vec!["HS256"], secret(&bytes("k")?)?),
         (Some("RSA"), _) => {
             let (n, e) = (number("n")?, number("e")?);
-            ("RS256", Material::Rsa(RsaPublicKeyComponents { n, e }))
+            (
+                RSA.iter().map(|it| it.0).collect(),
+                Material::Rsa(RsaPublicKeyComponents { n, e }),
+            )
         }
-        (Some("EC"), Some("P-256")) => {
+        (Some("EC"), Some(curve @ ("P-256" | "P-384"))) => {
+            let (name, algorithm) = match curve {
+                "P-256" => ("ES256", &ECDSA_P256_SHA256_FIXED),
+                _ => ("ES384", &ECDSA_P384_SHA384_FIXED),
+            };
             let point = [vec![4], bytes("x")?, bytes("y")?].concat();
             (
-                "ES256",
-                Material::Curve(UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point)),
+                vec![name],
+                Material::Curve(UnparsedPublicKey::new(algorithm, point)),
             )
         }
         (Some("OKP"), Some("Ed25519")) => (
-            "EdDSA",
+            vec!["EdDSA", "Ed25519"],
             Material::Curve(UnparsedPublicKey::new(&ED25519, bytes("x")?)),
         ),
         _ => return Ok(None),
     };
-    let is_meant = key.get("alg").is_none_or(|named| named == algorithm);
-    Ok(is_meant.then(|| Key {
+    if let Some(named) = key.get("alg") {
+        if !algorithms.iter().any(|it| named == it) {
+            return Ok(None);
+        }
+        // The names of another type of key mean the same algorithm.
+        algorithms.retain(|it| named == it || !matches!(material, Material::Rsa(_)));
+    }
+    Ok(Some(Key {
         id: key["kid"].as_str().map(str::to_owned),
-        algorithm,
+        algorithms,
         material,
     }))
 }
