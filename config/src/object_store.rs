@@ -1,9 +1,9 @@
 //! The settings of the S3-compatible object store.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use store::bucket::{Bucket, BucketError, Endpoint};
+use store::bucket::{Bucket, BucketError, Credentials, Endpoint};
 use store::{ObjectTier, bucket};
 
 use super::check::Found;
@@ -16,12 +16,22 @@ pub struct ObjectStore {
     /// URL of the [object store](../operate/storage.md#connect) without a bucket, such as
     /// `https://s3.example.org`. Empty: use local files only.
     pub endpoint: String,
+    /// Puts the bucket into the host name instead of the path, as Alibaba and Tencent require.
+    pub virtual_hosted: bool,
     /// Region for which requests are signed.
     pub region: String,
-    /// Id of the access key. Required with `endpoint`.
+    /// Id of the access key. Required unless a web identity is used.
     pub access_key_id: String,
-    /// File containing the secret of the access key. Required with `endpoint`.
+    /// File containing the secret of the access key.
     pub secret_key_file: PathBuf,
+    /// File containing the session token of a temporary access key.
+    pub session_token_file: PathBuf,
+    /// File containing a web identity token, which replaces the access key.
+    pub web_identity_token_file: PathBuf,
+    /// Role that the web identity assumes.
+    pub role_arn: String,
+    /// HTTPS URL of the token service for the web identity.
+    pub sts_endpoint: String,
     /// Bucket to which sources and outputs are moved. Empty: use the object store only for backups.
     pub bucket: String,
     /// Directory in the bucket for sources and outputs.
@@ -36,9 +46,14 @@ impl Default for ObjectStore {
     fn default() -> Self {
         Self {
             endpoint: String::new(),
+            virtual_hosted: false,
             region: "us-east-1".to_owned(),
             access_key_id: String::new(),
             secret_key_file: PathBuf::new(),
+            session_token_file: PathBuf::new(),
+            web_identity_token_file: PathBuf::new(),
+            role_arn: String::new(),
+            sts_endpoint: String::new(),
             bucket: String::new(),
             prefix: String::new(),
             keep_local: Span::millis(6 * 3_600_000),
@@ -53,8 +68,8 @@ impl ObjectStore {
         (!self.endpoint.is_empty()).then(|| Endpoint {
             url: self.endpoint.clone(),
             region: self.region.clone(),
-            access_key_id: self.access_key_id.clone(),
-            secret_key_file: self.secret_key_file.clone(),
+            virtual_hosted: self.virtual_hosted,
+            credentials: self.credentials(),
             timeout: self.timeout.0,
         })
     }
@@ -71,6 +86,65 @@ impl ObjectStore {
         }))
     }
 
+    fn has_web_identity(&self) -> bool {
+        is_set(&self.web_identity_token_file)
+            || !self.role_arn.is_empty()
+            || !self.sts_endpoint.is_empty()
+    }
+
+    fn credentials(&self) -> Credentials {
+        if self.has_web_identity() {
+            return Credentials::WebIdentity {
+                token_file: self.web_identity_token_file.clone(),
+                role_arn: self.role_arn.clone(),
+                sts_endpoint: self.sts_endpoint.clone(),
+            };
+        }
+        Credentials::Key {
+            id: self.access_key_id.clone(),
+            secret_file: self.secret_key_file.clone(),
+            session_token_file: Some(self.session_token_file.clone()).filter(|it| is_set(it)),
+        }
+    }
+
+    fn check_credentials(&self, must: &mut impl FnMut(bool, &str, &str)) {
+        if !self.has_web_identity() {
+            let key = &self.access_key_id;
+            must(
+                (1..=256).contains(&key.len()) && key.chars().all(|it| it.is_ascii_graphic()),
+                "access_key_id",
+                "must be set to the id of an access key: up to 256 ASCII characters without spaces",
+            );
+            must(
+                is_set(&self.secret_key_file),
+                "secret_key_file",
+                "must be set: Gavel does not look for credentials elsewhere",
+            );
+            return;
+        }
+        must(
+            is_set(&self.web_identity_token_file),
+            "web_identity_token_file",
+            "must be set for a web identity",
+        );
+        must(
+            (1..=2048).contains(&self.role_arn.len()),
+            "role_arn",
+            "must be set for a web identity, to at most 2048 bytes",
+        );
+        must(
+            bucket::is_endpoint(&self.sts_endpoint) && self.sts_endpoint.starts_with("https://"),
+            "sts_endpoint",
+            "must be set for a web identity, to a URL that begins with https://",
+        );
+        let has_file = is_set(&self.secret_key_file) || is_set(&self.session_token_file);
+        must(
+            self.access_key_id.is_empty() && !has_file,
+            "access_key_id",
+            "set either an access key with its files or a web identity",
+        );
+    }
+
     pub(super) fn problems(&self, found: &mut Found) {
         if self.endpoint.is_empty() && self.bucket.is_empty() {
             return;
@@ -83,17 +157,7 @@ impl ObjectStore {
             "endpoint",
             "expected a URL without credentials, such as https://s3.example.org",
         );
-        let key = &self.access_key_id;
-        must(
-            (1..=256).contains(&key.len()) && key.chars().all(|it| it.is_ascii_graphic()),
-            "access_key_id",
-            "must be set to the id of an access key: up to 256 ASCII characters without spaces",
-        );
-        must(
-            !self.secret_key_file.as_os_str().is_empty(),
-            "secret_key_file",
-            "must be set: Gavel does not look for credentials elsewhere",
-        );
+        self.check_credentials(&mut must);
         let name = "expected a name of up to 255 letters, digits, dots, hyphens and underscores";
         must(bucket::is_name(&self.region), "region", name);
         must(
@@ -119,6 +183,10 @@ impl ObjectStore {
     }
 }
 
+fn is_set(path: &Path) -> bool {
+    !path.as_os_str().is_empty()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -141,6 +209,10 @@ mod tests {
         );
         let with = |url| format!("endpoint = '{url}'\naccess_key_id = 'k'\nsecret_key_file = 's'");
         assert_eq!(invalid_keys(&with("http://[::1]:8333/")), "");
+        assert_eq!(
+            invalid_keys(&(with("http://[::1]") + "\nrole_arn = 'r'")),
+            "web_identity_token_file sts_endpoint access_key_id"
+        );
         for url in [
             "s3.example.org",
             "https://",

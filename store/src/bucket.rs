@@ -4,9 +4,9 @@
 //! **Invariants**: the endpoint and the credentials are always explicit. Without them
 //! `object_store` would contact AWS and the instance metadata service. Every request has a timeout.
 
+mod credentials;
 mod streams;
 
-use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
@@ -19,6 +19,7 @@ use object_store::{
 };
 use tokio::sync::oneshot;
 
+pub use credentials::Credentials;
 pub use streams::{ObjectReader, ObjectWriter};
 
 /// How many requests one call makes at a time.
@@ -36,10 +37,10 @@ pub struct Endpoint {
     pub url: String,
     /// The region for which requests are signed.
     pub region: String,
-    /// The id of the access key.
-    pub access_key_id: String,
-    /// The file with the secret of the access key.
-    pub secret_key_file: PathBuf,
+    /// Whether the bucket is part of the host name, instead of the path.
+    pub virtual_hosted: bool,
+    /// What requests are signed with.
+    pub credentials: Credentials,
     /// The timeout of one request.
     pub timeout: Duration,
 }
@@ -51,11 +52,17 @@ pub struct BucketError(pub(crate) String);
 
 impl From<object_store::Error> for BucketError {
     fn from(error: object_store::Error) -> Self {
-        let mut text = String::from_iter(error.to_string().chars().take(MAX_ERROR_CHARS));
+        let whole = error.to_string();
+        // After its message, a response can repeat the request with the session token.
+        let start = whole
+            .split_inclusive("</Message>")
+            .next()
+            .unwrap_or_default();
+        let mut text = String::from_iter(start.chars().take(MAX_ERROR_CHARS));
         let causes = std::iter::successors(std::error::Error::source(&error), |it| it.source());
         // The message includes most causes, but not the last one, such as a bad certificate.
         let cause = causes.last().map(ToString::to_string);
-        if let Some(cause) = cause.filter(|it| !error.to_string().contains(it)) {
+        if let Some(cause) = cause.filter(|it| !whole.contains(it)) {
             text = format!("{text}: {cause}");
         }
         Self(text)
@@ -108,27 +115,29 @@ fn path(key: &str) -> Result<Path, BucketError> {
 }
 
 impl Endpoint {
-    fn secret_key(&self) -> Result<String, BucketError> {
-        use std::io::Read;
-        let file = self.secret_key_file.display();
-        let text = std::fs::File::open(&self.secret_key_file)
-            .and_then(|it| std::io::read_to_string(it.take(4096)))
-            .map_err(|error| BucketError(format!("failed to read {file}: {error}")))?;
-        let secret = text.trim_start_matches('\u{feff}').trim();
-        if !(1..=1024).contains(&secret.len()) || secret.contains(char::is_control) {
-            let problem = "must contain only the secret key: one line of UTF-8, up to 1024 bytes";
-            return Err(BucketError(format!("{file} {problem}")));
+    /// Returns the URL as the library wants it: with the bucket only if that is in the host name.
+    fn url_for(&self, bucket: &str) -> Result<String, BucketError> {
+        if !self.virtual_hosted {
+            return Ok(self.url.clone());
         }
-        Ok(secret.to_owned())
+        let url = self
+            .url
+            .trim_end_matches('/')
+            .replacen("://", &format!("://{bucket}."), 1);
+        let problem = "object_store.virtual_hosted needs an endpoint with a host name";
+        is_endpoint(&url)
+            .then_some(url)
+            .ok_or_else(|| BucketError(problem.to_owned()))
     }
 
     fn client(&self, bucket: &str) -> Result<AmazonS3, BucketError> {
         // This only fails if a provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let is_plain_http = self.url.starts_with("http://");
+        let has_key = matches!(self.credentials, Credentials::Key { .. });
         let options = ClientOptions::new()
             .with_allow_http(is_plain_http)
-            .with_no_system_certificates(is_plain_http)
+            .with_no_system_certificates(is_plain_http && has_key)
             .with_pool_max_idle_per_host(CONCURRENCY)
             .with_timeout(self.timeout);
         let retry = RetryConfig {
@@ -137,15 +146,14 @@ impl Endpoint {
             retry_timeout: self.timeout,
         };
         let builder = AmazonS3Builder::new()
-            .with_endpoint(&self.url)
+            .with_endpoint(self.url_for(bucket)?)
+            .with_virtual_hosted_style_request(self.virtual_hosted)
             .with_region(&self.region)
             .with_bucket_name(bucket)
-            .with_access_key_id(&self.access_key_id)
-            .with_secret_access_key(self.secret_key()?)
             .with_disable_bulk_delete(true)
             .with_client_options(options)
             .with_retry(retry);
-        Ok(builder.build()?)
+        Ok(self.credentials.add_to(builder)?.build()?)
     }
 }
 
@@ -280,5 +288,33 @@ impl Bucket {
             .spawn(async move { reply.send(request.await).is_ok() });
         let panicked = |_| BucketError("the client has panicked".to_owned());
         response.recv().map_err(panicked)?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// This test opens no connection.
+    #[test]
+    fn a_virtual_hosted_bucket_needs_a_host_name() {
+        for (url, expected) in [
+            ("https://oss.test:8/", Some("https://b.oss.test:8")),
+            ("http://127.0.0.1:1", None),
+            ("http://[::1]", None),
+        ] {
+            let endpoint = Endpoint {
+                url: url.to_owned(),
+                region: String::new(),
+                virtual_hosted: true,
+                credentials: Credentials::Key {
+                    id: String::new(),
+                    secret_file: "".into(),
+                    session_token_file: None,
+                },
+                timeout: Duration::ZERO,
+            };
+            assert_eq!(endpoint.url_for("b").ok().as_deref(), expected);
+        }
     }
 }

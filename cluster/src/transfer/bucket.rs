@@ -89,7 +89,8 @@ impl PackageBucket {
         }
         for file in large {
             let mut content = File::open(package.root.join(&file.path)).map_err(unreadable())?;
-            let mut writer = self.bucket.writer(&self.key(id, file))?;
+            let bytes = content.metadata().map_err(unreadable())?.len();
+            let mut writer = self.bucket.writer(&self.key(id, file), bytes)?;
             io::copy(&mut content, &mut writer)
                 .map_err(|error| TransferError::Bucket(error.to_string()))?;
             writer.finish()?;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use gavel_config::model::Config;
 use gavel_service::operations::backup::Archive;
 use store::bucket;
 use store::bucket::{Bucket, ObjectWriter};
@@ -60,12 +61,15 @@ impl Location {
     }
 
     /// Starts the archive, which is named by the time in a directory. Returns it with its URL.
-    pub(super) fn create(&self) -> anyhow::Result<(ObjectWriter, String)> {
+    pub(super) fn create(&self, config: &Config) -> anyhow::Result<(ObjectWriter, String)> {
         let key = match self.is_directory() {
             true => format!("{}{}", self.key, dated_name()),
             false => self.key.clone(),
         };
-        let (writer, url) = (self.bucket.writer(&key), self.bucket.url(&key));
+        let (writer, url) = (
+            self.bucket.writer(&key, max_archive_bytes(config)),
+            self.bucket.url(&key),
+        );
         Ok((
             writer.with_context(|| format!("failed to create {url}"))?,
             url,
@@ -88,4 +92,27 @@ impl Location {
         let dated = names.iter().filter(|name| is_dated(name));
         Ok(dated.map(|name| format!("{}{name}", self.key)).collect())
     }
+}
+
+/// Returns an upper bound for the size of a backup, from the used space of its file systems.
+fn max_archive_bytes(config: &Config) -> u64 {
+    /// A file system may compress its files.
+    const MARGIN: u64 = 4;
+    // The size of the sources and outputs in a bucket is not known.
+    if !config.object_store.bucket.is_empty() {
+        return u64::MAX;
+    }
+    let paths = &config.paths;
+    let directories = [&paths.problems, &paths.contests, &paths.linked]
+        .into_iter()
+        .flatten();
+    let systems = directories
+        .chain([&paths.data])
+        .filter_map(|it| rustix::fs::statvfs(it).ok());
+    let used = systems.map(|it| {
+        it.f_blocks
+            .saturating_sub(it.f_bfree)
+            .saturating_mul(it.f_frsize)
+    });
+    used.max().unwrap_or(0).saturating_mul(MARGIN)
 }

@@ -58,7 +58,7 @@ impl Backup {
             ),
         }
         let (summary, path) = if let Some(location) = &location {
-            let (mut object, url) = location.create()?;
+            let (mut object, url) = location.create(&config)?;
             let summary = self.write(config, &mut object)?;
             object.finish().context("failed to write the archive")?;
             (summary, Some(PathBuf::from(url)))

@@ -8,16 +8,18 @@ use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectS
 use super::{Bucket, BucketError, path};
 
 const PART_BYTES: usize = 16 << 20;
-/// S3 allows 10,000 parts. Those after this many are larger, so that an object can have 1.2 TiB.
-const SMALL_PARTS: usize = 5000;
-const LARGE_PART_BYTES: usize = 256 << 20;
+/// A part is held in memory. With this size, an object can have 1.3 TiB.
+const MAX_PART_BYTES: u64 = 137 << 20;
+/// The limit of S3.
+const MAX_PARTS: u64 = 10_000;
 
 /// An object that is being uploaded. It appears only with [`ObjectWriter::finish`].
 pub struct ObjectWriter {
     bucket: Bucket,
     upload: Option<Box<dyn MultipartUpload>>,
     buffer: Vec<u8>,
-    parts: usize,
+    /// The size of all parts but the last. Cloudflare R2 requires them to be equal.
+    part_bytes: usize,
 }
 
 /// An object that is being read. Reading fails if the object is replaced meanwhile.
@@ -30,17 +32,17 @@ pub struct ObjectReader {
 }
 
 impl Bucket {
-    /// Starts an upload.
+    /// Starts an upload of at most `max_bytes`, from which the size of its parts follows.
     ///
     /// # Errors
     /// [`BucketError`] if the object store refuses it.
-    pub fn writer(&self, key: &str) -> Result<ObjectWriter, BucketError> {
+    pub fn writer(&self, key: &str, max_bytes: u64) -> Result<ObjectWriter, BucketError> {
         let (client, path) = (Arc::clone(&self.client), path(key)?);
         Ok(ObjectWriter {
             upload: Some(self.wait(async move { Ok(client.put_multipart(&path).await?) })?),
             bucket: self.clone(),
             buffer: Vec::new(),
-            parts: 0,
+            part_bytes: part_bytes(max_bytes),
         })
     }
 
@@ -58,6 +60,10 @@ impl Bucket {
             part_start: 0,
         })
     }
+}
+
+fn part_bytes(max_bytes: u64) -> usize {
+    PART_BYTES.max(max_bytes.div_ceil(MAX_PARTS).min(MAX_PART_BYTES) as usize)
 }
 
 fn aborted() -> BucketError {
@@ -81,17 +87,9 @@ impl ObjectWriter {
         })
     }
 
-    fn part_bytes(&self) -> usize {
-        match self.parts < SMALL_PARTS {
-            true => PART_BYTES,
-            false => LARGE_PART_BYTES,
-        }
-    }
-
     fn send_part(&mut self) -> Result<(), BucketError> {
         let upload = self.upload.as_mut().ok_or_else(aborted)?;
         let request = upload.put_part(std::mem::take(&mut self.buffer).into());
-        self.parts += 1;
         let sent = self.bucket.wait(async move { Ok(request.await?) });
         sent.inspect_err(|_| self.abort())
     }
@@ -106,10 +104,10 @@ impl ObjectWriter {
 
 impl Write for ObjectWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.buffer.len() == self.part_bytes() {
+        if self.buffer.len() == self.part_bytes {
             self.send_part().map_err(io::Error::other)?;
         }
-        let length = bytes.len().min(self.part_bytes() - self.buffer.len());
+        let length = bytes.len().min(self.part_bytes - self.buffer.len());
         self.buffer.extend_from_slice(&bytes[..length]);
         Ok(length)
     }
@@ -166,5 +164,18 @@ impl Seek for ObjectReader {
         };
         self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
         Ok(self.position)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_parts_hold_an_object_of_the_announced_size() {
+        for bytes in [79 << 30, (500 << 30) + 1, 1300 << 30] {
+            assert!(part_bytes(bytes) as u64 * MAX_PARTS >= bytes);
+        }
+        assert_eq!([0, u64::MAX].map(part_bytes), [16 << 20, 137 << 20]);
     }
 }

@@ -1,6 +1,7 @@
 //! The data directory: damage, `gavel admin check` and `recover`, backups and restores.
 
 mod backups;
+mod credentials;
 mod damage;
 mod growth;
 mod object_storage;
