@@ -15,7 +15,7 @@ pub(crate) async fn healthz() -> impl Responder {
 
 /// Readiness probe.
 ///
-/// Succeeds if the server is not stopping, not all languages are off, and its data is up to date. A
+/// Succeeds if the server is not stopping, can judge something, and its data is up to date. A
 /// gateway without the broker stays ready only while all other gateways confirm that they have no
 /// broker either and are not ahead. Reads work then, and changes return 503.
 #[utoipa::path(get, path = "/readyz", tag = "system",

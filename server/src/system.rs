@@ -24,6 +24,7 @@ use crate::amqp::{ClusterLink, Gateway};
 use crate::service_manager;
 
 mod environments;
+pub mod features;
 mod judging;
 mod live;
 pub mod pools;

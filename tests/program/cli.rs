@@ -231,6 +231,8 @@ fn doctor_examines_this_machine() {
         "wall: cgroups",
         "wall: seccomp",
         "wall native",
+        "feature fork_server",
+        "feature communication",
         "language cpp",
     ] {
         assert!(names.contains(&expected), "{expected} is not in {names:?}");
@@ -268,4 +270,43 @@ fn errors_in_the_configuration_are_all_named() {
         "listen = \"127.0.0.1:8080\"",
         "",
     );
+}
+
+mod privileged {
+    use super::*;
+
+    #[test]
+    fn doctor_names_another_backend_in_an_ordinary_container() {
+        const SCRIPT: &str = r#"for point in $(findmnt -rn -t cgroup,cgroup2 -o TARGET); do
+        mount -o remount,bind,ro "$point"
+    done
+    exec setpriv --bounding-set=-sys_admin "$0" doctor --quick"#;
+        let dir = tempfile::tempdir().unwrap();
+        let output = std::process::Command::new("unshare")
+            .args([
+                "-m",
+                "--propagation",
+                "private",
+                "sh",
+                "-ec",
+                SCRIPT,
+                crate::common::server::GAVEL,
+            ])
+            .env(
+                "DOCKER_HOST",
+                format!("unix://{}/none", dir.path().display()),
+            )
+            .env_remove("GAVEL_CONFIG")
+            .current_dir(&dir)
+            .output()
+            .unwrap();
+        for line in [
+            "missing  sandbox: cgroups",
+            "missing  privileges",
+            "gavel serve --backend restricted",
+        ] {
+            check(&output, 1, line, "");
+        }
+        assert!(!String::from_utf8_lossy(&output.stdout).contains("run gavel doctor"));
+    }
 }

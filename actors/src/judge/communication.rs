@@ -45,7 +45,7 @@ pub(super) fn obstacle(package: &ProblemPackage, pool: &PoolHandle) -> Option<St
     let processes = package.communication?.processes;
     if !pool.has_fifos() {
         return Some(format!(
-            "a communication problem needs the native or trusted sandbox backend, not {}",
+            "a communication problem needs the native, restricted or trusted backend, not {}",
             pool.backend()
         ));
     }

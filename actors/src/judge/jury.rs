@@ -175,17 +175,35 @@ pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &Program
 /// there is one.
 #[must_use]
 pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
-    sources(package).find_map(|source| {
+    let has = |id: &str| pools.all().iter().any(|it| it.may_have(id));
+    first_missing(&languages(pools, package), has)
+}
+
+/// The name of a program, and the id of its language if that is known.
+type ProgramLanguage<'a> = (&'a str, Option<&'a str>);
+
+/// Returns the languages of the programs that judging needs.
+pub(super) fn languages<'a>(
+    pools: &'a Pools,
+    package: &'a ProblemPackage,
+) -> Vec<ProgramLanguage<'a>> {
+    let each = sources(package).filter_map(|source| {
         // A program that cannot be read is reported when it is needed.
         let sources = read(package, source).ok()?;
         let language = language_of(pools.catalogue(), source, &sources);
-        let missing = match language.map(|language| (pools.language(&language.id), language)) {
-            Some((Some(ToolchainState::On { .. } | ToolchainState::Testing), _)) => return None,
-            Some((_, language)) => language.id.as_str(),
-            None => "the language",
-        };
-        Some(format!("{missing} of the package's {}", source.name))
-    })
+        Some((source.name.as_str(), language.map(|it| it.id.as_str())))
+    });
+    each.collect()
+}
+
+/// Names the first program for whose language `has` is false.
+pub(super) fn first_missing(
+    programs: &[ProgramLanguage<'_>],
+    has: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let (name, language) = programs.iter().find(|it| !it.1.is_some_and(&has))?;
+    let language = language.unwrap_or("the language");
+    Some(format!("{language} of the package's {name}"))
 }
 
 /// Whether `source` needs a language or testlib, which this machine lacks and another may have.

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use judging::packages::ProblemPackage;
+use judging::submissions::Submission;
 
-use super::communication;
 use super::environment::Environment;
 use super::errors::{AttemptError, JudgingFailure};
+use super::{communication, jury};
 use crate::job_source::Job;
-use crate::pool::{PoolHandle, PoolKind, SlotLease, Urgency};
+use crate::pool::{PoolHandle, PoolKind, Pools, SlotLease, Urgency};
 use crate::toolchains::NoToolchain;
 
 /// A slot to judge on.
@@ -42,17 +43,10 @@ pub(super) async fn place(
     mut lease: Option<SlotLease>,
     seat: &Seat,
 ) -> Result<Placed, JudgingFailure> {
-    let submission = &job.submission;
-    let asked = submission.memory_asked(package);
-    let wanted = env
-        .pools
-        .wanted(&submission.full_user(), submission.language.as_str(), asked);
-    let path = env.pools.path(wanted);
-    // A run without a problem is capped to the pool's memory limit instead.
-    let asked = asked.filter(|_| package.is_some());
+    let path = env.pools.path(env.pools.wanted(&job.submission, package));
     let (mut reasons, mut failing) = (Vec::new(), Vec::new());
     for (index, kind) in path.iter().enumerate() {
-        let pool = match able(env, *kind, asked, package) {
+        let pool = match able(&env.pools, *kind, package) {
             Ok(pool) => pool,
             Err(reason) => {
                 reasons.push(reason);
@@ -69,7 +63,7 @@ pub(super) async fn place(
             ));
             continue;
         }
-        match slot_in(pool, job, package, &mut lease).await? {
+        match slot_in(env, pool, job, package, &mut lease).await? {
             Ok(lease) => return Ok(placed(lease, &reasons)),
             Err(reason) => reasons.push(reason),
         }
@@ -78,7 +72,7 @@ pub(super) async fn place(
     drop(lease);
     for (pool, before) in failing {
         seat.given_up.store(true, Ordering::Relaxed);
-        match slot_in(pool, job, package, &mut None).await? {
+        match slot_in(env, pool, job, package, &mut None).await? {
             Ok(lease) => return Ok(placed(lease, &reasons[..before])),
             Err(reason) => reasons.push(reason),
         }
@@ -97,6 +91,7 @@ fn placed(lease: SlotLease, reasons: &[String]) -> Placed {
 /// Returns a slot of this pool, either the one already held or the next free one. The inner error
 /// says why the pool cannot run the submission.
 async fn slot_in(
+    env: &Environment,
     pool: &PoolHandle,
     job: &Job,
     package: Option<&ProblemPackage>,
@@ -112,26 +107,71 @@ async fn slot_in(
             lease.map_err(|_| AttemptError::Closed)?
         }
     };
-    if package.is_some_and(|package| package.kind.submit_answer) {
-        return Ok(Ok(lease));
+    let own = language_to_run(&job.submission, package);
+    // With a single pool there is no choice, and compiling the jury's program reports the fault.
+    let package = package.filter(|_| env.pools.all().len() > 1);
+    let of_jury = package
+        .map(|it| jury::languages(&env.pools, it))
+        .unwrap_or_default();
+    let needed = Vec::from_iter(own.into_iter().chain(of_jury.iter().filter_map(|it| it.1)));
+    for language in needed {
+        match lease.toolchain(language).await {
+            Err(none @ NoToolchain::Off { .. }) => {
+                return Ok(Err(in_pool(pool.kind(), &none.to_string())));
+            }
+            Err(none @ NoToolchain::Untried { .. }) => return Err(none.into()),
+            // An unknown language is reported when the toolchain is needed.
+            Ok(_) | Err(NoToolchain::Unknown(_)) => {}
+        }
     }
-    let language = job.submission.language.as_str();
-    match lease.toolchain(language).await {
-        Err(none @ NoToolchain::Off { .. }) => Ok(Err(in_pool(pool.kind(), &none.to_string()))),
-        Err(none @ NoToolchain::Untried { .. }) => Err(none.into()),
-        // An unknown language is reported when the toolchain is needed.
-        Ok(_) | Err(NoToolchain::Unknown(_)) => Ok(Ok(lease)),
-    }
+    Ok(Ok(lease))
 }
 
-/// Returns the pool of this kind, or why it cannot run a submission that needs `memory_bytes`.
+/// Names what this machine lacks, if no pool that may run a submission has all that it needs. A
+/// language that is still being tested counts as present, and jobs wait for a failing backend.
+#[must_use]
+pub fn lacks(
+    pools: &Pools,
+    submission: &Submission,
+    package: Option<&ProblemPackage>,
+) -> Option<String> {
+    let own = language_to_run(submission, package);
+    let of_jury = package
+        .map(|it| jury::languages(pools, it))
+        .unwrap_or_default();
+    let reason = |kind| {
+        let pool = match able(pools, kind, package) {
+            Ok(pool) => pool,
+            Err(reason) => return Some(reason),
+        };
+        let missing = match own.filter(|it| !pool.may_have(it)) {
+            Some(language) => language.to_owned(),
+            None => jury::first_missing(&of_jury, |it| pool.may_have(it))?,
+        };
+        Some(in_pool(kind, &format!("it lacks {missing}")))
+    };
+    let path = pools.path(pools.wanted(submission, package));
+    let reasons: Vec<String> = path.into_iter().map(reason).collect::<Option<_>>()?;
+    Some(format!("a suitable pool: {}", reasons.join("; ")))
+}
+
+/// Returns the language of a submission, unless it consists of answers.
+fn language_to_run<'a>(
+    submission: &'a Submission,
+    package: Option<&ProblemPackage>,
+) -> Option<&'a str> {
+    Some(submission.language.as_str()).filter(|_| package.is_none_or(|it| !it.kind.submit_answer))
+}
+
+/// Returns the pool of this kind, or why it cannot run a problem in any language.
 fn able<'a>(
-    env: &'a Environment,
+    pools: &'a Pools,
     kind: PoolKind,
-    memory_bytes: Option<u64>,
     package: Option<&ProblemPackage>,
 ) -> Result<&'a PoolHandle, String> {
-    let pool = env.pools.get(kind);
+    // A run without a problem is capped to the pool's memory limit instead.
+    let memory_bytes = package.and_then(ProblemPackage::memory_given);
+    let pool = pools.get(kind);
     let pool = pool.ok_or_else(|| kind.absence())?;
     let most = pool.bounds().max_memory_bytes;
     if let Some(asked) = memory_bytes.filter(|asked| *asked > most) {

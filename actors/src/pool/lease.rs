@@ -23,7 +23,7 @@ use super::slots::{SlotTable, Urgency};
 use super::{Pool, PoolBounds, PoolConfig, PoolReport, RetryGrant, SetLive, ShutPool, WarmTarget};
 use crate::breaker::{Breaker, BreakerState};
 use crate::sandbox::BackendHealth;
-use crate::toolchains::Toolchains;
+use crate::toolchains::{ToolchainState, Toolchains};
 
 /// What the pool's actor and all handles share.
 struct Shared {
@@ -117,6 +117,13 @@ impl PoolHandle {
     #[must_use]
     pub fn time_factor(&self) -> f64 {
         self.shared.backend.time_factor()
+    }
+
+    /// Whether a language works in this pool, or is still being tested.
+    #[must_use]
+    pub fn may_have(&self, language: &str) -> bool {
+        let state = self.toolchains().state(language);
+        state.is_some_and(|(_, it)| !matches!(it, ToolchainState::Off { .. }))
     }
 
     /// Whether its programs can be connected by FIFOs.

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use judging::ids::UserId;
+use judging::packages::ProblemPackage;
+use judging::submissions::Submission;
 use sandboxes::languages::Catalogue;
 
 use super::host::Host;
@@ -37,16 +39,29 @@ impl Routing {
             || bare.is_some_and(|bare| self.verified_users.contains(&UserId::from(bare)))
     }
 
-    /// Returns the preferred pool for a submission. A missing memory limit counts as zero.
+    /// Whether any submission can be sent to a pool.
     #[must_use]
-    pub fn wanted(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> PoolKind {
+    pub fn reaches(&self, kind: PoolKind) -> bool {
+        let mut usual = [PoolKind::Container, PoolKind::Microvm].into_iter();
+        !self.verified_users.is_empty() || usual.any(|it| self.fallbacks.path(it).contains(&kind))
+    }
+
+    /// Returns the preferred pool for a submission to the problem `package`, or for a run.
+    #[must_use]
+    pub fn wanted(&self, submission: &Submission, package: Option<&ProblemPackage>) -> PoolKind {
+        let language = submission.language.as_str();
         let demand = self.cpu_demand.get(language);
-        select(Needs {
-            verified_user: self.is_verified(user),
+        let kind = select(Needs {
+            verified_user: self.is_verified(&submission.full_user()),
             language,
-            memory_bytes: memory_bytes.unwrap_or_default(),
+            memory_bytes: submission.memory_asked(package).unwrap_or_default(),
             cpu_millis: demand.copied().unwrap_or(USUAL_CPU_MILLIS),
-        })
+        });
+        if package.is_some_and(|it| it.communication.is_some()) {
+            self.fallbacks.with_fifos(kind)
+        } else {
+            kind
+        }
     }
 }
 
@@ -107,10 +122,24 @@ impl Pools {
         self.first().toolchains().catalogue()
     }
 
-    /// Returns the preferred pool for a submission. A missing memory limit counts as zero.
+    /// Returns the preferred pool for a submission to the problem `package`, or for a run.
     #[must_use]
-    pub fn wanted(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> PoolKind {
-        self.shared.routing.wanted(user, language, memory_bytes)
+    pub fn wanted(&self, submission: &Submission, package: Option<&ProblemPackage>) -> PoolKind {
+        self.shared.routing.wanted(submission, package)
+    }
+
+    /// Returns the pools of this machine that may serve `wanted`, in fallback order.
+    pub fn serving(&self, wanted: PoolKind) -> impl Iterator<Item = &PoolHandle> {
+        self.path(wanted)
+            .into_iter()
+            .filter_map(|kind| self.get(kind))
+    }
+
+    /// Returns the pools to which the rules can send any submission.
+    pub fn reachable(&self) -> impl Iterator<Item = &PoolHandle> {
+        self.all()
+            .iter()
+            .filter(|it| self.shared.routing.reaches(it.kind()))
     }
 
     /// Returns the pools that may serve `wanted`, in fallback order.
@@ -172,24 +201,6 @@ impl Pools {
         reason
     }
 
-    /// Whether this machine can judge a submission: a suitable pool allows enough memory and has
-    /// the language or is still testing it. A currently failing sandbox backend is not considered,
-    /// because jobs wait for it. This is cheap, as nothing is read or run.
-    #[must_use]
-    pub fn can_judge(&self, user: &UserId, language: &str, memory_bytes: Option<u64>) -> bool {
-        let path = self.path(self.wanted(user, language, memory_bytes));
-        path.into_iter()
-            .filter_map(|kind| self.get(kind))
-            .any(|pool| {
-                let most = pool.bounds().max_memory_bytes;
-                let speaks = match pool.toolchains().state(language) {
-                    None | Some((_, ToolchainState::Off { .. })) => false,
-                    Some((_, ToolchainState::On { .. } | ToolchainState::Testing)) => true,
-                };
-                speaks && memory_bytes.is_none_or(|asked| asked <= most)
-            })
-    }
-
     /// If the circuit breakers of all pools that could serve `wanted` are open, returns the time
     /// until the first may recover. With `language`, pools that lack it are ignored.
     #[must_use]
@@ -198,12 +209,9 @@ impl Pools {
             let state = language.and_then(|it| pool.toolchains().state(it));
             matches!(state, Some((_, ToolchainState::Off { .. })))
         };
-        let path = self
-            .path(wanted)
-            .into_iter()
-            .filter_map(|kind| self.get(kind));
         // A working pool returns `None`, which is the minimum.
-        path.filter(|pool| !lacks(pool))
+        self.serving(wanted)
+            .filter(|pool| !lacks(pool))
             .map(PoolHandle::back_in)
             .min()?
     }

@@ -43,6 +43,15 @@ impl PoolKind {
         format!("there is no {} pool here", self.name())
     }
 
+    /// Says how to judge this pool's submissions on a machine that cannot.
+    #[must_use]
+    pub fn advice(self) -> String {
+        format!(
+            "enable the {} pool, lead from it to another one in pools.fallback, or use --backend",
+            self.name()
+        )
+    }
+
     /// The name of its actor in the supervision tree.
     pub(super) fn actor_name(self) -> &'static str {
         match self {
@@ -125,6 +134,17 @@ impl Fallbacks {
             path.push(kind);
         }
         path
+    }
+
+    /// Returns the pool for a communication problem, which no virtual machine can run.
+    #[must_use]
+    pub fn with_fifos(&self, wanted: PoolKind) -> PoolKind {
+        match self.path(wanted)[..] {
+            [PoolKind::Microvm] | [PoolKind::Microvm, PoolKind::Container, ..] => {
+                PoolKind::Container
+            }
+            _ => wanted,
+        }
     }
 
     /// Returns the pool that serves `wanted` now: the first working one on its path, or else the
@@ -220,6 +240,19 @@ mod tests {
         assert_eq!(
             resolve(Container, &[Microvm], &[Container]),
             Some(Container)
+        );
+    }
+
+    #[test]
+    fn a_communication_problem_does_not_wait_for_a_virtual_machine() {
+        use PoolKind::{Container, Microvm, Trusted};
+        assert_eq!(Fallbacks(vec![]).with_fifos(Microvm), Container);
+        assert_eq!(Fallbacks::default().with_fifos(Microvm), Container);
+        assert_eq!(Fallbacks::default().with_fifos(Trusted), Trusted);
+        let (from, to) = (Microvm, Trusted);
+        assert_eq!(
+            Fallbacks(vec![Step { from, to }]).with_fifos(Microvm),
+            Microvm
         );
     }
 

@@ -1,10 +1,8 @@
 //! Leases, spares and the breaker.
 
-use futures_util::FutureExt;
-use judging::ids::UserId;
-
 use super::*;
 use crate::testing::{Package, World};
+use futures_util::FutureExt;
 
 fn world(slots: u32) -> World {
     World::new(slots, &[Package::echo("echo", 1)])
@@ -216,18 +214,46 @@ async fn a_pool_does_not_wait_for_a_busy_cpu_while_another_is_idle() {
 
 #[actix::test]
 async fn a_machine_says_what_it_cannot_judge() {
-    let world = world(1);
-    let can = |language: &str, memory: Option<u64>| {
-        let user = UserId::from("ada");
-        world.env.pools.can_judge(&user, language, memory)
+    let with = |id, yaml| Package {
+        yaml,
+        ..Package::echo(id, 1)
     };
-    assert!(can("toy", None), "though it is still to be tried out");
-    assert!(can("toy", Some(1 << 30)), "down the chain");
-    assert!(!can("toy", Some(2 << 30)), "more than a run may have");
-    assert!(!can("cobol", None), "never heard of");
+    let world = World::new(
+        1,
+        &[
+            Package::echo("echo", 1),
+            with("large", "limits: {memory: 1024}"),
+            with("huge", "limits: {memory: 2048}"),
+        ],
+    );
+    let can = |language: &str, problem: &str| {
+        let mut submission = store::samples::submission(1, "ada");
+        submission.language = language.into();
+        let package = world.env.library.get(&problem.into()).unwrap();
+        crate::judge::lacks(&world.env.pools, &submission, Some(&package)).is_none()
+    };
+    assert!(can("toy", "echo"), "though it is still to be tried out");
+    assert!(can("toy", "large"), "down the chain");
+    assert!(!can("toy", "huge"), "more than a run may have");
+    assert!(!can("cobol", "echo"), "never heard of");
     std::fs::remove_file(world.dir.path().join("host/usr/bin/toy")).unwrap();
     world.judge("echo", "sum").await;
-    assert!(!can("toy", None), "it is off");
+    assert!(!can("toy", "echo"), "it is off");
+}
+
+#[actix::test]
+async fn a_pool_without_the_language_of_the_validator_is_passed_over() {
+    let answers = Package {
+        yaml: "problem_format_version: 2025-09\nname: Answers\ntype: submit-answer\n",
+        files: vec![("output_validator/check.py", "judge".to_owned())],
+        ..Package::echo("answers", 1)
+    };
+    let world = World::with_a_mute_first_pool(1, &[answers]);
+    let report = world
+        .verdict(world.submit_source("answers", "toy", "001", "1"))
+        .await;
+    assert_eq!(report.verdict.code(), "AC", "{report:?}");
+    assert!(report.provenance.unwrap().fallback.is_some());
 }
 
 #[actix::test]

@@ -58,7 +58,7 @@ impl NoopHost {
             outbox,
             transfer: None,
             shelf: Arc::new(NothingNeeded),
-            lacks: Arc::new(|_, _, _| None),
+            lacks: Arc::new(|_, _| None),
             self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
             faults: Faults::off(),
         });

@@ -315,11 +315,15 @@ impl Members {
         language: &LanguageId,
         unable: &BTreeSet<String>,
     ) -> (Who, bool) {
+        // Answers to a submit-answer problem need no toolchain.
+        let has = |all: &[String]| {
+            language.as_str() == "answer" || all.iter().any(|id| id == language.as_str())
+        };
         // A host that lacks the language says nothing about another one with the same name.
         let mut unable = unable.clone();
         self.each(|member| {
             let state = member.state;
-            let speaks = state.languages.iter().any(|id| id == language.as_str());
+            let speaks = has(&state.languages);
             if member.role == Role::Judgehost && !speaks && !state.testing {
                 unable.remove(member.name);
             }
@@ -327,7 +331,7 @@ impl Members {
         let (mut who, mut has_language) = (Who::Nobody, false);
         self.each(|member| {
             let state = member.state;
-            let speaks = state.languages.iter().any(|id| id == language.as_str());
+            let speaks = has(&state.languages);
             has_language |= speaks;
             let could = state.serves.contains(&kind) && !unable.contains(member.name);
             if member.role != Role::Judgehost || !could {

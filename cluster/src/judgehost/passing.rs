@@ -63,8 +63,7 @@ impl Shared {
         envelope: &Envelope,
         package: Option<&ProblemPackage>,
     ) -> Option<String> {
-        let head = envelope.head();
-        (self.lacks)(&head.full_user(), &head.language, package)
+        (self.lacks)(envelope.head(), package)
     }
 
     /// Passes a delivery on, and acknowledges it once the broker has confirmed the dead letter.

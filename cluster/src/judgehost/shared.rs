@@ -11,9 +11,10 @@ use std::sync::Arc;
 use actors::job_source::Job;
 use actors::pool::PoolKind;
 use futures_util::future::BoxFuture;
-use judging::ids::{JudgementId, LanguageId, UserId};
+use judging::ids::JudgementId;
 use judging::packages::ProblemPackage;
 use judging::submissions::Priority;
+use judging::submissions::Submission;
 use lapin::Acker;
 use lapin::options::{BasicAckOptions, BasicNackOptions, BasicRejectOptions};
 use parking_lot::Mutex;
@@ -35,10 +36,9 @@ use crate::rules::passing::Passed;
 use crate::topology::{JobQueue, Topology};
 use crate::transfer::Transfer;
 
-/// Returns what this host lacks to judge a user's program in a language for a problem, as far as is
-/// known before judging starts. Without a package, it checks only what does not depend on one.
-pub type Lacks =
-    Arc<dyn Fn(&UserId, &LanguageId, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
+/// Returns what this host lacks to judge a submission, as far as is known before judging starts.
+/// Without a package, it checks only what does not depend on one.
+pub type Lacks = Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
 
 /// Tests whether this host can judge.
 pub type SelfTest = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;

@@ -20,6 +20,21 @@ pub struct KeptCapability {
     bit: CapabilitySet,
 }
 
+impl KeptCapability {
+    /// Whether this process has the capability.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        rustix::thread::capabilities(None).is_ok_and(|it| it.permitted.contains(self.bit))
+    }
+
+    /// Whether root can create sandboxes without it.
+    #[must_use]
+    pub fn is_optional(&self) -> bool {
+        (CapabilitySet::SYS_RESOURCE | CapabilitySet::SYS_NICE | CapabilitySet::SYS_PTRACE)
+            .contains(self.bit)
+    }
+}
+
 const fn needed(bit: CapabilitySet, name: &'static str, reason: &'static str) -> KeptCapability {
     KeptCapability { name, reason, bit }
 }

@@ -93,7 +93,7 @@ fn mode(mode: &Mode) -> Finding {
 }
 
 fn groups() -> Finding {
-    let (ok, detail, fix) = match Hierarchy::detect() {
+    let (ok, detail, fix) = match Hierarchy::detect().and_then(writable) {
         Ok(Hierarchy::V1 { memory, .. }) => (
             true,
             format!("version 1, memory at {}", memory.display()),
@@ -121,6 +121,22 @@ fn groups() -> Finding {
         detail,
         fix: fix.to_owned(),
     }
+}
+
+/// Fails if a hierarchy is read-only, as it is in an ordinary container.
+fn writable(hierarchy: Hierarchy) -> Result<Hierarchy, BackendError> {
+    for point in hierarchy.points() {
+        rustix::fs::access(point, rustix::fs::Access::WRITE_OK).map_err(|error| {
+            BackendError::Missing {
+                mechanism: "a writable control group",
+                reason: format!(
+                    "{}: {error}; start a container with --privileged",
+                    point.display()
+                ),
+            }
+        })?;
+    }
+    Ok(hierarchy)
 }
 
 /// Tests user namespaces by creating one, because there are too many ways to forbid them.

@@ -1,10 +1,11 @@
 //! Builds the announcements that describe this process to the other cluster members.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use actors::calibration::Calibrations;
-use actors::judge::{misses_language, misses_pool};
+use actors::judge;
 use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
@@ -14,7 +15,6 @@ use cluster::gateway::{
 use cluster::judgehost::{AmqpJobs, Lacks};
 use cluster::rules::presence::Role;
 use cluster::transfer::builds::{BuildQueue, TRIALS};
-use judging::packages::ProblemPackage;
 use judging::records;
 use sandboxes::environments::Recipe;
 use store::Store;
@@ -139,25 +139,18 @@ pub(crate) fn host_announcer(
 /// Returns the pool kinds that this host can serve: those whose fallback chain reaches an enabled
 /// pool.
 pub(crate) fn served_kinds(pools: &Pools) -> Vec<PoolKind> {
-    let served = |kind: &PoolKind| {
-        let mut path = pools.path(*kind).into_iter();
-        path.any(|pool| pools.get(pool).is_some())
-    };
+    let served = |kind: &PoolKind| pools.serving(*kind).next().is_some();
     KINDS.into_iter().filter(served).collect()
 }
 
 /// Returns a function that reports what this host lacks to judge a job. It is called for each job.
-pub(crate) fn lacks(pools: &Pools) -> Lacks {
+pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> Lacks {
     let pools = pools.clone();
-    Arc::new(move |user, language, package| {
-        // Submit-answer problems do not need the submission's language.
-        if !package.is_some_and(|package| package.kind.submit_answer) {
-            let memory = package.and_then(ProblemPackage::memory_given);
-            if !pools.can_judge(user, language.as_str(), memory) {
-                return Some(format!("{language}, or enough memory to run it"));
-            }
-        }
-        misses_language(&pools, package?).or_else(|| misses_pool(&pools, package?))
+    Arc::new(move |submission, package| {
+        judge::lacks(&pools, submission, package).or_else(|| {
+            let reason = judge::misses_testlib(testlib.as_deref(), package?)?;
+            Some(format!("a header: {reason}"))
+        })
     })
 }
 

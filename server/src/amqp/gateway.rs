@@ -243,10 +243,8 @@ fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
-        let memory = submission.memory_asked(package.as_deref());
-        let language = submission.language.as_str();
         Destination {
-            pool: routing.wanted(&submission.full_user(), language, memory),
+            pool: routing.wanted(submission, package.as_deref()),
             package: problems.version_for(submission),
         }
     })

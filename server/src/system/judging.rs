@@ -26,7 +26,7 @@ use supervision::Supervision;
 use supervision::clock::Clock;
 
 use super::settings::{compile_cache, name, testlib, warm_config};
-use super::{Launch, Storage, pools};
+use super::{Launch, Storage, features, pools};
 use crate::amqp::{self, ClusterLink, LocalShelf};
 
 /// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
@@ -143,6 +143,11 @@ impl SubsystemBuilder<'_> {
         catalogue: &Catalogue,
     ) -> anyhow::Result<Judging> {
         let (config, cache) = (self.config, &self.launch.cache);
+        if self.launch.in_background {
+            for ((kind, settings), started) in config.pools.on().zip(&backends) {
+                features::export(kind, &features::of(config, settings, started, catalogue));
+            }
+        }
         let pools = pools::start(
             config,
             backends,
@@ -157,7 +162,7 @@ impl SubsystemBuilder<'_> {
         let storage = storage.context("judging requires a store or a broker")?;
         let classify = classify(self.problems, &pools);
         let slots = |kind| {
-            let serving = pools.path(kind).into_iter().find_map(|it| pools.get(it));
+            let serving = pools.serving(kind).next();
             serving.map_or(1, PoolHandle::max_leases)
         };
         let jobs = EmbeddedJobSource::open(&storage.store, Weights::default(), classify, slots)
@@ -185,7 +190,7 @@ impl SubsystemBuilder<'_> {
             outbox: self.config.paths.data.join("outbox"),
             transfer,
             shelf: Arc::new(shelf),
-            lacks: amqp::lacks(&pools),
+            lacks: amqp::lacks(&pools, testlib(self.config)),
             self_test: self_test(&pools),
             faults: self.supervision.faults().clone(),
         };
@@ -295,11 +300,6 @@ fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
     let (problems, pools) = (problems.clone(), pools.clone());
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
-        let memory = submission.memory_asked(package.as_deref());
-        pools.wanted(
-            &submission.full_user(),
-            submission.language.as_str(),
-            memory,
-        )
+        pools.wanted(submission, package.as_deref())
     })
 }

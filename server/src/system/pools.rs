@@ -344,7 +344,11 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
     }
 }
 
-pub(super) fn routing(config: &Config) -> anyhow::Result<Routing> {
+/// Returns the rules that choose the pool of a submission.
+///
+/// # Errors
+/// Fails if the settings were not validated.
+pub fn routing(config: &Config) -> anyhow::Result<Routing> {
     let pools = &config.pools;
     // These settings were validated when the configuration was loaded.
     let wrong = |problem: String| anyhow::anyhow!(problem);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::compile_cache::ProgramErasure;
-use actors::pool::Pools;
+use actors::pool::{PoolHandle, PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::broker::BrokerState;
@@ -85,8 +85,9 @@ impl Readiness {
         if *self.stopping.borrow() {
             return Some("the server is stopping".to_owned());
         }
-        if self.pools.as_ref().is_some_and(all_off) {
-            return Some("no language works here; run gavel doctor for details".to_owned());
+        let is_alone = self.link.is_none();
+        if let Some(reason) = self.pools.as_ref().and_then(|it| why_useless(it, is_alone)) {
+            return Some(reason);
         }
         let link = self.link.as_ref()?;
         let own = link.members.own_status();
@@ -122,10 +123,17 @@ fn why_behind(gateway: &Gateway) -> Option<String> {
     gateway.barrier.state().err().map(|it| it.to_string())
 }
 
-/// Whether every language is disabled in every pool of this machine.
-fn all_off(pools: &Pools) -> bool {
-    let languages = pools.all().iter().flat_map(|pool| pool.toolchains().list());
-    languages
-        .into_iter()
-        .all(|(_, state)| matches!(state, ToolchainState::Off { .. }))
+/// Says why the pools of this machine can judge nothing, if that is so.
+fn why_useless(pools: &Pools, is_alone: bool) -> Option<String> {
+    if pools.reachable().next().is_none() {
+        let advice = PoolKind::Container.advice();
+        return Some(format!("no submission can reach a pool: {advice}"));
+    }
+    let mut languages = pools.reachable().flat_map(|pool| pool.toolchains().list());
+    if languages.all(|(_, state)| matches!(state, ToolchainState::Off { .. })) {
+        return Some("no language works here; run gavel doctor for details".to_owned());
+    }
+    // In a cluster, the self-test of a judgehost reports this, and a gateway has other judgehosts.
+    (is_alone && !pools.reachable().any(PoolHandle::works))
+        .then(|| "every sandbox backend is failing; run gavel doctor for details".to_owned())
 }

@@ -64,15 +64,29 @@ impl Service {
         }
         let package = self.submissions.library.get(&submission.problem);
         let language = submission.language.as_str();
-        let kind = routing.wanted(
-            &submission.full_user(),
-            language,
-            submission.memory_asked(package.as_deref()),
-        );
+        let kind = routing.wanted(submission, package.as_deref());
         let language = Some(language).filter(|_| package.is_none_or(|it| !it.kind.submit_answer));
         match members {
             Some(members) => members.back_in(kind, language),
             None => pools.as_ref()?.back_in(kind, language),
+        }
+    }
+
+    /// Fails if this server judges alone, and the rules lead a submission to none of its pools.
+    pub(crate) fn check_pool(&self, submission: &Submission) -> Result<(), DraftError> {
+        let LanguageAvailability {
+            pools: Some(pools),
+            members: None,
+            ..
+        } = &*self.submissions.availability
+        else {
+            return Ok(());
+        };
+        let package = self.submissions.library.get(&submission.problem);
+        let kind = pools.wanted(submission, package.as_deref());
+        match pools.serving(kind).next() {
+            Some(_) => Ok(()),
+            None => Err(unavailable(submission.language.as_str(), &kind.advice())),
         }
     }
 

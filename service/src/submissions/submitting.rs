@@ -202,6 +202,7 @@ impl Service {
         caller: &Caller,
         submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
+        self.check_pool(&submission)?;
         let client = Client {
             pools_back_in: self.pools_back_in(&submission),
             is_run: submission.is_awaited(),

@@ -19,8 +19,8 @@ use gavel_config::layers::Sources;
 use gavel_config::model::{Config, Log, LogFormat};
 use gavel_config::pools::{BackendKind, Pool as Settings};
 use gavel_server::system;
-use gavel_server::system::pools;
 use gavel_server::system::pools::StartedBackend;
+use gavel_server::system::{features, pools};
 
 /// Arguments of `gavel doctor`.
 #[derive(clap::Args)]
@@ -34,6 +34,9 @@ pub(crate) struct Args {
     /// Only checks that languages are installed, without compiling and running a test program
     #[arg(long)]
     quick: bool,
+    /// Checks this sandbox backend instead of the configured pools
+    #[arg(long)]
+    backend: Option<BackendKind>,
 }
 
 /// Runs the checks. The exit code is 1 if a requirement is missing.
@@ -45,11 +48,14 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         format: LogFormat::Human,
         filter: "error".to_owned(),
     })?;
-    let config = layers::load(&Sources {
+    let mut config = layers::load(&Sources {
         file: args.config.clone(),
         environment: std::env::vars().collect(),
-        flags: Vec::new(),
+        flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
     })?;
+    if let Some(backend) = args.backend {
+        config.pools.only(backend);
+    }
     if !args.quick && std::io::stderr().is_terminal() {
         anstream::eprintln!(
             "testing every installed language, which can take minutes; --quick skips the tests"
@@ -88,32 +94,22 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     findings.extend(microvm::examine(machines.as_ref()));
     let catalogue = system::catalogue(config)?;
     let several = config.pools.on().count() > 1;
-    let mut working = 0;
-    for (kind, settings) in config.pools.on() {
-        let (started, mut finding) = backend(kind, settings, &catalogue, &config.paths.data).await;
-        if several {
-            finding.name = format!("{}: {}", kind.name(), finding.name);
-        }
-        findings.push(finding);
-        // If the backend does not work, look for the languages on this host instead.
-        let host = started
-            .as_ref()
-            .map_or_else(Host::this, |started| started.host.clone());
-        let backend = started.as_ref().map(|started| started.backend.as_ref());
-        for language in catalogue.languages() {
-            let mut finding = examine_language(language, &host, backend.filter(|_| !quick)).await;
-            working += u32::from(finding.health == Health::Ok);
+    let mut has_language = false;
+    for (kind, _) in config.pools.on() {
+        for mut finding in examine_pool(config, kind, &catalogue, quick).await {
+            has_language |= finding.name.starts_with("language ") && finding.health == Health::Ok;
             if several {
                 finding.name = format!("{}: {}", kind.name(), finding.name);
             }
             findings.push(finding);
         }
     }
+    findings.extend(routing(config)?);
     findings.push(testlib(config));
     if config.amqp.is_on() {
         findings.push(broker::examine(config).await);
     }
-    if working == 0 {
+    if !has_language {
         findings.push(
             Finding::new("languages", Health::Missing, "no language works")
                 .with_fix("sudo apt-get install g++ python3"),
@@ -122,11 +118,67 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     Ok(Report::new(findings))
 }
 
+/// Checks the backend, the features and the languages of a pool.
+async fn examine_pool(
+    config: &Config,
+    kind: PoolKind,
+    catalogue: &Catalogue,
+    quick: bool,
+) -> Vec<Finding> {
+    let settings = config.pools.of(kind);
+    let (started, finding) = backend(kind, settings, catalogue, &config.paths.data).await;
+    let mut findings = vec![finding];
+    let features = started
+        .iter()
+        .flat_map(|it| features::of(config, settings, it, catalogue));
+    // `testlib` has a finding of its own.
+    for feature in features.filter(|it| it.name != "testlib") {
+        let name = format!("feature {}", feature.name);
+        findings.push(match feature.fix {
+            None => Finding::new(name, Health::Ok, feature.purpose),
+            Some(fix) => {
+                Finding::new(name, Health::Off, format!("no {}", feature.purpose)).with_fix(fix)
+            }
+        });
+    }
+    // If the backend does not work, look for the languages on this host instead.
+    let host = started
+        .as_ref()
+        .map_or_else(Host::this, |it| it.host.clone());
+    let backend = started.as_ref().map(|it| it.backend.as_ref());
+    for language in catalogue.languages() {
+        findings.push(examine_language(language, &host, backend.filter(|_| !quick)).await);
+    }
+    findings
+}
+
+/// Reports the kinds of submissions that reach no pool. In a cluster, other hosts may take them.
+fn routing(config: &Config) -> anyhow::Result<Vec<Finding>> {
+    let rules = pools::routing(config)?;
+    let on = Vec::from_iter(config.pools.on().map(|(kind, _)| kind));
+    let health = match on.iter().any(|it| rules.reaches(*it)) {
+        false => Health::Missing,
+        true if config.amqp.is_on() => Health::Off,
+        true => Health::Warning,
+    };
+    let kinds = [PoolKind::Container, PoolKind::Microvm].into_iter();
+    let lost = kinds.filter(|kind| !rules.fallbacks.path(*kind).iter().any(|it| on.contains(it)));
+    let findings = lost.map(|kind| {
+        let detail = format!(
+            "submissions for the {} pool are not judged here",
+            kind.name()
+        );
+        Finding::new("routing", health, detail).with_fix(kind.advice())
+    });
+    Ok(findings.collect())
+}
+
 /// Checks that testlib is available for checkers and interactors that do not include it.
 fn testlib(config: &Config) -> Finding {
     let configured = &config.judging.testlib;
     let configured = (!configured.as_os_str().is_empty()).then_some(configured.as_path());
-    let fix = "deploy/testlib fetches it and prints the path for judging.testlib";
+    let fix =
+        "set judging.testlib to the path of testlib.h; in a checkout, deploy/testlib fetches it";
     match actors::judge::testlib_here(configured) {
         Ok(path) => Finding::new("testlib", Health::Ok, path.display().to_string()),
         Err(why) if configured.is_some() => {
@@ -157,9 +209,12 @@ fn mechanisms() -> Vec<Finding> {
 fn privileges() -> Finding {
     let detail = match native::Mode::detect() {
         native::Mode::Root => {
-            let kept: Vec<String> = native::NEEDED
-                .iter()
-                .map(|needed| format!("{} to {}", needed.name, needed.reason))
+            let (held, lacking): (Vec<_>, Vec<_>) = native::NEEDED.iter().partition(|it| it.is_held());
+if lacking.iter().any(|it| !it.is_optional()) {
+let names = Vec::from_iter(lacking.iter().map(|it| it.name)).join(", ");
+return Finding::new("privileges", Health::Missing, format!("root lacks {names}")).with_fix("start a container with --privileged, or grant them to the service");
+}
+let kept: Vec<String> = held.iter().map(|needed| format!("{} to {}", needed.name, needed.reason))
                 .collect();
             format!(
                 "as root, gavel serve keeps these capabilities and can gain no other (no_new_privs): {}",
@@ -194,7 +249,11 @@ async fn backend(
                 .map_err(|error| in_full(&error)),
             Err(error) => Err(in_full(&error)),
         },
-        Err(error) => Err(format!("{error:#}")),
+        // Leave out the context that only refers to this command.
+        Err(error) => {
+            let causes = error.chain().map(ToString::to_string);
+            Err(Vec::from_iter(causes.filter(|it| !it.contains("gavel doctor"))).join(": "))
+        }
     };
     match stands {
         Ok(started) => (
@@ -203,10 +262,25 @@ async fn backend(
         ),
         Err(reason) => (
             None,
-            Finding::new(name, Health::Missing, reason)
-                .with_fix("install or enable the items marked missing above"),
+            Finding::new(name, Health::Missing, reason).with_fix(other_backend(settings.wall)),
         ),
     }
+}
+
+/// Names the command to use when a backend does not work.
+fn other_backend(failed: BackendKind) -> String {
+    const TRUSTED: &str =
+        "gavel serve --backend trusted (no isolation: only for your own programs)";
+    let command = match failed {
+        BackendKind::Docker | BackendKind::Microvm | BackendKind::Trusted => {
+            "gavel doctor --backend native"
+        }
+        BackendKind::Native if sandboxes::restricted::probe().is_ok() => {
+            "gavel serve --backend restricted (needs no privileges)"
+        }
+        _ => TRUSTED,
+    };
+    format!("provide what is missing, or run {command}")
 }
 
 /// Runs a language's self-test in a sandbox. Without a backend, only checks that it is installed.

@@ -87,6 +87,15 @@ impl Report {
             "some requirements are missing"
         };
         println!("{summary}");
+        // The languages have pushed the reason off the screen. The last fix is the most general.
+        let mut missing = self
+            .findings
+            .iter()
+            .rev()
+            .filter(|it| it.health == Health::Missing);
+        if let Some(fix) = missing.find_map(|it| it.fix.as_ref()) {
+            println!("next: {fix}");
+        }
     }
 }
 

@@ -330,3 +330,23 @@ mod on_docker {
         );
     }
 }
+
+#[test]
+fn a_server_whose_pool_gets_no_submissions_is_not_ready_and_refuses_them() {
+    let (_dir, server) = server(&["pools.container.wall=off", "pools.verified_users="]);
+    let body = json!({"problem": "sum", "language": "python3", "source": PYTHON_RIGHT});
+    for response in [
+        get(server.url(), "/readyz"),
+        post(server.url(), "/api/v1/submissions", &body, &[]),
+    ] {
+        assert!(
+            response.status >= 400 && response.text.contains("pools.fallback"),
+            "{response:?}"
+        );
+    }
+    let metrics = get(server.url(), "/metrics").text;
+    for (feature, is_off) in [("fork_server", 1), ("communication", 0)] {
+        let line = format!(r#"feature_off{{pool="trusted",feature="{feature}"}} {is_off}"#);
+        assert!(metrics.contains(&line), "{metrics}");
+    }
+}

@@ -55,7 +55,7 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
         outbox: outbox.path().join("outbox"),
         transfer: None,
         shelf: Arc::new(NothingNeeded),
-        lacks: Arc::new(|_, _, _| None),
+        lacks: Arc::new(|_, _| None),
         self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
         faults: Faults::off(),
     });
