@@ -17,7 +17,8 @@ pub(super) fn lines(content: &Content, viewer: &Viewer) -> Vec<String> {
         Kind::Judgements,
         Kind::Submissions,
     ];
-    if has_reduced_setup(content, viewer) {
+    // Without the scoreboard, not even this may depend on other teams.
+    if viewer.sees_scoreboard && has_reduced_setup(content, viewer) {
         kinds.extend([
             Kind::Teams,
             Kind::Organizations,
@@ -45,9 +46,13 @@ fn has_reduced_setup(content: &Content, viewer: &Viewer) -> bool {
         let head = &entry.head;
         let team = contest.teams.get(&head.team);
         head.team.as_str() != JURY_TEAM
-            && team.is_none_or(|_| !contest.schedule.counts(head.received_at))
+            && team.is_none_or(|it| !contest.schedule.clock_of(it).counts(head.received_at))
     };
     content.history.has_lost_problem
         || content.history.entries.iter().any(is_dropped)
-        || !viewer.is_staff && contest.teams.iter().any(|it| !it.status.is_public())
+        || !viewer.is_staff
+            && contest
+                .teams
+                .iter()
+                .any(|it| !it.status.is_public() && !it.is_virtual)
 }
