@@ -4,6 +4,7 @@
 mod atomic;
 mod balloons;
 mod clarifications;
+mod clocks;
 mod contest_api;
 pub(crate) mod demo;
 mod files;

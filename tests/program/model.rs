@@ -5,6 +5,7 @@
 //! `GAVEL_MODEL_SEEDS` is the number of seeds, and `GAVEL_MODEL_SEED` is the first one.
 
 mod accounts;
+mod clocks;
 mod contests;
 mod invariants;
 mod problems;

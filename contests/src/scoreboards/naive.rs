@@ -1,5 +1,5 @@
 //! Compares the incremental scoreboard with a naive one, for random histories of submissions,
-//! rejudges, cancellations and edits under each set of rules.
+//! rejudges, cancellations, personal clocks and edits under each set of rules.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -34,6 +34,10 @@ enum Step {
     Extend(u64),
     /// Adds a team or sets its status. `None` removes it.
     Team(usize, Option<usize>),
+    /// Gives a team a start and extra time in minutes, and may make it virtual.
+    Clock(usize, i64, u64, bool),
+    /// Sets the window in minutes.
+    Window(Option<u64>),
     RemoveProblem,
     Penalise(usize, u64),
     Thaw,
@@ -68,6 +72,9 @@ fn step() -> impl Strategy<Value = Step> {
         14 => (any::<prop::sample::Index>(), outcome).prop_map(|(n, it)| Step::Judge(n, it)),
         1 => any::<prop::sample::Index>().prop_map(Step::Withdraw),
         1 => (1..20i64).prop_map(Step::Pause),
+        4 => (0..4usize, 0..280i64, 0..40u64, prop::bool::weighted(0.2))
+            .prop_map(|(team, start, extra, it)| Step::Clock(team, start, extra, it)),
+        1 => prop::option::of(100..250u64).prop_map(Step::Window),
         1 => (1..20u64).prop_map(Step::Extend),
         2 => (0..4usize, prop::option::of(0..3usize)).prop_map(|(t, it)| Step::Team(t, it)),
         1 => (0..4usize, 0..50u64).prop_map(|(team, minutes)| Step::Penalise(team, minutes)),
@@ -112,6 +119,7 @@ impl World {
             }
             edit => {
                 self.edit(edit);
+                self.contest.update_overtime();
                 let is_new = board.edit(Arc::new(self.contest.clone()), Timestamp(0));
                 self.is_thawed &= !is_new;
                 return is_new;
@@ -141,24 +149,59 @@ impl World {
                 groups: vec![format!("g{}", team % 2)],
                 ..Team::new(TEAMS[team].into(), 0)
             }),
+            Step::Clock(team, start, extra, is_virtual) => self.contest.teams.put(Team {
+                started_at: Some(Timestamp(start * MINUTE)),
+                extra_time: Some(Duration::from_secs(extra * 60)),
+                status: STATUSES[usize::from(is_virtual)],
+                is_virtual,
+                ..Team::new(TEAMS[team].into(), 0)
+            }),
+            Step::Window(minutes) => {
+                schedule.window = minutes.map(|it| Duration::from_secs(it * 60))
+            }
             Step::RemoveProblem => self.contest.problems.truncate(1),
             _ => {}
         }
     }
 
-    /// Counts the seconds before `at` that are in no pause.
-    fn seconds(&self, at: i64) -> u64 {
-        let schedule = &self.contest.schedule;
-        let ticks = (0..at / 20_000).filter(|tick| !schedule.is_paused(Timestamp(tick * 20_000)));
-        ticks.count() as u64 * 20
+    /// Counts the seconds between two times that are in no pause. Pauses last whole minutes.
+    fn seconds(&self, from: i64, until: i64) -> u64 {
+        let pauses = self.contest.schedule.pauses.iter();
+        let ticks = pauses.flat_map(|it| (it.from.0..it.until.0).step_by(20_000));
+        let paused = ticks.filter(|at| (from..until).contains(at)).count();
+        (until - from) as u64 / 1000 - paused as u64 * 20
+    }
+
+    /// Returns the second that a team's clock shows, or `None` if it does not run.
+    fn own_second(&self, team: &str, at: i64) -> Option<u64> {
+        let (team, schedule) = (
+            self.contest.teams.get(&team.into())?,
+            &self.contest.schedule,
+        );
+        let start = if team.is_virtual || schedule.window.is_some() {
+            team.started_at?.0
+        } else {
+            0
+        };
+        let (whole, extra) = (
+            self.seconds(0, schedule.end.0),
+            team.extra_time.unwrap_or_default().as_secs(),
+        );
+        let second = match team.is_virtual {
+            _ if at < start => return None,
+            true => (at - start) as u64 / 1000,
+            false if self.seconds(0, at) >= whole + extra => return None,
+            false => self.seconds(start, at),
+        };
+        (second < schedule.window.map_or(whole, |it| it.as_secs()) + extra).then_some(second)
     }
 
     /// Returns the tries that count, oldest first, with the outcomes that a view shows.
     fn visible(&self, view: View, problem: &str) -> Vec<Try> {
         let schedule = &self.contest.schedule;
-        let counts = |it: &&Try| it.problem == problem && (0..schedule.end.0).contains(&it.at);
+        let counts = |it: &&Try| it.problem == problem && self.own_second(it.team, it.at).is_some();
         let mut tries: Vec<_> = self.tries.values().filter(counts).cloned().collect();
-        tries.sort_by_key(|it| it.at);
+        tries.sort_by_cached_key(|it| (self.own_second(it.team, it.at), it.at));
         for it in &mut tries {
             let is_late = schedule.freeze.is_some_and(|freeze| it.at >= freeze.0);
             let is_hidden = view == View::Public && is_late && !self.is_thawed;
@@ -222,7 +265,9 @@ impl World {
         if scoring == Scoring::Ioi && sum > points {
             (points, at) = (sum, parts.iter().map(|it| it.1).max());
         }
-        let seconds = at.filter(|_| points > 0.0).map(|at| self.seconds(at));
+        let seconds = at
+            .filter(|_| points > 0.0)
+            .and_then(|at| self.own_second(team, at));
         let listed = match best.filter(|_| scoring == Scoring::Icpc) {
             Some(best) => &own[..=best],
             None => &own[..],
@@ -249,7 +294,7 @@ impl World {
     }
 
     /// Checks the cells and totals of a row, and returns its sort key.
-    fn check_row(&self, view: View, row: &Row) -> (bool, i64, u64, u64) {
+    fn check_row(&self, view: View, row: &Row) -> ([bool; 2], i64, u64, u64) {
         let (team, settings) = (row.team_id.as_str(), &self.contest.settings);
         let cells: Vec<_> = row
             .problems
@@ -280,7 +325,12 @@ impl World {
             row.score,
             (settings.scoring != Scoring::Icpc).then_some(points)
         );
-        (!row.status.is_ranked(), -points as i64, seconds, tiebreak)
+        (
+            [!row.status.is_ranked(), row.is_virtual],
+            -points as i64,
+            seconds,
+            tiebreak,
+        )
     }
 
     fn check(&self, view: View, rows: &[Row]) {
@@ -298,7 +348,7 @@ impl World {
                 assert_eq!(group.rank as usize, better.count() + 1);
             }
             let medal = [Medal::Gold, Medal::Bronze].get(row.rank as usize - 1);
-            assert_eq!(row.medal.as_ref(), medal.filter(|_| !key.0 && key.1 < 0));
+            assert_eq!(row.medal.as_ref(), medal.filter(|_| !key.0[0] && key.1 < 0));
         }
     }
 }

@@ -72,7 +72,11 @@ impl Caller {
     /// Whether the caller may see the balloons of the contest.
     pub(crate) fn delivers_balloons(&self, contest: &Contest) -> bool {
         let is_runner = self.rights.role == Role::Balloon && self.is_of(&contest.tenant);
-        is_runner || self.is_staff_of(contest)
+        // Balloons name the problems and who has solved them.
+        let is_secret = contest.settings.scoreboard_visibility
+            == contests::ScoreboardVisibility::Staff
+            || self.awaits_start(contest);
+        is_runner && !is_secret || self.is_staff_of(contest)
     }
 
     /// Whether the caller is a broker user that belongs to no tenant. It may submit whatever it

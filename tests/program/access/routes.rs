@@ -87,6 +87,9 @@ POST /api/v1/contests/{id}/import-columns            401  403  403  403  200  20
 GET /api/v1/contests/{id}/teams/{team}/members       404  403  403  404  404  404  404  404  404
 POST /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
 DELETE /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
+POST /api/v1/contests/{id}/clock                     401  403  409  403  409  409  404  403  409
+GET /api/v1/contests/{id}/late-submissions           404  403  403  200  200  200  404  200  200
+POST /api/v1/contests/{id}/late-submissions/{submission}/admit  401  403  403  400  400  400  404  403  400
 GET /api/v1/contests/{id}/teams/{team}/logo          404  404  404  404  404  404  404  404  404
 POST /api/v1/contests/{id}/teams/{team}/logo         401  403  403  403  404  404  404  403  404
 DELETE /api/v1/contests/{id}/teams/{team}/logo       401  403  403  403  404  404  404  403  404
@@ -287,6 +290,8 @@ fn contest_request(route: &str) -> (String, Value) {
     let last = route.rsplit('/').next().unwrap();
     let (contest, body) = match last {
         "pause" | "freeze" | "end" => ("past", json!({})),
+        "clock" => ("private", json!({"team": "otters"})),
+        "admit" => ("private", json!({"reason": ""})),
         "extend" => ("private", json!({"by": "0m"})),
         "clarifications" => ("private", json!({"text": "", "team": "otters"})),
         "answer" | "announcements" => ("private", json!({"text": ""})),
@@ -295,6 +300,10 @@ fn contest_request(route: &str) -> (String, Value) {
     let line = route.replace("{id}", contest).replace(['{', '}'], "");
     match last {
         "row" => (line.replace("/team/", "/otters/"), body),
+        "admit" => (
+            line.replace("/submission/", &format!("/{}/", uuid::Uuid::now_v7())),
+            body,
+        ),
         "past-submissions" => (line + "?at=", body),
         "scoreboard" | "problems" => (line + "?view=jury", body),
         _ => (line, body),

@@ -1,6 +1,8 @@
 //! Two contests that differ only in frozen verdicts look the same to the public and to a rival
 //! team.
 
+mod hidden;
+
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -90,6 +92,9 @@ POST /api/v1/contests/{id}/import-columns
 GET /api/v1/contests/{id}/teams/{team}/members
 POST /api/v1/contests/{id}/teams/{team}/members/{name}
 DELETE /api/v1/contests/{id}/teams/{team}/members/{name}
+POST /api/v1/contests/{id}/clock
+GET /api/v1/contests/{id}/late-submissions
+POST /api/v1/contests/{id}/late-submissions/{submission}/admit
 GET /api/v1/contests/{id}/teams/{team}/logo
 POST /api/v1/contests/{id}/teams/{team}/logo
 DELETE /api/v1/contests/{id}/teams/{team}/logo
@@ -270,6 +275,7 @@ fn body(line: &str) -> Value {
     match line.strip_prefix("POST /api/v1/") {
         Some("submissions") => super::merged(program, &entry),
         Some("submissions/batch") => json!({"items": [super::merged(program, &entry)]}),
+        Some("contests/final/clock") => json!({"team": "otters"}),
         Some("runs") => program,
         Some("runs/batch") => json!({"items": [program]}),
         Some("contests/final/clarifications") => json!({"text": "?"}),

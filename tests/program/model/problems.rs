@@ -192,7 +192,13 @@ impl World {
     }
 
     /// Returns the hash of the version.
-    fn store(&self, what: Name, detail: &str, owner: Name, source: Source) -> Option<Value> {
+    pub(super) fn store(
+        &self,
+        what: Name,
+        detail: &str,
+        owner: Name,
+        source: Source,
+    ) -> Option<Value> {
         let (service, caller) = (self.service(), self.caller(admin_of(owner)));
         let stored = self.attempt(what, detail, async {
             let pending = service

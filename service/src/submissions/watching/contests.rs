@@ -57,8 +57,7 @@ impl Watch {
             }
             Notice::Problem(problem) => {
                 let shown = self.service.listed_package(&self.caller, &contest, problem);
-                let is_listed = self.caller.is_staff_of(&contest)
-                    || contest.phase(times::now()) != contests::Phase::Before;
+                let is_listed = self.caller.sees_problems(&contest);
                 Vec::from_iter(shown.filter(|_| is_listed).map(|_| "problems"))
             }
             Notice::Balloons => vec!["balloons"],

@@ -180,6 +180,21 @@ impl Pair<'_> {
         };
         read_during(|| edit(3000), read);
     }
+
+    fn last_tries(&self) {
+        let Jury { who, contest, .. } = &self.jury;
+        let entry = json!({"problem": "own", "language": "bash", "source": LUCKY,
+            "contest": contest, "team": "newts"});
+        for limit in 1..=3 {
+            let edit = format!("PATCH /api/v1/contests/{contest}");
+            expect(
+                200,
+                who.send(self.urls[0], &edit, &json!({"maxTries": limit})),
+            );
+            let both = [(); 2].map(|()| ("POST submissions", entry.clone()));
+            assert_one_wins(self.race(who, both), 202, 403);
+        }
+    }
 }
 
 #[test]
@@ -197,6 +212,7 @@ fn two_gateways_decide_as_one_server() {
     }
     pair.questions();
     pair.results();
+    pair.last_tries();
     pair.large_edit();
     (0..4).for_each(|round| pair.listing_and_deleting(round));
 }

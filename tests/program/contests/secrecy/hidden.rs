@@ -1,0 +1,92 @@
+//! Two contests that differ in their other teams look the same to a team that has not started, and
+//! to everybody but staff while the scoreboard is hidden.
+
+use serde_json::json;
+
+use super::{Transcript, ask_contest_api, ask_everything, normalise, subscribe};
+use crate::common::people::Caller;
+use crate::contests::{Arena, RIGHT, WRONG};
+
+/// Lets the rival submit and adds `more` teams. Returns all that `who` then receives.
+fn observe(arena: &Arena, who: &Caller, source: &str, more: usize) -> Transcript {
+    let mut feed = who.feed(arena.url()).unwrap();
+    for topic in ["updates", "submissions"] {
+        subscribe(&mut feed, &json!({"contestId": "final", topic: true}));
+    }
+    let mut messages = Vec::new();
+    for compact in [false, true] {
+        subscribe(
+            &mut feed,
+            &json!({"contestId": "final", "compact": compact}),
+        );
+        messages.extend(feed.until("error"));
+    }
+    let id = arena.judged(&arena.otters, "otters", source);
+    for _ in 0..more {
+        let team = json!({"id": uuid::Uuid::now_v7(), "name": "Rival", "groups": ["north"]});
+        arena.ok(&arena.organiser, "POST contests/final/teams", &team);
+    }
+    subscribe(&mut feed, &json!({"submissionId": id}));
+    messages.extend(feed.until("error"));
+    let mut transcript = Transcript::new();
+    ask_contest_api(arena, who, &id, &mut transcript);
+    subscribe(&mut feed, &json!({"contestId": "final"}));
+    messages.extend(feed.until("error"));
+    transcript.insert("messages".to_owned(), messages);
+    ask_everything(arena, who, &[id], &mut transcript);
+    transcript
+        .values_mut()
+        .flatten()
+        .for_each(|it| normalise("", it));
+    transcript
+}
+
+/// Returns what a waiting team, a started team and the public receive.
+fn play(source: &str, more: usize) -> [Transcript; 3] {
+    let arena = Arena::open();
+    let teams = json!([
+        {"id": "otters", "name": "Rival", "organization": "Rival School", "groups": ["Rivals"],
+            "extraTime": format!("{more}m")},
+        {"id": "newts", "groups": ["north"]},
+    ]);
+    arena.create(&json!({
+        "teams": teams, "window": "1h", "maxTries": 9, "languages": ["bash"], "medals": {"gold": 1},
+        "problems": [{"id": "sum", "label": "Spoiler"}],
+    }));
+    arena.ok(&arena.otters, "POST contests/final/clock", &json!({}));
+    arena.ok(
+        &arena.judge,
+        "POST contests/final/announcements",
+        &json!({"text": "Spoiler"}),
+    );
+    let waiting = observe(&arena, &arena.newts, source, more);
+    arena.edit(&json!({"scoreboardVisibility": "staff"}));
+    arena.ok(&arena.newts, "POST contests/final/clock", &json!({}));
+    let started = observe(&arena, &arena.newts, source, more);
+    [
+        waiting,
+        started,
+        observe(&arena, &Caller::default(), source, more),
+    ]
+}
+
+#[test]
+fn nothing_shows_other_teams_or_the_problems_before_the_own_start() {
+    let both = play(RIGHT, 0).into_iter().zip(play(WRONG, 1));
+    for ((one, other), has_started) in both.zip([false, true, false]) {
+        assert_eq!(json!(one).to_string().contains("Spoiler"), has_started);
+        for (request, seen) in one {
+            assert_eq!(seen, other[&request], "{request}");
+            let text = json!(seen).to_string();
+            let is_schema = request.contains("api.json");
+            assert!(
+                is_schema || !text.contains("Rival") && !text.contains("\"otters\""),
+                "{request}: {text}"
+            );
+            assert!(
+                is_schema || has_started || !text.contains("\"sum\""),
+                "{request}: {text}"
+            );
+        }
+    }
+}
