@@ -14,6 +14,7 @@ use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::paging::PageQuery;
 use crate::problems::blocking;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Scope, Service};
@@ -23,6 +24,7 @@ const NAMED: usize = 10;
 
 /// The result of checking a contest.
 #[derive(Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct ContestCheck {
     contest: String,
     /// The number of findings that are errors.
@@ -30,8 +32,14 @@ pub struct ContestCheck {
     warnings: usize,
     /// Errors come first.
     findings: Vec<Finding>,
-    /// The teams that may submit.
+    /// The teams that may submit. In pages, those that have not signed in or submitted come first.
     teams: Vec<TeamReadiness>,
+    /// The number of teams on all pages.
+    team_count: usize,
+    signed_in_count: usize,
+    submitted_count: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Something that is wrong with a contest.
@@ -88,6 +96,7 @@ impl Service {
         self: &Arc<Self>,
         caller: &Caller,
         id: &ContestId,
+        page: &PageQuery,
     ) -> Result<ContestCheck, Refusal> {
         caller.needs(Scope::Read)?;
         // A contest that is not served because of its file needs the check most.
@@ -96,6 +105,8 @@ impl Service {
             Some(contest) => contest,
             None => self.staffed(caller, id, Scope::Read)?,
         };
+        let pager = page.open::<((bool, bool), usize)>("check")?;
+        let is_paged = page.limit.is_some() || pager.after.is_some();
         self.once_arrived(|| self.check_arrived(&contest)).await?;
         let doubts = self.doubts_in(&contest).await?;
         let (service, caller) = (Arc::clone(self), caller.clone());
@@ -113,6 +124,15 @@ impl Service {
             check.results(&doubts);
             check.judging();
             let teams = check.people()?;
+            let team_count = teams.len();
+            let signed_in_count = teams.iter().filter(|it| it.signed_in_at.is_some()).count();
+            let submitted_count = teams.iter().filter(|it| it.submitted).count();
+            let page = pager
+                .sorted(teams.into_iter().enumerate(), |(index, it)| {
+                    let progress = (it.submitted, it.signed_in_at.is_some());
+                    (if is_paged { progress } else { (false, false) }, *index)
+                })
+                .map(|it| it.1);
             let mut findings = check.findings;
             findings.sort_by_key(|it| it.severity);
             let errors = findings.partition_point(|it| it.severity == Severity::Error);
@@ -121,7 +141,11 @@ impl Service {
                 errors,
                 warnings: findings.len() - errors,
                 findings,
-                teams,
+                teams: page.items,
+                team_count,
+                signed_in_count,
+                submitted_count,
+                next_cursor: page.next_cursor,
             })
         })
         .await

@@ -12,6 +12,7 @@ use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::access::importing::Passwords;
 use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
+use gavel_service::paging::PageQuery;
 use gavel_service::problems::{ImportChoices, trial};
 use gavel_service::{Caller, Scope};
 use judging::ids::ContestId;
@@ -193,14 +194,15 @@ pub(crate) async fn columns(
 
 /// Lists what is wrong with the setup of a contest, and which teams have signed in and submitted.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/check", operation_id = "check_contest", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id")),
+    params(("id" = String, Path, description = "a contest's id"), PageQuery),
     responses((status = 200, body = ContestCheck), (status = 404, body = ErrorBody)))]
 pub(crate) async fn check(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     id: web::Path<ContestId>,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let check = system.service().check_contest(&caller, &id).await?;
+    let check = system.service().check_contest(&caller, &id, &page).await?;
     Ok(HttpResponse::Ok().json(check))
 }
 
