@@ -165,7 +165,7 @@ async function solve({ jury, team, spectator }: People) {
   await look(team, "clarifications");
   await tab(spectator, "Clarifications");
   await expect(spectator.getByRole("article")).toHaveText([/Lunch/]);
-  await button(jury, "Change the answer").click();
+  await button(jury, "Answer again").click();
   await jury.getByLabel("Show to everybody").check();
   await button(jury, "Send answer").click();
   await expect(spectator.getByRole("article")).toHaveText([/comma/, /Lunch/]);

@@ -26,6 +26,7 @@
   const ROLES: Partial<Record<Schemas["Role"], string>> = {
     user: "Solves practice problems. A contest can add it to a team under “Manage”.",
     team: "Submits for a team. An id that you enter here applies to all contests of its tenant.",
+    balloon: "Hands out the balloons of its tenant’s contests. It sees no secrets, and cannot submit.",
     judge: "Sees everything in its contests, and answers questions.",
     admin: "Manages the contests, problems and accounts of its tenant.",
     ...(me.isOperator && { operator: "Can do everything in all tenants." }),

@@ -22,6 +22,7 @@
   const testcases = $state([emptyTestcase(true), emptyTestcase(false)]);
   const filled = $derived(testcases.filter(({ input, output }) => input || output));
   let id = $state("");
+  let prefix = $state("");
   let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(initial());
   let addButton: HTMLElement;
@@ -34,11 +35,11 @@
   }
 
   async function create() {
-    const claim = await claimId(absoluteId(id.trim(), me.identity?.tenant));
+    const claim = await claimId(absoluteId(prefix + id.trim(), me.identity?.tenant));
     if (claim === "declined") return;
     const body = {
       ...changedFields(settings),
-      id: id.trim(),
+      id: prefix + id.trim(),
       testcases: filled,
       visibility: claim === "new" ? visibility : undefined,
     };
@@ -49,7 +50,7 @@
 
 <form class="stack" aria-label="Problem form" onsubmit={(event) => creating.run(create, event)}>
   <div class="card stack">
-    <IdField bind:value={id} />
+    <IdField bind:value={id} bind:prefix />
     <VisibilityField bind:value={visibility} />
     <LimitFields bind:settings />
     <TextField

@@ -1,18 +1,19 @@
-<!-- The id of a new problem. -->
+<!-- The id of a new problem. An operator also chooses its tenant, which becomes a prefix. -->
 <script lang="ts">
-  import { me } from "../state/me.svelte";
+  import TenantField from "../accounts/TenantField.svelte";
+  import Input from "../parts/Input.svelte";
 
-  let { value = $bindable() }: { value: string } = $props();
-  const id = $props.id();
+  let { value = $bindable(), prefix = $bindable() }: { value: string; prefix: string } = $props();
 </script>
 
-<div class="field">
-  <label for={id}>Id</label>
-  <input {id} required autocapitalize="off" spellcheck="false" aria-describedby="{id}-hint" bind:value />
-  <small id="{id}-hint">
-    Letters, digits, “_”, “.” and “-”. The id cannot be changed later.
-    {#if me.isOperator}
-      To create the problem for a tenant, enter TENANT~ID. The operator’s own problems are public at once.
-    {:else}A new problem is private until you publish it.{/if}
-  </small>
-</div>
+<Input
+  label="Id"
+  hint="Letters, digits, “_”, “.” and “-”. The id cannot be changed later."
+  required
+  autocapitalize="off"
+  spellcheck="false"
+  bind:value
+/>
+<TenantField
+  bind:value={() => prefix.slice(0, -1) || undefined, (tenant) => (prefix = tenant === "operator" ? "" : `${tenant}~`)}
+/>

@@ -30,6 +30,7 @@
   let collection = $state.raw<Schemas["ProblemCollection"] | null>();
   let file = $state.raw<File>();
   let id = $state("");
+  let prefix = $state("");
   let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(settingsOf());
   let passFail = $state(false);
@@ -74,7 +75,7 @@
         throw new Error("the file has changed or cannot be read; choose it again");
       });
     const json = isJson ? await readJson(content) : undefined;
-    const target = existingId ?? (isJson ? json?.id : id.trim());
+    const target = existingId ?? (isJson ? json?.id : prefix + id.trim());
     const claim = !existingId && target ? await claimId(absoluteId(target, me.identity?.tenant)) : "new";
     if (claim === "declined") return;
     const isNew = !existingId && claim === "new";
@@ -126,7 +127,7 @@
   </small>
   {#if !existingId}<VisibilityField bind:value={visibility} />{/if}
   {#if file && !isJson}
-    {#if !existingId}<IdField bind:value={id} />{/if}
+    {#if !existingId}<IdField bind:value={id} bind:prefix />{/if}
     <p>
       These optional settings override those in the archive. Plain folders and DMOJ problems have no limits of their
       own.

@@ -8,6 +8,9 @@ type Uploaded = Schemas["UploadedView"];
 type Reply<T = Uploaded> = Parameters<typeof unwrap<T>>[0];
 type EditParameters = { path: { id: string }; header: { "If-Match": string } };
 
+/** A problem from a form may lack these parts. The upload of a package has reported them. */
+const OPTIONAL_PART = /^[^/]+\/((submissions|data\/secret): is missing|problem_statement: contains no statement)$/;
+
 /** The last upload, whose warnings are shown on the page that opens after it. */
 let lastUpload: Uploaded | undefined;
 
@@ -61,7 +64,10 @@ export class ManagedProblem {
       ]);
       const ofUpload = lastUpload?.hash === definition.hash ? lastUpload.warnings : [];
       this.report = lastUpload?.hash === definition.hash ? lastUpload.report : undefined;
-      this.warnings = [...ofUpload, ...(view.warnings ?? []).filter((warning) => !ofUpload.includes(warning))];
+      this.warnings = [
+        ...ofUpload,
+        ...(view.warnings ?? []).filter((warning) => !ofUpload.includes(warning) && !OPTIONAL_PART.test(warning)),
+      ];
       [this.loaded, this.error] = [{ view, definition }, ""];
     } catch (error) {
       this.error = sentence(error);

@@ -6,6 +6,7 @@
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
   import Alerts from "../submissions/Alerts.svelte";
+  import type { Clarification } from "./clarifications.svelte";
   import Compose from "./Compose.svelte";
   import Thread from "./Thread.svelte";
   import { CATEGORIES, topicOf } from "./topics";
@@ -19,9 +20,15 @@
   let visibilityState = $state<DocumentVisibilityState>();
   let topic = $state("");
   let wanted = $state(PAGE);
+  /** A question keeps its place while the user answers it, even if another judge is faster. */
+  const drafts = new SvelteSet<string>();
+  const isOpen = (one: Clarification) => one.answer == null || drafts.has(one.id);
   const ordered = $derived(
     isJury
-      ? [...clarifications.unanswered, ...clarifications.all.filter((one) => one.answer != null)]
+      ? [
+          ...clarifications.all.filter(isOpen).sort((a, b) => a.at.localeCompare(b.at)),
+          ...clarifications.all.filter((one) => !isOpen(one)),
+        ]
       : clarifications.all,
   );
   const shown = $derived(ordered.filter((one) => !topic || topicOf(one) === topic));
@@ -56,7 +63,12 @@
 <div class={["sides", { two: mayWrite }]}>
   {#if mayWrite}{#key isJury}<Compose {context} />{/key}{/if}
   <div class="stack">
-    {#each shown.slice(0, wanted) as one (one.id)}<Thread {one} {context} isNew={!isJury && fresh.has(one.id)} />
+    {#each shown.slice(0, wanted) as one (one.id)}<Thread
+        {one}
+        {context}
+        {drafts}
+        isNew={!isJury && fresh.has(one.id)}
+      />
     {:else}<p class="card muted">No announcements or questions {topic ? "on this topic" : "yet"}.</p>{/each}
     {#if shown.length > wanted}<button onclick={() => (wanted += PAGE)}>Show older</button>{/if}
   </div>

@@ -1,16 +1,26 @@
 <!-- An announcement, or a question with its answer. The jury can answer, correct and delete it. -->
 <script lang="ts">
+  import { untrack } from "svelte";
   import type { ContestContext } from "../contest/context.svelte";
   import Letter from "../contest/Letter.svelte";
   import Failure from "../parts/Failure.svelte";
   import { moment } from "../parts/format";
-  import { api, unwrap } from "../server/api";
+  import { api, ApiError, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { confirmLeaving } from "../state/address.svelte";
-  import type { Clarification } from "./clarifications.svelte";
+  import Answers from "./Answers.svelte";
+  import { answersOf, type Clarification } from "./clarifications.svelte";
   import { MAX_TEXT, STOCK_ANSWERS } from "./topics";
 
-  const { one, context, isNew }: { one: Clarification; context: ContestContext; isNew: boolean } = $props();
+  interface Props {
+    one: Clarification;
+    context: ContestContext;
+    isNew: boolean;
+    /** The ids of the questions whose forms have text. */
+    drafts: Set<string>;
+  }
+
+  const { one, context, isNew, drafts }: Props = $props();
   const { isJury } = $derived(context.clarifications);
   const problem = $derived(context.listed(one.problem));
   const isQuestion = $derived(one.question != null);
@@ -21,11 +31,18 @@
   const isAnswering = $derived(isJury && (one.answer == null || Boolean(body.text) || isCorrecting()));
   let corrected = $state<string>();
 
+  /** Whether another judge has answered since the form was opened. */
+  const isOvertaken = $derived(one.answer != null && !isCorrecting());
+
   function isCorrecting() {
     return corrected !== undefined && corrected === one.answeredAt;
   }
 
   confirmLeaving(() => Boolean(body.text.trim()));
+  $effect(() => {
+    const [id, hasText] = [one.id, Boolean(body.text) && corrected === undefined];
+    untrack(() => (hasText ? drafts.add(id) : drafts.delete(id)));
+  });
 
   function correct() {
     [body.text, body.public, corrected] = [one.answer ?? "", one.public, one.answeredAt ?? undefined];
@@ -36,8 +53,19 @@
   }
 
   async function answer() {
-    const request = api.POST("/api/v1/contests/{id}/clarifications/{clarification}/answer", { params, body });
-    context.clarifications.take(await unwrap(request));
+    const knownAnswers = answersOf(one).length;
+    if (
+      isOvertaken &&
+      !confirm(`${one.answeredBy} has answered in the meantime:\n\n${one.answer}\n\nSend your answer as well?`)
+    )
+      return;
+    const route = "/api/v1/contests/{id}/clarifications/{clarification}/answer";
+    try {
+      context.clarifications.take(await unwrap(api.POST(route, { params, body: { ...body, knownAnswers } })));
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 409) context.clarifications.refresh();
+      throw error;
+    }
     discard();
   }
 
@@ -63,18 +91,12 @@
     <small class="push">{moment(one.at)}</small>
   </div>
   {#if isQuestion}<p class="prose" dir="auto">{one.question}</p>{/if}
-  {#if one.answer != null}
-    <div class={{ answer: isQuestion }}>
-      <p class="prose" dir="auto">{one.answer}</p>
-      <small>
-        {one.answeredBy ?? "The jury"} to
-        <bdi>{one.public ? "everybody" : `${context.teamName(one.team ?? "")} only`}</bdi>
-        {#if isQuestion && one.answeredAt}· {moment(one.answeredAt)}{/if}
-      </small>
-    </div>
-  {/if}
+  <Answers {one} {context} />
   {#if isAnswering}
     <form class="stack" onsubmit={(event) => action.run(answer, event)}>
+      {#if isOvertaken && !action.busy}<p class="note warn" role="status">
+          {one.answeredBy} has answered while you were typing.
+        </p>{/if}
       <div class="row stock" role="group" aria-label="Stock answers">
         {#each STOCK_ANSWERS as text (text)}
           <button type="button" class="small" onclick={() => (body.text = text)}>{text}</button>
@@ -97,7 +119,7 @@
     </form>
   {:else if isJury}
     <div class="row">
-      {#if isQuestion}<button class="small" onclick={correct}>Change the answer</button>{/if}
+      {#if isQuestion}<button class="small" onclick={correct}>Answer again</button>{/if}
       <button class="small push" onclick={() => action.run(remove)}>Delete</button>
     </div>
   {/if}
@@ -115,11 +137,6 @@
   }
   h2 {
     font-size: 1rem;
-  }
-  .answer {
-    padding: 0.5rem 0.8rem;
-    border-radius: 8px;
-    background: var(--sunken);
   }
   .stock {
     gap: 0.35rem;

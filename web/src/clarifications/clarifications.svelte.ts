@@ -14,6 +14,9 @@ const EXCERPT = 140;
 /** When it was asked, or last answered. */
 const changedAt = (one: Clarification) => one.answeredAt ?? one.at;
 
+/** The oldest first. */
+export const answersOf = (one: Clarification) => (one.answer == null ? [] : [...(one.earlierAnswers ?? []), one]);
+
 export class Clarifications {
   /** The latest change first. */
   all = $state.raw<Clarification[]>([]);

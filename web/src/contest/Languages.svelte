@@ -16,6 +16,18 @@
       .filter((one) => !contest.languages.length || contest.languages.includes(one.id))
       .sort((a, b) => collate(a.name, b.name)) ?? [],
   );
+
+  /** Fills in the placeholders of a command. Sizes depend on the problem, and become `N`. */
+  function example(command: string, { extensions: [extension = ""] }: Schemas["LanguageView"]) {
+    const file = `solution.${extension.replace(".", "")}`;
+    return command
+      .replace(/\{(entry|sources?|files)\}/g, file)
+      .replace(/\{(program|stem)\}/g, "solution")
+      .replace(/\{class\}/g, "Main")
+      .replace(/\{(box|work|out)\}/g, ".")
+      .replace(/\{\w+_(mib|kib|bytes)\}/g, "N")
+      .replace(/\{(\w+)\}/g, "$1");
+  }
 </script>
 
 {#snippet list()}
@@ -25,8 +37,8 @@
       <dd>
         <small>{language.version}{language.timeFactor === 1 ? "" : ` · time limits × ${language.timeFactor}`}</small>
         <Libraries {language} />
-        {#if language.compileCommand}<pre>{language.compileCommand}</pre>{/if}
-        {#if language.runCommand}<pre>{language.runCommand}</pre>{/if}
+        {#if language.compileCommand}<pre>{example(language.compileCommand, language)}</pre>{/if}
+        {#if language.runCommand}<pre>{example(language.runCommand, language)}</pre>{/if}
       </dd>
     {/each}
   </dl>

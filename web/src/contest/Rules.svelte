@@ -12,7 +12,13 @@
 <section class="card stack" aria-label="Rules">
   <h2>Rules</h2>
   {#if contest.formalName}<p><bdi>{contest.formalName}</bdi></p>{/if}
-  {#if contest.rules}<p class="prose" dir="auto">{contest.rules}</p>{/if}
+  <!-- The server builds this HTML from Markdown, and escapes all HTML of the author. -->
+  {#if contest.rulesHtml}<div
+      class="text stack"
+      dir="auto"
+      {@attach (text) => void (text.innerHTML = contest.rulesHtml ?? "")}
+    ></div>
+  {:else if contest.rules}<p class="prose" dir="auto">{contest.rules}</p>{/if}
   <dl>
     <dt class="eyebrow">Time</dt>
     <dd>{dateAndTime(contest.startTime)}, for {length(lengthOf(contest))}</dd>
@@ -39,6 +45,13 @@
 </section>
 
 <style>
+  .text {
+    gap: 0.5rem;
+  }
+  .text :global(:is(ul, ol, blockquote)) {
+    margin: 0;
+    padding-inline-start: 1.3rem;
+  }
   dl,
   dd {
     margin: 0;

@@ -5,7 +5,7 @@ import { api, ApiError, byId, isRetryable, sentence, unwrap, type Schemas } from
 import { live } from "../server/live.svelte";
 import type { Message } from "../server/messages";
 import { Reading } from "../server/requests.svelte";
-import { address, path } from "../state/address.svelte";
+import { address, go, path } from "../state/address.svelte";
 import { me } from "../state/me.svelte";
 import { OwnResults } from "./own.svelte";
 
@@ -22,11 +22,22 @@ export interface Version {
 /** The team under which staff submit. */
 export const JURY = "@jury";
 
+/** Pages spread their requests after a correction over a millisecond per team, up to this many. */
+const MAX_SPREAD = 10_000;
+
 async function versionOf(request: Reply): Promise<Version> {
   return { view: await unwrap(request), etag: (await request).response.headers.get("ETag") ?? "" };
 }
 
 export const readContest = (id: string) => versionOf(api.GET("/api/v1/contests/{id}", byId(id)));
+
+let created: Contest | undefined;
+
+/** Opens the pages of a contest that the user has just created, and shows its warnings there. */
+export function openCreated(contest: Contest, ...parts: string[]) {
+  created = contest;
+  return go(path("contests", contest.id, "manage", ...parts), { discardInput: true });
+}
 
 export class ContestContext {
   readonly id: string;
@@ -35,6 +46,10 @@ export class ContestContext {
   error = $state("");
   /** Counts the changes of the balloons, so that a query can depend on them. */
   balloonChanges = $state(0);
+  /** Counts the times that a statement or a limit may have changed. */
+  problemChanges = $state(0);
+  /** What the server said about the user's last edit. */
+  warnings = $state.raw<string[]>([]);
   readonly clarifications: Clarifications;
   readonly own: OwnResults;
   /** The titles, limits and numbers of solvers. */
@@ -54,9 +69,10 @@ export class ContestContext {
   constructor(first: Version) {
     this.id = first.view.id;
     this.version = $state.raw(first);
+    if (created?.id === this.id) [this.warnings, created] = [created.warnings ?? [], undefined];
     const listed = $derived(JSON.stringify([this.view.problems, this.view.scoring, this.view.thawed]));
     this.problems = new Reading(async () => {
-      void listed;
+      void [listed, this.problemChanges];
       return (await unwrap(api.GET("/api/v1/contests/{id}/problems", byId(this.id)))).problems;
     });
     this.clarifications = new Clarifications(this);
@@ -111,6 +127,7 @@ export class ContestContext {
   async change(send: (parameters: EditParameters) => Reply, etag = this.version.etag) {
     const before = this.#requests;
     const version = await this.#guarded(versionOf(send(this.#parameters(etag))));
+    this.warnings = version.view.warnings ?? [];
     // A request that began meanwhile may have seen an earlier or a later state.
     if (before === this.#requests++) this.version = version;
     else await this.refresh();
@@ -145,6 +162,9 @@ export class ContestContext {
   #update(parts: string[]) {
     if (parts.includes("contest")) void this.refresh();
     if (parts.includes("clarifications")) this.clarifications.refresh();
+    // Several parts come together after changes were missed, which may include corrections.
+    if (parts.includes("problems") || (parts.includes("contest") && parts.length > 1))
+      setTimeout(() => (this.problemChanges += 1), Math.random() * Math.min(MAX_SPREAD, this.view.teamCount));
     if (parts.includes("balloons")) this.balloonChanges += 1;
   }
 }

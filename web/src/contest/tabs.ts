@@ -25,6 +25,7 @@ interface Tab {
 const AUDIENCES = {
   teams: (context: ContestContext) => Boolean(context.team),
   "the jury": (context: ContestContext) => context.isStaff,
+  "the jury and balloon runners": ({ isStaff, view }: ContestContext) => isStaff || view.role === "balloon",
   organisers: (context: ContestContext) => context.isOrganiser,
 };
 
@@ -48,7 +49,12 @@ export const TABS: Tab[] = [
       isJury ? [unanswered.length, "unanswered"] : [unread.length, "unread"],
   },
   { path: "jury", text: "Jury", page: () => import("../submissions/Jury.svelte"), audience: "the jury" },
-  { path: "balloons", text: "Balloons", page: () => import("./Balloons.svelte"), audience: "the jury" },
+  {
+    path: "balloons",
+    text: "Balloons",
+    page: () => import("./Balloons.svelte"),
+    audience: "the jury and balloon runners",
+  },
   { path: "results", text: "Results", page: () => import("../results/Results.svelte"), audience: "the jury" },
   {
     path: "resolver",

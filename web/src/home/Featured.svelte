@@ -34,7 +34,9 @@
         .name}
     </p>
     <div class="row enter">
-      <a class="button primary" href={path("contests", id, "overview")}>Enter</a>
+      <a class="button primary" href={path("contests", id, contest.role === "balloon" ? "balloons" : "overview")}>
+        Enter
+      </a>
       <span class="timer"><Clock {contest} /></span>
     </div>
   </div>

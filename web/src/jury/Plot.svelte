@@ -2,6 +2,7 @@
 <script lang="ts">
   import { collate, count, millis, VERDICTS } from "../parts/format";
   import type { Schemas } from "../server/api";
+  import { languageName } from "../state/languages.svelte";
   import type { JuryContext } from "./jury.svelte";
   import { shortNumber } from "./words";
 
@@ -29,7 +30,7 @@
       const distinct = Object.values(Object.fromEntries(all.map((one) => [place(one), one])));
       const marks = distinct.sort((a, b) => Number(a.verdict === "AC") - Number(b.verdict === "AC"));
       const limits = [...new Set(all.map((one) => one.timeLimitMs))].sort((a, b) => a - b);
-      return { language, name: jury.languageName(language), total: all.length, marks, limits };
+      return { language, name: languageName(language), total: all.length, marks, limits };
     }),
   );
 </script>

@@ -11,6 +11,7 @@
   import { api, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import { path } from "../state/address.svelte";
+  import { languageName } from "../state/languages.svelte";
   import Judgement from "../submissions/Judgement.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Paged from "./Paged.svelte";
@@ -61,7 +62,7 @@
                         </a>
                       {:else}{shortNumber(one.submission)}{/if}
                       · {isOwn ? `minute ${minuteOf(context.view, one.receivedAt)}` : moment(one.receivedAt)}
-                      · {jury.languageName(one.language)}
+                      · {languageName(one.language)}
                     </small>
                   </div>
                 </div>

@@ -7,6 +7,7 @@
   import Verdict from "../parts/Verdict.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
+  import { languageName } from "../state/languages.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Plot from "./Plot.svelte";
   import { percent, shortNumber } from "./words";
@@ -50,7 +51,7 @@
             <td>{millis(one.cpuMs)} <small>{percent(one.cpuMs, one.timeLimitMs)}</small></td>
             <td><Verdict of={one} /></td>
             <td><bdi class="clip short">{jury.context.teamName(one.team ?? "")}</bdi></td>
-            <td>{jury.languageName(one.language)}</td>
+            <td>{languageName(one.language)}</td>
           </tr>
         {/each}
       </Table>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { moment, VERDICTS } from "../parts/format";
   import type { Schemas } from "../server/api";
+  import { languageName } from "../state/languages.svelte";
   import type { JuryContext } from "./jury.svelte";
   import { shortNumber } from "./words";
 
@@ -13,7 +14,7 @@
       named.length > 1 ? `${named.length} chosen submissions` : named[0] && `Submission ${shortNumber(named[0])}`,
       of.problem && `Problem ${jury.letter(of.problem).label}`,
       of.team && jury.context.teamName(of.team),
-      of.language && jury.languageName(of.language),
+      of.language && languageName(of.language),
       together(of.verdict, of.verdicts)
         .map((code) => VERDICTS[code] ?? code)
         .join(" or "),

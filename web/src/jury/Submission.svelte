@@ -10,6 +10,7 @@
   import { api, byId, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { go } from "../state/address.svelte";
+  import { languageName } from "../state/languages.svelte";
   import { History } from "../submissions/history.svelte";
   import Judgement from "../submissions/Judgement.svelte";
   import Judgements from "../submissions/Judgements.svelte";
@@ -85,7 +86,7 @@
       <p class="muted">
         <b><bdi>{context.teamName(stored.team ?? "")}</bdi></b> (<bdi>{stored.user}</bdi>) · minute
         {minuteOf(context.view, stored.receivedAt)} ({moment(stored.receivedAt)}) ·
-        {jury.languageName(stored.language ?? "")}
+        {languageName(stored.language ?? "")}
       </p>
       <Standing {history} />
       {#if stored.scoreEstimated}

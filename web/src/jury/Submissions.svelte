@@ -8,6 +8,7 @@
   import Title from "../parts/Title.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import type { Schemas } from "../server/api";
+  import { languageName } from "../state/languages.svelte";
   import { Lines } from "../submissions/lines.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Strip from "./Strip.svelte";
@@ -68,7 +69,7 @@
           <td class="problem">
             <div><Letter of={jury.letter(line.problem)} /><bdi class="clip">{jury.problemName(line.problem)}</bdi></div>
           </td>
-          <td class="language">{jury.languageName(line.language)}</td>
+          <td class="language">{languageName(line.language)}</td>
           <td class="verdict">
             <Verdict of={line} />
             {#if line.overridden}<small>overridden</small>{/if}

@@ -47,10 +47,6 @@ export class JuryContext {
     return this.context.summary(problem)?.name ?? problem;
   }
 
-  languageName(id: string) {
-    return this.languages.value?.find((one) => one.id === id)?.name ?? id;
-  }
-
   /** Returns the values and texts of a select. */
   options(of: "problem" | "team" | "language"): [string, string][] {
     const { problems, teams } = this.context.view;

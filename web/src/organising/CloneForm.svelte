@@ -1,10 +1,10 @@
 <script lang="ts">
+  import { openCreated } from "../contest/context.svelte";
   import Failure from "../parts/Failure.svelte";
   import { count } from "../parts/format";
   import Input from "../parts/Input.svelte";
   import { api, byId, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
-  import { go, path } from "../state/address.svelte";
   import { explained, mayStartAt, timeZone, zoned } from "./settings";
 
   const { id }: { id: string } = $props();
@@ -17,7 +17,7 @@
     const params = { path: { id }, query: { teams: values.teams } };
     const body = { name: values.name, formalName: "", startTime: zoned(values.startTime) };
     const copy = await explained(unwrap(api.POST("/api/v1/contests/{id}/clone", { params, body })));
-    await go(path("contests", copy.id, "manage"));
+    await openCreated(copy);
   }
 </script>
 

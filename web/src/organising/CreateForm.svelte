@@ -1,9 +1,10 @@
 <script lang="ts">
   import TenantField from "../accounts/TenantField.svelte";
   import FormFailure from "../authoring/FormFailure.svelte";
+  import { openCreated } from "../contest/context.svelte";
   import { api, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
-  import { confirmLeaving, go, path } from "../state/address.svelte";
+  import { confirmLeaving } from "../state/address.svelte";
   import { bodyOf, explained, mayStartAt, valuesOf } from "./settings";
   import SettingsFields from "./SettingsFields.svelte";
 
@@ -15,10 +16,10 @@
 
   async function create() {
     if (!mayStartAt(values.startTime)) return;
-    const { id } = await explained(
+    const contest = await explained(
       unwrap(api.POST("/api/v1/contests", { body: { ...bodyOf(values, values), tenant } })),
     );
-    await go(path("contests", id, "manage", "problems"), { discardInput: true });
+    await openCreated(contest, "problems");
   }
 </script>
 

@@ -3,6 +3,7 @@
   import type { TabProps } from "../contest/tabs";
   import Absent from "../parts/Absent.svelte";
   import Title from "../parts/Title.svelte";
+  import { sentence } from "../server/api";
   import Audit from "./Audit.svelte";
   import Check from "./Check.svelte";
   import Control from "./Control.svelte";
@@ -39,6 +40,22 @@
       {#if contest.finalisedAt && !["", "check", "audit"].includes(part)}
         <p class="note warn">The results are final. Reopen the contest under “Control” before you change it.</p>
       {/if}
+      {#key context.warnings}{#if context.warnings.length}
+          <section
+            class="note warn stack"
+            aria-label="Warnings"
+            {@attach (note) => note.scrollIntoView({ block: "nearest" })}
+          >
+            <div class="row">
+              <b>Your change was saved, with warnings</b><button
+                class="small push"
+                onclick={() => (context.warnings = [])}
+              >
+                Dismiss
+              </button>
+            </div>
+            {#each context.warnings as warning, at (at)}<p>{sentence(warning)}</p>{/each}
+          </section>{/if}{/key}
       <shown.page {contest} {context} />
     </div>
   </div>

@@ -9,6 +9,8 @@
   const { report, children }: { report: Schemas["ImportReport"]; children: Snippet } = $props();
   const MAX_ROWS = 500;
   const TONES: Record<string, string> = { created: "good", updated: "wait", reset: "warn", missing: "bad" };
+  /** An unused column or key does not change who takes part. */
+  const isMinor = (warning: string) => /(^|: )the (column|key) ".*" is ignored$/.test(warning);
   const title = $derived(report.dryRun ? "Preview: nothing has changed yet" : "Imported");
   const lists = $derived(
     [
@@ -32,7 +34,13 @@
     <b><bdi>{report.name}</bdi></b>{report.created ? ", a new contest" : ""}, from {dateAndTime(report.startTime)} to
     {dateAndTime(report.endTime)}{report.logos ? `, with ${count(report.logos, "logo")}` : ""}
   </p>
-  {#each report.warnings as warning, at (at)}<p class="note warn">{warning}</p>{/each}
+  {#each report.warnings.filter((one) => !isMinor(one)) as warning, at (at)}<p class="note warn">{warning}</p>{/each}
+  {#if report.warnings.some(isMinor)}<small>
+      Not used: {report.warnings
+        .filter(isMinor)
+        .map((one) => one.replace(/ is ignored$/, ""))
+        .join(", ")}
+    </small>{/if}
   {#each lists as { kind, rows } (kind)}
     <details open={report.dryRun && kind !== "account" && rows.length <= 20}>
       <summary><b>{count(rows.length, kind)}:</b> {statesOf(rows).join(", ")}</summary>

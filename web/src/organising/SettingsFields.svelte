@@ -39,7 +39,7 @@
     <textarea
       rows="3"
       maxlength="8000"
-      placeholder="Shown on the overview, also before the start"
+      placeholder="Markdown. Shown on the overview, also before the start"
       bind:value={values.rules}></textarea>
   </label>
   <div>

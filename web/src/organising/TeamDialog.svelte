@@ -127,7 +127,7 @@
       <Input label={LABELS.organization} maxlength={200} bind:value={form.values.organization} />
       <Input
         label={LABELS.location}
-        hint="For balloons. Only staff see it."
+        hint="Only staff and balloon runners see it."
         maxlength={200}
         bind:value={form.values.location}
       />

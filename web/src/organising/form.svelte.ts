@@ -63,7 +63,8 @@ export class ContestForm<Values extends object> {
       return false;
     }
     this.reset();
-    news.show("Saved", "good");
+    if (this.#context.warnings.length) news.show("Saved with warnings", "warn");
+    else news.show("Saved", "good");
     return true;
   }
 

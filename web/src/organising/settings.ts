@@ -55,7 +55,7 @@ export const LABELS: Record<keyof Values, string> = {
   medals: "Medals",
   feedback: "Feedback",
   sampleOutputs: "Show teams the output of their submissions on samples",
-  forkServer: "Start Python once for all testcases (fork server)",
+  forkServer: "Start Python once for all testcases, which judges faster",
   languages: "Allowed languages",
   openRegistration: "Add an unknown team when it first submits",
   rules: "Rules",

@@ -7,6 +7,8 @@
   import Table from "./Table.svelte";
 
   const { read }: { read: (before?: string) => Promise<Schemas["AuditPage"]> } = $props();
+  /** Details end with the id of the decision, question or submission that they describe. */
+  const LONG_ID = / \((?=\S*\d)[\w.~-]{16,}\)$/;
   /** The cursors that led to the current page. */
   let cursors = $state<string[]>([]);
   const page = new Reading(() => read(cursors.at(-1)), 15_000);
@@ -23,7 +25,7 @@
           <td title={entry.at}>{moment(entry.at)}</td>
           <td><bdi>{entry.user}</bdi></td>
           <td><span class="badge">{entry.action}</span></td>
-          <td class="wide"><bdi>{entry.detail}</bdi></td>
+          <td class="wide" title={entry.detail}><bdi>{entry.detail.replace(LONG_ID, "")}</bdi></td>
         </tr>
       {/each}
     </Table>

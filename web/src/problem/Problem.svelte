@@ -1,5 +1,7 @@
 <!-- The problem statement, with the editor next to it if the user may submit. -->
 <script lang="ts">
+  import { untrack } from "svelte";
+  import OfProblem from "../clarifications/OfProblem.svelte";
   import { colourOf } from "../contest/colours";
   import Absent from "../parts/Absent.svelte";
   import Divider from "../parts/Divider.svelte";
@@ -10,6 +12,7 @@
   import { Reading } from "../server/requests.svelte";
   import { Kept } from "../state/kept.svelte";
   import { me } from "../state/me.svelte";
+  import Corrections from "./Corrections.svelte";
   import type { Entry } from "./entry";
   import { editPath } from "./ids";
   import Solving from "./Solving.svelte";
@@ -23,12 +26,21 @@
   );
   const share = new Kept("statement-share", 48);
   const language = new Kept<string | undefined>("statement", undefined);
-  const problem = new Reading(() => unwrap(api.GET("/api/v1/problems/{id}", byId(id))));
-  const statement = new Reading(() =>
-    unwrap(
-      api.GET("/api/v1/problems/{id}/statement", { params: { path: { id }, query: { language: language.value } } }),
-    ),
+  /** Milliseconds between checks for a new version. Only contests announce one. */
+  const POLL = 30_000;
+  const context = $derived(entry?.context);
+  const problem = new Reading(
+    () => {
+      void context?.problemChanges;
+      return unwrap(api.GET("/api/v1/problems/{id}", byId(id)));
+    },
+    untrack(() => (entry ? undefined : POLL)),
   );
+  const version = $derived(problem.value?.package);
+  const statement = new Reading(async () => {
+    const params = { path: { id }, query: { language: language.value } };
+    return version ? unwrap(api.GET("/api/v1/problems/{id}/statement", { params })) : undefined;
+  });
 
   $effect(() => {
     if (!statement.value?.pending) return;
@@ -48,7 +60,7 @@
 {#if problem.value && statement.value}
   {const { name, languages, samples } = $derived(statement.value)}
   {const title = $derived(entry ? `${entry.label}. ${name}` : name)}
-  <div class={maySolve ? "workbench" : "stack narrow"} style:--statement="{share.value}%">
+  <div class={["problem", maySolve ? "workbench" : "stack narrow"]} style:--statement="{share.value}%">
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <article class={["card stack", { listed }]} tabindex="0" style:--colour={listed && colourOf(listed)}>
       <h1><bdi>{title}</bdi></h1>
@@ -72,6 +84,8 @@
             {#each languages as code (code)}<option value={code}>{nameOf(code)}</option>{/each}
           </select>{/if}
       </div>
+      {#if !isPreview}<Corrections problem={problem.value} statement={statement.value} />{/if}
+      {#if entry}<OfProblem context={entry.context} problem={entry.problem} />{/if}
       <Statement statement={statement.value} />
     </article>
     {#if maySolve}
@@ -96,7 +110,7 @@
     border-top: 4px solid var(--colour);
   }
   /* The page fills the window, and each pane scrolls by itself. */
-  @media (min-width: 900px) and (min-height: 560px) {
+  @media screen and (min-width: 900px) and (min-height: 560px) {
     :global(main:has(> .workbench)) {
       display: flex;
       flex-direction: column;
@@ -123,6 +137,32 @@
     }
     .workbench :global(.divider) {
       display: grid;
+    }
+  }
+  @media print {
+    :global(main:has(> .problem) > :not(.problem)),
+    .problem > :global(:not(article)),
+    article :global(:is(button, select)),
+    .row a {
+      display: none !important;
+    }
+    :global(main:has(> .problem)),
+    .problem,
+    article {
+      display: block;
+      padding: 0;
+    }
+    article,
+    article.listed {
+      border: 0;
+      box-shadow: none;
+    }
+    article > :global(*) {
+      margin-bottom: 0.75rem;
+    }
+    article :global(pre[tabindex]) {
+      max-height: none;
+      white-space: pre-wrap;
     }
   }
 </style>

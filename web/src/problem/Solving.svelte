@@ -41,7 +41,7 @@
   const draftName = $derived(`problem/${entry?.problem ?? id}`);
   const draft = $derived(new Draft(draftName));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
-  const share = new Kept("editor-share", 64);
+  const share = new Kept("editor-share", 52);
   let wantsOwnInput = $state(false);
   const hasOwnInput = $derived(takesInput && (wantsOwnInput || !hasSamples));
   /** The submissions that were made on this page, and the earlier one that the user chose. */

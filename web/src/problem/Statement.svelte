@@ -1,5 +1,5 @@
 <!--
-  Renders the statement, the only HTML that the UI takes from the server, which sanitises it.
+  Renders the statement, whose HTML the server has sanitised.
   Samples go at the marked positions, or else at the end.
 -->
 <script lang="ts">

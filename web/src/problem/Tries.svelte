@@ -5,6 +5,7 @@
   import Table from "../parts/Table.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import type { Schemas } from "../server/api";
+  import { languageName } from "../state/languages.svelte";
 
   interface Props {
     tries: Schemas["SubmissionLine"][];
@@ -26,7 +27,7 @@
       <tr>
         <td><button class="plain" onclick={() => onchoose(line.id)}>{moment(line.receivedAt)}</button></td>
         <td><Verdict of={line} /></td>
-        <td>{line.language}</td>
+        <td>{languageName(line.language)}</td>
         {#if contest}<td>{line.contest ? minuteOf(contest, line.receivedAt) : "practice"}</td>{/if}
       </tr>
     {/each}

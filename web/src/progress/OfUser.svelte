@@ -50,7 +50,9 @@
         {#each problems as one (absoluteId(one.problem, one.problemOwner))}
           <tr>
             <td class="wide">
-              <a href={path("problems", absoluteId(one.problem, one.problemOwner))}>{one.problem}</a>
+              <a href={path("problems", absoluteId(one.problem, one.problemOwner))}>
+                <bdi>{one.problemName ?? one.problem}</bdi>
+              </a>
               {#if one.solved}<span class="badge good">✓ Solved</span>{/if}
               {#if one.pending}<span class="badge wait">{one.pending} pending</span>{/if}
             </td>

@@ -2,6 +2,7 @@
   import { bytes, millis } from "../parts/format";
   import Text from "../parts/Text.svelte";
   import Verdict from "../parts/Verdict.svelte";
+  import Errors from "../submissions/Errors.svelte";
   import Outputs from "../submissions/Outputs.svelte";
   import ReturnedFiles from "./ReturnedFiles.svelte";
   import type { Trial } from "./trials.svelte";
@@ -21,6 +22,7 @@
   </div>
   {#if at === 0 && result?.compile?.message}<Text name="Compiler" text={result.compile.message} />{/if}
   {#if result?.testCounts && result.tests?.length}<UnitTests tests={result.tests} counts={result.testCounts} />{/if}
-  {#if result && result.outcome !== "CE"}<Outputs of={result} />{/if}
+  {#if result?.outcome === "RTE"}<Errors of={result} />{/if}
+  {#if result && result.outcome !== "CE"}<Outputs of={result} hasErrors={result.outcome !== "RTE"} />{/if}
   {#if result?.files}<ReturnedFiles files={result.files} />{/if}
 {/each}

@@ -4,6 +4,7 @@
   import { absoluteId } from "../problem/ids";
   import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
+  import { languageName } from "../state/languages.svelte";
   import { History } from "./history.svelte";
   import Judgement from "./Judgement.svelte";
   import Judgements from "./Judgements.svelte";
@@ -24,7 +25,11 @@
   <Failure of={sources} />
   {#if view && sources.value}
     <h2><bdi>{statement.value?.name ?? view.problem ?? "Submission"}</bdi></h2>
-    <small><bdi>{contest.teams.find((one) => one.id === view.team)?.name}</bdi> · {view.user} · {view.language}</small>
+    <small>
+      <bdi>{contest.teams.find((one) => one.id === view.team)?.name}</bdi> · {view.user} · {languageName(
+        view.language ?? "",
+      )}
+    </small>
     <Standing {history} />
     <Judgement {view} samples={statement.value?.samples} />
     <Judgements {history} />

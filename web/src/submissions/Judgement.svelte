@@ -26,7 +26,7 @@
 <div class="verdict {tone}">
   <b>{text}</b>
   {#if view.queue && view.status === "queued"}<span>position {view.queue.position} in the queue</span>
-  {:else if runs.length}<span>{passed} of {total} {kind} passed</span>
+  {:else if runs.length && !(kind === "samples" && view.subtasks?.length)}<span>{passed} of {total} {kind} passed</span>
   {:else if view.verdict === "JE"}<span>{view.message}</span>{/if}
 </div>
 {#if view.subtasks?.length}

@@ -7,6 +7,7 @@
   import Verdict from "../parts/Verdict.svelte";
   import type { Schemas } from "../server/api";
   import { address } from "../state/address.svelte";
+  import { languageName } from "../state/languages.svelte";
   import Details from "./Details.svelte";
   import type { Lines } from "./lines.svelte";
 
@@ -31,7 +32,7 @@
               />
             </td>
             <td><Verdict of={line} /></td>
-            <td><bdi class="clip short">{line.language}</bdi></td>
+            <td><bdi class="clip short">{languageName(line.language)}</bdi></td>
           </tr>
         {/each}
       </Table>

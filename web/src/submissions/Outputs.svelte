@@ -5,10 +5,14 @@
   import Text from "../parts/Text.svelte";
   import type { Schemas } from "../server/api";
   import { firstDifference } from "./difference";
+  import Errors from "./Errors.svelte";
 
-  const { of, expected }: { of: Schemas["Outputs"]; expected?: string | null } = $props();
+  const {
+    of,
+    expected,
+    hasErrors = true,
+  }: { of: Schemas["Outputs"]; expected?: string | null; hasErrors?: boolean } = $props();
   const output = $derived(textOf(of.stdout, of.stdoutBase64));
-  const errors = $derived(textOf(of.stderr, of.stderrBase64));
   const marked = $derived(expected == null ? undefined : firstDifference(output, expected));
 </script>
 
@@ -21,5 +25,5 @@
       />{/if}
   </Pair>
 {/if}
-{#if errors}<Text name="Standard error" text={errors} cut={of.stderrTruncated} />{/if}
+{#if hasErrors}<Errors {of} />{/if}
 {#if of.outputExpired}<p class="muted">The output has expired.</p>{/if}

@@ -5,6 +5,7 @@
   import Text from "../parts/Text.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import type { Schemas } from "../server/api";
+  import Errors from "./Errors.svelte";
   import Outputs from "./Outputs.svelte";
 
   interface Props {
@@ -17,6 +18,8 @@
 
   const { run, expected, isMeasured = true, hasVerdict = true }: Props = $props();
   const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
+  /** A traceback comes first, because a small pane shows little else. */
+  const isCrash = $derived(run.verdict === "RTE");
   const details = $derived([
     `CPU ${millis(run.cpuMs)}`,
     `wall-clock ${millis(run.wallMs)}`,
@@ -29,6 +32,7 @@
   ]);
 </script>
 
+{#if isCrash}<Errors of={run} />{/if}
 <div class="row">
   <h3>{run.testcase}</h3>
   {#if hasVerdict}<Verdict of={run} />{/if}
@@ -46,7 +50,11 @@
     {#if run.verdict !== "AC" && expected != null}<Text name="Expected" text={expected} />{/if}
   </Pair>
 {/if}
-<Outputs of={run} expected={run.verdict === "AC" || run.returnValue != null ? undefined : expected} />
+<Outputs
+  of={run}
+  hasErrors={!isCrash}
+  expected={run.verdict === "AC" || run.returnValue != null ? undefined : expected}
+/>
 {#each run.attachments ?? [] as { name, text, base64 }, at (at)}
   {#if text != null}<Text {name} {text} />
   {:else if /\.(png|jpe?g|gif)$/i.test(name)}<img alt={name} src="data:image/png;base64,{base64}" />
