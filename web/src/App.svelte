@@ -1,5 +1,6 @@
 <!-- The application shell: header, navigation and notifications. -->
 <script lang="ts">
+  import { listContests } from "./contest/lists";
   import Pages from "./Pages.svelte";
   import Failure from "./parts/Failure.svelte";
   import { moment } from "./parts/format";
@@ -15,7 +16,9 @@
   const identity = new Reading(async () => (me.identity = await unwrap(api.GET("/api/v1/whoami"))));
   const maySubmit = $derived(me.may("submit"));
   const offered = new Reading(async () => (maySubmit ? unwrap(api.GET("/api/v1/profiles")) : undefined));
-  const contests = new Reading(async () => (me.identity?.team ? unwrap(api.GET("/api/v1/contests")) : undefined));
+  const contests = new Reading(async () =>
+    me.identity?.team ? listContests({ mine: true, order: "start", limit: 1 }) : undefined,
+  );
   const teamName = $derived(me.teamName(contests.value?.contests ?? []));
   const leaving = new Action();
   const links = $derived(

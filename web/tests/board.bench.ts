@@ -79,7 +79,7 @@ test("300 teams, 13 problems, 20 verdicts a second", async ({ page, server, brow
 
   await page.addInitScript(observe);
   await page.goto(`${server.url}/contests/cup`);
-  await expect(page.locator("tbody tr")).toHaveCount(300);
+  await expect(page.locator("tbody tr")).toHaveCount(75);
   await pause(1000);
   const loading = await page.evaluate(() => {
     window.seen.gaps = [];

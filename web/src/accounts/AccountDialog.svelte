@@ -1,12 +1,14 @@
 <!-- Creates an account, or changes, disables or removes one. -->
 <script lang="ts">
+  import { listContests, listTeams, type TeamQuery } from "../contest/lists";
   import Choice from "../parts/Choice.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Input from "../parts/Input.svelte";
+  import Search from "../parts/Search.svelte";
   import { progressPath } from "../progress/links";
   import { api, unwrap, type Schemas } from "../server/api";
-  import { Action } from "../server/requests.svelte";
+  import { Action, Reading } from "../server/requests.svelte";
   import { me } from "../state/me.svelte";
   import type { Passwords } from "./passwords.svelte";
   import TenantField from "./TenantField.svelte";
@@ -38,14 +40,31 @@
   const teamList = $props.id();
   const isOwn = user?.name === me.name && user.tenant === me.identity?.tenant;
   const params = { path: { tenant: user?.tenant ?? "", name: user?.name ?? "" } };
-  const contests = $derived(props.contests.filter((one) => one.tenant === (tenant ?? me.identity?.tenant)));
-  const teams = $derived(new Map(contests.flatMap((one) => one.teams).map((team) => [team.id, team])));
+  /** Teams are suggested from this many of the latest contests. */
+  const MAX_SEARCHED = 3;
+  const MAX_SUGGESTED = 20;
+  let search = $state("");
+  const found = new Reading(async () => (search ? listContests({ search, order: "start", limit: 100 }) : undefined));
+  const contests = $derived(
+    (found.value?.items ?? props.contests).filter((one) => one.tenant === (tenant ?? me.identity?.tenant)),
+  );
+  const suggested = new Reading(async () =>
+    values.role === "team" ? findTeams({ search: values.team || undefined }) : [],
+  );
+  const teams = $derived(new Map(suggested.value?.map((team) => [team.id, team])));
   const run = (work: () => Promise<boolean>, event?: Event) =>
     action.run(async () => (await work()) && onclose(), event);
 
-  function show({ login, password, team, participations }: Schemas["UserView"]) {
-    const own = contests.find((one) => one.id === participations?.[0]?.contest)?.teams.find((one) => one.id === team);
-    const { name, organization, location } = own ?? teams.get(team ?? "") ?? {};
+  /** Teams only add detail here, so a failed request must not lose a new password. */
+  async function findTeams(query: TeamQuery, contest?: string) {
+    const ids = contest ? [contest] : contests.slice(0, MAX_SEARCHED).map((one) => one.id);
+    const pages = await Promise.allSettled(ids.map((id) => listTeams(id, { ...query, limit: MAX_SUGGESTED })));
+    return pages.flatMap((page) => (page.status === "fulfilled" ? page.value.items : []));
+  }
+
+  async function show({ login, password, team, participations }: Schemas["UserView"]) {
+    const [own] = team ? await findTeams({ ids: team }, participations?.find((one) => one.team === team)?.contest) : [];
+    const { name, organization, location } = own ?? {};
     passwords.add([{ login, password, teamName: name, organization, location }]);
   }
 
@@ -61,7 +80,7 @@
     if (isOwn && !isSameRole && !confirm("Change your own role? You may lose access to this page.")) return false;
     if (user) await unwrap(api.PATCH("/api/v1/admin/users/{tenant}/{name}", { params, body: rights }));
     else
-      show(
+      await show(
         await unwrap(
           api.POST("/api/v1/admin/users", { body: { ...rights, name, tenant, password: password || undefined } }),
         ),
@@ -71,7 +90,7 @@
 
   async function resetPassword() {
     if (!confirm(`Give ${user?.login} a new password? The old one stops working, and its sessions end.`)) return false;
-    show(await unwrap(api.POST("/api/v1/admin/users/{tenant}/{name}/password", { params, body: {} })));
+    await show(await unwrap(api.POST("/api/v1/admin/users/{tenant}/{name}/password", { params, body: {} })));
     return true;
   }
 
@@ -126,7 +145,7 @@
           bind:value={values.team}
         />
         <datalist id={teamList}>
-          {#each [...teams.values()].slice(0, 1000) as team (team.id)}<option value={team.id}>
+          {#each teams.values() as team (team.id)}<option value={team.id}>
               {team.name}
             </option>{/each}
         </datalist>
@@ -135,7 +154,8 @@
     {#if values.role === "judge"}
       <fieldset>
         <legend>Judge of</legend>
-        {#each new Set([...contests.map((one) => one.id), ...(user?.judgeOf ?? [])]) as id (id)}
+        {#if props.contests.length > MAX_SUGGESTED}<Search label="Search contests" bind:value={search} />{/if}
+        {#each new Set([...contests.map((one) => one.id), ...(user?.judgeOf ?? []), ...judgeOf]) as id (id)}
           <p>
             <label class="check">
               <input type="checkbox" value={id} bind:group={judgeOf} />

@@ -1,5 +1,6 @@
 <!-- The accounts of the user's tenant, or for operators of all tenants. -->
 <script lang="ts">
+  import { listContests } from "../contest/lists";
   import Failure from "../parts/Failure.svelte";
   import { collate, count, matches, moment } from "../parts/format";
   import Table from "../parts/Table.svelte";
@@ -11,7 +12,8 @@
 
   const PAGE = 100;
   const users = new Reading(() => unwrap(api.GET("/api/v1/admin/users")));
-  const list = new Reading(() => unwrap(api.GET("/api/v1/contests")));
+  /** The latest contests. Older ones are shown by their ids. */
+  const list = new Reading(() => listContests({ order: "start", limit: PAGE }));
   const contests = $derived(list.value?.contests ?? []);
   const passwords = new Passwords();
   let search = $state("");

@@ -1,11 +1,12 @@
 <!-- Creates a problem from a form or from a file, and adds it to the contest that asked for one. -->
 <script lang="ts">
+  import { requestContest } from "../contest/lists";
   import { addToContest } from "../organising/problems";
   import Absent from "../parts/Absent.svelte";
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
   import { absoluteId, editPath, newProblemPath } from "../problem/ids";
-  import { api, byId, sentence, unwrap, type Schemas } from "../server/api";
+  import { sentence, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import { address, go, path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
@@ -17,9 +18,7 @@
 
   const isUpload = $derived(address.searchParams.has("upload"));
   const contestId = $derived(address.searchParams.get("contest"));
-  const contest = new Reading(async () =>
-    contestId ? await unwrap(api.GET("/api/v1/contests/{id}", byId(contestId))) : undefined,
-  );
+  const contest = new Reading(async () => (contestId ? await unwrap(requestContest(contestId)) : undefined));
   const contestPath = $derived(path("contests", contestId ?? "", "manage", "problems"));
 
   async function add(to: string, saved: Schemas["UploadedView"][]) {

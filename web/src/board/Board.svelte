@@ -5,7 +5,7 @@
   import { MINUTE, momentOf } from "../contest/phase";
   import type { TabProps } from "../contest/tabs";
   import Failure from "../parts/Failure.svelte";
-  import { matches, moment } from "../parts/format";
+  import { count, moment } from "../parts/format";
   import Title from "../parts/Title.svelte";
   import { address } from "../state/address.svelte";
   import "./board.css";
@@ -13,8 +13,9 @@
   import History from "./History.svelte";
   import { present } from "./motion";
   import Row from "./Row.svelte";
-  import { headsOf, summarise } from "./rows";
+  import { headsOf, type Row as TeamRow } from "./rows";
   import { Standings, withOwnResults } from "./standings.svelte";
+  import { Viewport } from "./viewport.svelte";
 
   const { contest, context }: TabProps = $props();
   /** Rows are rendered in batches, so that a large scoreboard does not block the UI. */
@@ -24,7 +25,8 @@
   let choices = $state<Choices>({ search: "", organization: "", isJuryView: false });
   let drawn = $state(ROWS_PER_FRAME);
   let isOwnInSight = $state(true);
-  let chosen = $state<string>();
+  let chosen = $state.raw<TeamRow>();
+  let innerWidth = $state(window.innerWidth);
   const { isShow, id: contestId } = $derived(context);
   const group = $derived(address.searchParams.get("group") ?? "");
   const view = $derived(choices.isJuryView && !isShow ? "jury" : "public");
@@ -33,54 +35,61 @@
       ? undefined
       : new Date(momentOf(contest, choices.minute * MINUTE)).toISOString(),
   );
-  // The router creates this component again for another contest.
-  // svelte-ignore state_referenced_locally
+  const team = $derived(isShow ? undefined : context.team);
+  const viewport = new Viewport();
   const standings = new Standings(
-    context.id,
-    () => view,
+    () => ({
+      contestId,
+      view,
+      team,
+      from: viewport.from,
+      to: viewport.to,
+      group: group || undefined,
+      organization: choices.organization || undefined,
+      search: choices.search || undefined,
+    }),
     () => at,
   );
-  const problems = $derived(standings.snapshot?.problems ?? contest.problems);
-  const heads = $derived(headsOf(standings.snapshot?.scoring ?? contest.scoring));
-  const isFrozen = $derived(Boolean(standings.snapshot?.freezeNotice) && view === "public");
-  const team = $derived(isShow ? undefined : context.team);
-  const selected = $derived(
-    standings.rows.filter(
-      (row) =>
-        (!group || row.groups?.some((one) => one.name === group)) &&
-        (!choices.organization || row.organization === choices.organization),
-    ),
+  const { rows, from, teamCount, totals } = $derived(standings.shown);
+  const problems = $derived(standings.current?.problems ?? contest.problems);
+  const heads = $derived(headsOf(standings.current?.scoring ?? contest.scoring));
+  const isFrozen = $derived(Boolean(standings.current?.freezeNotice) && view === "public");
+  const isFiltered = $derived(Boolean(group || choices.organization || choices.search));
+  const completed = (row: TeamRow) => (row.teamId === team && isFrozen && !at ? withOwnResults(row, context) : row);
+  const shown = $derived(rows.slice(0, drawn).map(completed));
+  const own = $derived(team && standings.shown.own ? completed(standings.shown.own) : undefined);
+  const isPinned = $derived(rows.some((row) => row.teamId === team) ? !isOwnInSight : !isFiltered);
+  const rowOf = (id: string) => [...shown, own].find((row) => row?.teamId === id);
+  const chosenRow = $derived(chosen && (rowOf(chosen.teamId) ?? chosen));
+  const hasLogos = $derived(contest.hasLogos);
+  /** Whether the cells would be too narrow to read. The widths follow board.css. */
+  const isWide = $derived(
+    innerWidth > 760
+      ? !isShow && 0.78 * Math.min(1600, innerWidth) - 50 - 65 * heads.length < 54 * problems.length
+      : innerWidth < 27 * problems.length,
   );
-  const shown = $derived(
-    selected
-      .filter((row) => matches(choices.search, row.teamName, row.organization))
-      .map((row) => (row.teamId === team && isFrozen && !at ? withOwnResults(row, context) : row)),
-  );
-  const own = $derived(shown.find((row) => row.teamId === team));
-  const chosenRow = $derived(shown.find((row) => row.teamId === chosen));
-  const summaries = $derived(summarise(selected, problems));
-  const hasLogos = $derived(contest.teams.some((one) => one.logo));
-  const onchoose = (id: string) => (chosen = id);
+  const onchoose = (id: string) => (chosen = rowOf(id));
   const onsight = (isInSight: boolean) => (isOwnInSight = isInSight);
 
   // A penalty from the jury changes no submission, so only the public row announces it.
-  const frozenTime = $derived(isFrozen && !at ? selected.find((row) => row.teamId === team)?.totalTime : undefined);
+  const frozenTime = $derived(isFrozen && !at ? standings.current?.own?.totalTime : undefined);
   $effect(() => {
     if (frozenTime !== undefined) untrack(() => context.own.refresh());
   });
 
   $effect(() => (isShow ? present() : undefined));
   $effect(() => {
-    const next = Math.max(ROWS_PER_FRAME, Math.min(drawn + ROWS_PER_FRAME, shown.length));
+    const next = Math.max(ROWS_PER_FRAME, Math.min(drawn + ROWS_PER_FRAME, rows.length));
     if (next !== drawn) requestAnimationFrame(() => (drawn = next));
   });
 </script>
 
+<svelte:window bind:innerWidth />
 <Title
   of={[own && !own.status && `Rank ${own.rank}`, isFrozen && "Frozen", contest.name].filter(Boolean).join(" · ")}
 />
 {#if !isShow}<Controls {context} {group} bind:choices />{/if}
-<Failure of={standings.past} />
+<Failure of={standings} /><Failure of={standings.past} />
 {#if at}
   <p class="note wait row">
     This is the scoreboard after {choices.minute} minutes.
@@ -93,50 +102,76 @@
     {#if own && !at}Only you see your own new results, and they do not change your rank yet.{/if}
   </p>
 {:else if contest.finalisedAt && !at}<p class="note good board-note">These results are final.</p>{/if}
-<table
-  class={["board", { show: isShow, points: heads[0] === "Score" }]}
-  aria-label="Scoreboard"
-  style:--figures={heads.length}
-  style:--problems={problems.length}
-  style:--rows={Math.min(MOST_PROJECTED, Math.max(FEWEST_PROJECTED, shown.length))}
->
-  <thead>
-    <tr class="heads">
-      <th scope="col" class="rank"><span>Rank</span></th>
-      <th scope="col" class="team"><span class="clip" dir="auto">{group || "Team"}</span></th>
-      {#each heads as head (head)}<th scope="col" class="figure"><span>{head}</span></th>{/each}
-      {#each problems as problem (problem.id)}
-        {const name = $derived(context.summary(problem.id)?.name)}
-        <th scope="col" class="cell">
-          <a href={context.path("problems", problem.label)} title={name}>
-            <Letter of={problem} /><small class="clip" dir="auto">{name}</small>
-          </a>
+<div class={{ "board-frame": isWide }}>
+  <table
+    aria-rowcount={teamCount + 1}
+    class={["board", { show: isShow, wide: isWide, points: heads[0] === "Score" }]}
+    aria-label="Scoreboard"
+    style:--digits={`${contest.teamCount}`.length}
+    style:--figures={heads.length}
+    style:--problems={problems.length}
+    style:--rows={Math.min(MOST_PROJECTED, Math.max(FEWEST_PROJECTED, teamCount))}
+  >
+    <thead>
+      <tr class="heads">
+        <th scope="col" class="rank"><span>Rank</span></th>
+        <th scope="col" class="team">
+          <span class="clip" dir="auto">
+            {group || (teamCount > viewport.to - viewport.from ? count(teamCount, "team") : "Team")}
+          </span>
         </th>
+        {#each heads as head (head)}<th scope="col" class="figure"><span>{head}</span></th>{/each}
+        {#each problems as problem (problem.id)}
+          {const name = $derived(context.summary(problem.id)?.name)}
+          <th scope="col" class="cell">
+            <a href={context.path("problems", problem.label)} title={name}>
+              <Letter of={problem} /><small class="clip" dir="auto">{name}</small>
+            </a>
+          </th>
+        {/each}
+      </tr>
+    </thead>
+    <tbody
+      style:--above={Math.min(teamCount, from - 1)}
+      style:--count={teamCount}
+      {@attach (body) => viewport.follow(body, () => teamCount)}
+    >
+      {#each shown as row, index (row.teamId)}
+        {const isOwn = $derived(row.teamId === team)}
+        <Row
+          {contestId}
+          {row}
+          place={from + index}
+          {group}
+          {hasLogos}
+          {isOwn}
+          {onchoose}
+          onsight={isOwn ? onsight : undefined}
+        />
       {/each}
-    </tr>
-  </thead>
-  <tbody>
-    {#each shown.slice(0, drawn) as row, place (row.teamId)}
-      {const isOwn = $derived(row.teamId === team)}
-      <Row {contestId} {row} {place} {group} {hasLogos} {isOwn} {onchoose} onsight={isOwn ? onsight : undefined} />
-    {/each}
-  </tbody>
-  <tfoot>
-    <tr class="summary">
-      <th scope="row" class="team" colspan={2 + heads.length}>
-        <span>Solved<span class="tried">/tried</span></span><small>first solve</small>
-      </th>
-      {#each summaries as { id, solved, tried, first }, at (id)}
-        <td class="cell" data-label={problems[at]?.label} data-mark={solved}>
-          <b>{solved}/{tried}</b><small>{solved ? `${first} min` : "–"}</small>
-        </td>
-      {/each}
-    </tr>
-    {#if own && !isOwnInSight}<Row {contestId} row={own} place={0} {group} {hasLogos} isOwn isPinned {onchoose} />{/if}
-  </tfoot>
-</table>
-{#if standings.snapshot && !shown.length}<p class="muted">
-    {standings.rows.length ? "No matching teams." : "No teams yet."}
+    </tbody>
+    <tfoot>
+      {#if totals}<tr class="summary">
+          <th scope="row" class="team" colspan={2 + heads.length}>
+            <span>Solved<span class="tried">/tried</span>{isFiltered ? " by all teams" : ""}</span><small>
+              first solve
+            </small>
+          </th>
+          {#each problems as { id, label }, index (id)}
+            {const { solved, tried, firstMinute } = $derived(
+              totals.find((one) => one.problem === index) ?? { solved: 0, tried: 0, firstMinute: 0 },
+            )}
+            <td class="cell" data-label={label} data-mark={solved}>
+              <b>{solved}/{tried}</b><small>{solved ? `${firstMinute} min` : "–"}</small>
+            </td>
+          {/each}
+        </tr>{/if}
+      {#if own && isPinned}<Row {contestId} row={own} place={0} {group} {hasLogos} isOwn isPinned {onchoose} />{/if}
+    </tfoot>
+  </table>
+</div>
+{#if standings.current && !teamCount}<p class="muted">
+    {isFiltered ? "No matching teams." : "No teams yet."}
   </p>{/if}
 {#if !isShow}
   <p class="row">
@@ -146,5 +181,11 @@
   </p>
 {/if}
 {#if chosenRow}
-  <History {context} row={chosenRow} {at} isFrozen={isFrozen && chosen !== team} onclose={() => (chosen = undefined)} />
+  <History
+    {context}
+    row={chosenRow}
+    {at}
+    isFrozen={isFrozen && chosenRow.teamId !== team}
+    onclose={() => (chosen = undefined)}
+  />
 {/if}

@@ -12,7 +12,9 @@
 <script lang="ts">
   import type { ContestContext } from "../contest/context.svelte";
   import { clockOf, elapsed, isFrozen, lengthOf, MINUTE } from "../contest/phase";
-  import { collate } from "../parts/format";
+  import Picker from "../parts/Picker.svelte";
+  import Search from "../parts/Search.svelte";
+  import { api, unwrap } from "../server/api";
   import { live } from "../server/live.svelte";
   import { go } from "../state/address.svelte";
 
@@ -22,12 +24,8 @@
     choices = $bindable(),
   }: { context: ContestContext; group: string; choices: Choices } = $props();
   const contest = $derived(context.view);
-  const distinct = (names: string[]) => [...new Set(names)].sort(collate);
-  const organizations = $derived(distinct(contest.teams.flatMap((one) => one.organization ?? [])));
-  const groups = $derived(distinct(contest.teams.flatMap((one) => one.groups ?? [])));
-  const hasSecrets = $derived(
-    isFrozen(contest) || contest.teams.some((one) => one.status && one.status !== "unranked"),
-  );
+  const view = $derived(choices.isJuryView ? "jury" : "public");
+  const hasSecrets = $derived(isFrozen(contest) || contest.hiddenTeamCount > 0);
   /** The position of the slider that means the present. */
   const present = $derived(
     Math.ceil(Math.min(lengthOf(contest), elapsed(contest, clockOf(contest, live.now))) / MINUTE),
@@ -35,10 +33,17 @@
   const query = (name: string) => (name ? `group=${encodeURIComponent(name)}` : "");
   let slid = $derived(choices.minute ?? present);
   let isUnfolded = $state(false);
-  let field: HTMLInputElement;
+  let field: Search;
+
+  const namesOf = (kind: "group" | "organization") => async (page: { search?: string; limit: number }) => {
+    void context.teams.changes;
+    const params = { path: { id: context.id }, query: { kind, view, ...page } } as const;
+    const { affiliations, nextCursor } = await unwrap(api.GET("/api/v1/contests/{id}/affiliations", { params }));
+    return { items: affiliations.map(({ name }) => [name, name] as const), nextCursor };
+  };
 
   function onkeydown(event: KeyboardEvent) {
-    if (event.key !== "/" || event.target === field) return;
+    if (event.key !== "/" || (event.target instanceof HTMLInputElement && event.target.type === "search")) return;
     event.preventDefault();
     field.focus();
   }
@@ -49,26 +54,23 @@
   Search and filter
 </button>
 <div class={["row", { folded: !isUnfolded }]}>
-  <input
-    type="search"
-    aria-label="Search teams"
-    placeholder="Search ( / )"
-    size="14"
-    bind:value={choices.search}
-    bind:this={field}
+  <Search label="Search teams" placeholder="Search ( / )" bind:value={choices.search} bind:this={field} />
+  <Picker
+    label="Group"
+    noun="a group"
+    fixed={[["", "All groups"]]}
+    fewest={1}
+    read={namesOf("group")}
+    bind:value={() => group, (name) => go(`${context.path()}?${query(name)}`)}
   />
-  {#if groups.length}
-    <select aria-label="Group" bind:value={() => group, (name) => go(`${context.path()}?${query(name)}`)}>
-      <option value="">All groups</option>{#each groups as one (one)}<option value={one}>{one}</option>{/each}
-    </select>
-  {/if}
-  {#if organizations.length > 1}
-    <select aria-label="Organisation" bind:value={choices.organization}>
-      <option value="">All organisations</option>{#each organizations as one (one)}<option value={one}>
-          {one}
-        </option>{/each}
-    </select>
-  {/if}
+  <Picker
+    label="Organisation"
+    noun="an organisation"
+    fixed={[["", "All organisations"]]}
+    fewest={2}
+    read={namesOf("organization")}
+    bind:value={choices.organization}
+  />
   {#if context.isStaff && (hasSecrets || choices.isJuryView)}
     <label>
       <input type="checkbox" bind:checked={choices.isJuryView} />

@@ -23,20 +23,30 @@
   const rank = $derived(row.status ? "–" : (row.groups?.find((one) => one.name === group)?.rank ?? row.rank));
   const [first, second] = $derived(figuresOf(row));
   const below = $derived(
-    [row.status === "unranked" ? "guest" : row.status, row.organization].filter(Boolean).join(" · "),
+    [row.virtual ? "virtual" : row.status === "unranked" ? "guest" : row.status, row.organization]
+      .filter(Boolean)
+      .join(" · "),
   );
+  /** A row that jumps further, as after a search, appears at once. */
+  const MAX_GLIDE = 100;
   let element: HTMLElement;
   let before: number | undefined;
 
   $effect(() => {
     const moved = (before ?? place) - place;
     before = place;
-    if (moved && (isSeen(element) || isSeen(element.nextElementSibling ?? element))) glide(element, moved);
+    if (moved && Math.abs(moved) < MAX_GLIDE && (isSeen(element) || isSeen(element.nextElementSibling ?? element)))
+      glide(element, moved);
   });
   $effect(() => onsight && report(element, onsight));
 </script>
 
-<tr bind:this={element} class={{ own: isOwn, pinned: isPinned }} {@attach watch}>
+<tr
+  bind:this={element}
+  aria-rowindex={isPinned ? undefined : place + 1}
+  class={{ own: isOwn, pinned: isPinned }}
+  {@attach watch}
+>
   <td class="rank">
     <span class={row.medal} title={row.medal && `${row.medal} medal`}>{rank}</span>
   </td>

@@ -1,38 +1,44 @@
-/** The rows of a scoreboard: live, or as they were at a past moment. */
+/** A window of a scoreboard: live, or as they were at a past moment. */
 import type { ContestContext } from "../contest/context.svelte";
-import { api, unwrap, type Schemas } from "../server/api";
+import { api, sentence, unwrap } from "../server/api";
 import { live } from "../server/live.svelte";
-import type { Message } from "../server/messages";
 import { Reading } from "../server/requests.svelte";
-import { merged, type Row } from "./rows";
+import type { Row } from "./rows";
+
+type Topic = Parameters<typeof live.scoreboard>[0];
+type Live = Parameters<Parameters<typeof live.scoreboard>[1]>[0];
+type Rows = Pick<Live, "rows" | "from" | "teamCount"> & Partial<Pick<Live, "own" | "totals">>;
 
 export class Standings {
-  /** The last snapshot. Its rows are out of date. */
-  snapshot = $state.raw<Schemas["StandingsView"]>();
-  readonly past: Reading<Row[] | undefined>;
-  #rows = $state.raw<Row[]>([]);
+  /** The old rows stay until those of a new window arrive. */
+  current = $state.raw<Live>();
+  error = $state("");
+  readonly past: Reading<Rows | undefined>;
 
   /** `at` returns the past moment to show, if any. */
-  constructor(id: string, view: () => Schemas["View"], at: () => string | undefined) {
-    const hear = ({ type, payload }: Message) => {
-      if (type !== "scoreboard") return;
-      const board = payload.kind === "snapshot" ? payload.standings : payload;
-      if (board.contestId !== id || board.view !== view()) return;
-      if (payload.kind === "snapshot") this.snapshot = payload.standings;
-      this.#rows = merged(this.#rows, board.rows, payload.kind === "snapshot");
-    };
-    // Every subscription starts with a snapshot, because the contest may have changed meanwhile.
-    $effect(() => live.follow({ topic: { contestId: id, view: view() }, hear }));
+  constructor(topic: () => Topic, at: () => string | undefined) {
+    $effect(() =>
+      live.scoreboard(
+        topic(),
+        (standings) => void ([this.current, this.error] = [standings, ""]),
+        ({ message }) => (this.error = sentence(message)),
+      ),
+    );
+    const rules = $derived(JSON.stringify([this.current?.problems, this.current?.scoring, this.current?.freezeNotice]));
     this.past = new Reading(async () => {
       if (!at()) return undefined;
-      void this.snapshot;
-      const params = { path: { id }, query: { view: view(), at: at() } };
-      return merged([], (await unwrap(api.GET("/api/v1/contests/{id}/scoreboard", { params }))).rows, true);
+      void rules;
+      const { contestId: id, view, from = 1, to, group, organization, search } = topic();
+      const query = { view, from, to, group, organization, search, team: "", at: at() };
+      const { rows, range } = await unwrap(
+        api.GET("/api/v1/contests/{id}/scoreboard", { params: { path: { id }, query } }),
+      );
+      return { rows, from, teamCount: range?.teamCount ?? rows.length };
     });
   }
 
-  get rows() {
-    return this.past.value ?? this.#rows;
+  get shown(): Rows {
+    return this.past.value ?? this.current ?? { rows: [], from: 1, teamCount: 0 };
   }
 }
 

@@ -6,13 +6,12 @@
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
   import Alerts from "../submissions/Alerts.svelte";
-  import type { Clarification } from "./clarifications.svelte";
+  import { PAGE, type Clarification } from "./clarifications.svelte";
   import Compose from "./Compose.svelte";
   import Thread from "./Thread.svelte";
-  import { CATEGORIES, topicOf } from "./topics";
+  import { CATEGORIES, fieldsOf, topicOf } from "./topics";
 
   const { contest, context }: TabProps = $props();
-  const PAGE = 50;
   const clarifications = $derived(context.clarifications);
   const { isJury } = $derived(clarifications);
   /** What was unread during this visit keeps its mark until the user leaves. */
@@ -42,14 +41,14 @@
       clarifications.markRead();
     });
   });
+  $effect(() => {
+    Object.assign(clarifications.wanted, { pages: wanted / PAGE, problem: fieldsOf(topic).problem });
+    return () => Object.assign(clarifications.wanted, { pages: 1, problem: undefined });
+  });
 </script>
 
 <svelte:document bind:visibilityState />
-<Title
-  of="{isJury && clarifications.unanswered.length
-    ? `${clarifications.unanswered.length} unanswered · `
-    : ''}Clarifications"
-/>
+<Title of="{isJury && clarifications.waiting ? `${clarifications.waiting} unanswered · ` : ''}Clarifications" />
 <div class="row">
   <h1>Clarifications</h1>
   <select aria-label="Filter by topic" bind:value={topic}>
@@ -70,7 +69,9 @@
         isNew={!isJury && fresh.has(one.id)}
       />
     {:else}<p class="card muted">No announcements or questions {topic ? "on this topic" : "yet"}.</p>{/each}
-    {#if shown.length > wanted}<button onclick={() => (wanted += PAGE)}>Show older</button>{/if}
+    {#if shown.length > wanted || clarifications.hasMore}<button onclick={() => (wanted += PAGE)}>
+        Show older
+      </button>{/if}
   </div>
 </div>
 

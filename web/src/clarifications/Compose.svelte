@@ -1,9 +1,9 @@
 <!-- The form for a team's question, or for the jury's announcement. -->
 <script lang="ts">
   import type { ContestContext } from "../contest/context.svelte";
+  import TeamField from "../contest/TeamField.svelte";
   import Choice from "../parts/Choice.svelte";
   import Failure from "../parts/Failure.svelte";
-  import { collate } from "../parts/format";
   import { api, byId, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { address, confirmLeaving } from "../state/address.svelte";
@@ -26,9 +26,6 @@
       ({ id, label }) => [`problem:${id}`, `${label}. ${context.summary(id)?.name ?? "Problem"}`] as const,
     ),
   ]);
-  const teams = $derived(
-    context.view.teams.map(({ id, name }) => [id, name] as const).sort((a, b) => collate(a[1], b[1])),
-  );
 
   confirmLeaving(() => Boolean(text.trim()));
 
@@ -52,7 +49,7 @@
 <form class="card stack" aria-label={title} onsubmit={(event) => sending.run(send, event)}>
   <h2>{title}</h2>
   <Choice label="Topic" options={topics} bind:value={topic} />
-  {#if isJury}<Choice label="To" options={[["", "Everybody"], ...teams]} bind:value={team} />{/if}
+  {#if isJury}<TeamField {context} label="To" empty="Everybody" bind:value={team} />{/if}
   <label class="above">
     {isJury ? "Announcement" : "Question"}
     <textarea rows="4" required maxlength={MAX_TEXT} dir="auto" bind:value={text}></textarea>

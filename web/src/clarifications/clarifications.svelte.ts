@@ -1,15 +1,21 @@
 /** The clarifications of a contest, and which of them the user has read in this browser. */
+import type { paths } from "../../generated/api";
 import type { ContestContext } from "../contest/context.svelte";
-import { api, byId, unwrap, type Schemas } from "../server/api";
+import { api, unwrap, type Schemas } from "../server/api";
 import { Reading } from "../server/requests.svelte";
 import { Kept } from "../state/kept.svelte";
 import { me } from "../state/me.svelte";
 import { news } from "../state/news.svelte";
 
 export type Clarification = Schemas["ClarificationView"];
+type Query = paths["/api/v1/contests/{id}/clarifications"]["get"]["parameters"]["query"];
 
 /** A notification shows this many characters. */
 const EXCERPT = 140;
+
+/** Staff load this many at a time. Others see only what the jury wrote, and their own questions. */
+export const PAGE = 50;
+const MAX_UNANSWERED = 200;
 
 /** When it was asked, or last answered. */
 const changedAt = (one: Clarification) => one.answeredAt ?? one.at;
@@ -27,6 +33,12 @@ export class Clarifications {
   readonly unread = $derived.by(() =>
     this.all.filter((one) => one.answer != null && this.#read.value[one.id] !== changedAt(one)),
   );
+  /** The number of pages to load, and the problem that they are about. */
+  readonly wanted = $state<{ pages: number; problem?: string }>({ pages: 1 });
+  hasMore = $state(false);
+  /** The number of unanswered questions that were not loaded. */
+  #backlog = $state(0);
+  readonly waiting = $derived(this.unanswered.length + this.#backlog);
   readonly list: Reading<void>;
   readonly #context: ContestContext;
   readonly #read: Kept<Record<string, string>>;
@@ -42,9 +54,10 @@ export class Clarifications {
       // The start reveals the clarifications about problems.
       void isBefore;
       const recent: Clarification[] = (this.#recent = []);
-      const { clarifications } = await unwrap(api.GET("/api/v1/contests/{id}/clarifications", byId(context.id)));
+      const { found, hasMore, backlog } = await this.#load();
       if (recent !== this.#recent) return;
-      this.#replace([...clarifications, ...recent]);
+      [this.hasMore, this.#backlog] = [hasMore, backlog];
+      this.#replace([...found, ...recent]);
       this.#isLoaded = true;
     });
   }
@@ -56,6 +69,7 @@ export class Clarifications {
   take(one: Clarification) {
     this.#recent.push(one);
     this.#replace([...this.all, one]);
+    if (this.#backlog && one.answer != null) this.refresh();
   }
 
   markRead() {
@@ -64,13 +78,32 @@ export class Clarifications {
     );
   }
 
+  async #load() {
+    const read = (query: Query) =>
+      unwrap(api.GET("/api/v1/contests/{id}/clarifications", { params: { path: { id: this.#context.id }, query } }));
+    if (!this.#context.isStaff) return { found: (await read({})).clarifications, hasMore: false, backlog: 0 };
+    const { pages, problem } = this.wanted;
+    const { clarifications: found, unansweredCount = 0 } = await read({ unanswered: true, limit: MAX_UNANSWERED });
+    const backlog = Math.max(0, unansweredCount - found.length);
+    let cursor: string | undefined;
+    for (let number = 0; number < pages && (!number || cursor); number++) {
+      const page = await read({ problem, limit: PAGE, cursor });
+      found.push(...page.clarifications);
+      cursor = page.nextCursor ?? undefined;
+    }
+    return { found, hasMore: Boolean(cursor), backlog };
+  }
+
   #replace(found: Clarification[]) {
     const known = Object.fromEntries(this.all.map((one) => [one.id, one]));
+    const lastKnown = this.all[0] ? changedAt(this.all[0]) : "";
     const oldestFirst = found.toSorted((a, b) => changedAt(a).localeCompare(changedAt(b)));
     const latest = Object.fromEntries(oldestFirst.map((one) => [one.id, one]));
     this.all = oldestFirst.filter((one) => latest[one.id] === one).toReversed();
     const isNew = (one: Clarification) => {
       const before = known[one.id];
+      // Staff also load older pages.
+      if (this.#context.isStaff && !this.#recent.includes(one) && changedAt(one) < lastKnown) return false;
       return !before || changedAt(before) !== changedAt(one);
     };
     const newest = this.#isLoaded && this.all.find((one) => isNew(one) && this.#concernsUser(one));

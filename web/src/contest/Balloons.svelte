@@ -1,11 +1,9 @@
 <!-- The balloons to deliver, for a runner with a phone. -->
 <script lang="ts">
-  import { onMount } from "svelte";
   import Failure from "../parts/Failure.svelte";
   import { matches, moment } from "../parts/format";
   import Title from "../parts/Title.svelte";
   import { api, byId, unwrap, type Schemas } from "../server/api";
-  import { live } from "../server/live.svelte";
   import { Action, Reading } from "../server/requests.svelte";
   import { colourOf, inkOn } from "./colours";
   import { isFrozen } from "./phase";
@@ -14,10 +12,12 @@
   const { contest, context }: TabProps = $props();
   /** The most balloons that each list shows. */
   const MAX_SHOWN = 120;
+  /** The contest reports only deliveries, so new balloons are polled. */
+  const REFRESH = 4000;
   const list = new Reading(() => {
     void context.balloonChanges;
     return unwrap(api.GET("/api/v1/contests/{id}/balloons", byId(context.id)));
-  });
+  }, REFRESH);
   const marking = new Action();
   let search = $state("");
   const all = $derived(list.value?.balloons.filter((one) => matches(search, one.teamName, one.location)) ?? []);
@@ -25,23 +25,6 @@
   const delivered = $derived(
     all.filter((one) => one.deliveredAt).sort((a, b) => (b.deliveredAt ?? "").localeCompare(a.deliveredAt ?? "")),
   );
-
-  // The contest reports only deliveries. New balloons come with changes of the public scoreboard.
-  onMount(() => {
-    let timer: number | undefined;
-    const reload = () => {
-      timer = undefined;
-      list.again();
-    };
-    const stop = live.follow({
-      topic: { contestId: context.id, view: "public" },
-      hear: ({ type }) => type === "scoreboard" && (timer ??= window.setTimeout(reload, 1000)),
-    });
-    return () => {
-      clearTimeout(timer);
-      stop();
-    };
-  });
 
   async function toggle({ team, problem, deliveredAt }: Schemas["Balloon"]) {
     const route = "/api/v1/contests/{id}/balloons/{team}/{problem}";

@@ -26,7 +26,7 @@
   </div>
   <p class="muted">
     {contest.pausedAt ? "" : `${dateAndTime(contest.startTime)} · `}{length(lengthOf(contest))} ·
-    {count(contest.problemCount, "problem")} · {count(contest.teams.length, "team")}
+    {count(contest.problemCount, "problem")} · {count(contest.teamCount, "team")}
   </p>
 </section>
 

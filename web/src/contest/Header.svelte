@@ -8,6 +8,7 @@
   import { stateOf } from "./own.svelte";
   import { clockOf, elapsed, lengthOf } from "./phase";
   import { mayOpen, TABS } from "./tabs";
+  import TeamField from "./TeamField.svelte";
 
   const { context, path, part }: { context: ContestContext; path: string; part?: string } = $props();
   const contest = $derived(context.view);
@@ -26,13 +27,15 @@
       <bdi>{contest.name}</bdi>
     </svelte:element>
     {#if me.isOpen && !context.isShow}
-      <label>
-        Play as <select bind:value={() => context.sender ?? "", (id) => (me.chosenTeam.value = id)}>
-          <option value="">Choose a team</option>
-          {#each contest.teams as one (one.id)}<option value={one.id}>{one.name}</option>{/each}
-          <option value={JURY}>Jury (unranked)</option>
-        </select>
-      </label>
+      <div class="player">
+        Play as <TeamField
+          {context}
+          label="Play as"
+          isBare
+          others={[[JURY, "Jury (unranked)"]]}
+          bind:value={() => context.sender ?? "", (id) => (me.chosenTeam.value = id)}
+        />
+      </div>
     {/if}
     {#if !hasCountdown}<div class="timer"><Clock {contest} /></div>{/if}
   </div>
@@ -91,7 +94,17 @@
     font-weight: 800;
     line-height: 1.5;
   }
-  select {
+  .player {
+    display: flex;
+    align-items: center;
+    gap: 0.4rem;
+    min-width: 0;
+    white-space: nowrap;
+  }
+  .player > :global(*) {
+    min-width: 0;
+  }
+  .player :global(:is(select, input)) {
     padding-block: 0.15rem;
   }
   .timer {

@@ -14,7 +14,7 @@
   const announcements = $derived(
     context.clarifications.all.filter((one) => one.question == null).slice(0, MAX_ANNOUNCEMENTS),
   );
-  const status = $derived(contest.teams.find((one) => one.id === context.team)?.status);
+  const status = $derived(context.ownTeam?.status);
   const STATUS_NOTES: Record<string, string> = {
     unranked: "Your team takes part as a guest. It is listed after the ranked teams.",
     hidden: "Your team is hidden. It can submit, but is not on the public scoreboard.",

@@ -12,7 +12,7 @@
   /** Milliseconds between updates of the numbers of solvers, which have no events. */
   const REFRESH = 15_000;
   const contest = $derived(context.view);
-  const ranked = $derived(Math.max(1, contest.teams.filter((team) => !team.status).length));
+  const ranked = $derived(Math.max(1, contest.rankedTeamCount));
 
   $effect(() => {
     untrack(() => context.problems.again());

@@ -7,15 +7,17 @@ import type { Message } from "../server/messages";
 import { Reading } from "../server/requests.svelte";
 import { address, go, path } from "../state/address.svelte";
 import { me } from "../state/me.svelte";
+import { requestContest, SUMMARY } from "./lists";
 import { OwnResults } from "./own.svelte";
+import { Teams } from "./teams.svelte";
 
 type Contest = Schemas["ContestView"];
-type Reply = Parameters<typeof unwrap<Contest>>[0];
-export type EditParameters = { path: { id: string }; header: { "If-Match": string } };
+export type Reply<View = Contest> = Parameters<typeof unwrap<View>>[0];
+export type EditParameters = { path: { id: string }; query: typeof SUMMARY; header: { "If-Match": string } };
 
-/** A contest with the `ETag` that names this state of it. */
-export interface Version {
-  view: Contest;
+/** A contest or a team with the `ETag` that names this state of it. */
+export interface Version<View = Contest> {
+  view: View;
   etag: string;
 }
 
@@ -25,11 +27,11 @@ export const JURY = "@jury";
 /** Pages spread their requests after a correction over a millisecond per team, up to this many. */
 const MAX_SPREAD = 10_000;
 
-async function versionOf(request: Reply): Promise<Version> {
+export async function versionOf<View>(request: Reply<View>): Promise<Version<View>> {
   return { view: await unwrap(request), etag: (await request).response.headers.get("ETag") ?? "" };
 }
 
-export const readContest = (id: string) => versionOf(api.GET("/api/v1/contests/{id}", byId(id)));
+export const readContest = (id: string) => versionOf(requestContest(id));
 
 let created: Contest | undefined;
 
@@ -58,16 +60,20 @@ export class ContestContext {
   readonly isStaff = $derived.by(() => this.isOrganiser || this.view.role === "jury");
   readonly isShow = $derived(address.searchParams.has("show"));
   /** The user's own team. */
-  readonly team = $derived.by(() => me.teamIn(this.view));
+  readonly team = $derived.by(() => (me.isOpen ? this.ownTeam?.id : (this.view.ownTeam ?? undefined)));
+  readonly ownTeam = $derived.by(() =>
+    me.isOpen ? this.teams.get(me.chosenTeam.value) : this.view.teams.find((one) => one.id === this.view.ownTeam),
+  );
+  readonly teams: Teams;
   /** The team under which the user submits. Without accounts, the user chooses it. */
   readonly sender = $derived.by(
     () => this.team ?? ((me.isOpen ? me.chosenTeam.value === JURY : this.isStaff) ? JURY : undefined),
   );
-  readonly #teams = $derived.by(() => Object.fromEntries(this.view.teams.map((team) => [` ${team.id}`, team])));
   #requests = 0;
 
   constructor(first: Version) {
     this.id = first.view.id;
+    this.teams = new Teams(this.id);
     this.version = $state.raw(first);
     if (created?.id === this.id) [this.warnings, created] = [created.warnings ?? [], undefined];
     const listed = $derived(JSON.stringify([this.view.problems, this.view.scoring, this.view.thawed]));
@@ -99,7 +105,7 @@ export class ContestContext {
   }
 
   teamName(id: string) {
-    return this.#teams[` ${id}`]?.name ?? id;
+    return (id === this.team ? this.ownTeam : this.teams.get(id))?.name ?? id;
   }
 
   listed(id?: string | null) {
@@ -112,6 +118,7 @@ export class ContestContext {
 
   async refresh() {
     const request = ++this.#requests;
+    this.teams.changes += 1;
     try {
       const version = await readContest(this.id);
       if (request !== this.#requests) return;
@@ -127,6 +134,7 @@ export class ContestContext {
   async change(send: (parameters: EditParameters) => Reply, etag = this.version.etag) {
     const before = this.#requests;
     const version = await this.#guarded(versionOf(send(this.#parameters(etag))));
+    this.teams.changes += 1;
     this.warnings = version.view.warnings ?? [];
     // A request that began meanwhile may have seen an earlier or a later state.
     if (before === this.#requests++) this.version = version;
@@ -134,11 +142,12 @@ export class ContestContext {
   }
 
   async remove() {
-    await this.#guarded(unwrap(api.DELETE("/api/v1/contests/{id}", { params: this.#parameters(this.version.etag) })));
+    const { path, header } = this.#parameters(this.version.etag);
+    await this.#guarded(unwrap(api.DELETE("/api/v1/contests/{id}", { params: { path, header } })));
   }
 
   #parameters(etag: string): EditParameters {
-    return { path: { id: this.id }, header: { "If-Match": etag } };
+    return { path: { id: this.id }, query: SUMMARY, header: { "If-Match": etag } };
   }
 
   /** Explains a conflict with someone else's change. */

@@ -45,8 +45,8 @@ export const TABS: Tab[] = [
     path: "clarifications",
     text: "Clarifications",
     page: () => import("../clarifications/Clarifications.svelte"),
-    waiting: ({ clarifications: { isJury, unanswered, unread } }) =>
-      isJury ? [unanswered.length, "unanswered"] : [unread.length, "unread"],
+    waiting: ({ clarifications: { isJury, waiting, unread } }) =>
+      isJury ? [waiting, "unanswered"] : [unread.length, "unread"],
   },
   { path: "jury", text: "Jury", page: () => import("../submissions/Jury.svelte"), audience: "the jury" },
   {

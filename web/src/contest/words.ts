@@ -1,4 +1,5 @@
 /** Describes the settings of a contest to people. */
+import { count } from "../parts/format";
 import type { Schemas } from "../server/api";
 
 export const SCORINGS: Record<Schemas["Scoring"], { name: string; text: string }> = {
@@ -31,3 +32,7 @@ export const FEEDBACKS: Record<Schemas["FeedbackLevel"], { name: string; text: s
 };
 
 export const hasPenalty = (scoring: Schemas["Scoring"]) => scoring === "icpc" || scoring === "atcoder";
+
+/** A hidden scoreboard also hides the number of teams. */
+export const sizeOf = ({ problemCount, teamCount, seesScoreboard }: Schemas["ContestView"]) =>
+  count(problemCount, "problem") + (seesScoreboard ? ` · ${count(teamCount, "team")}` : "");

@@ -1,10 +1,10 @@
 <!-- The wide card of a contest that is running or comes next. -->
 <script lang="ts">
-  import { figuresOf, merged } from "../board/rows";
+  import { figuresOf } from "../board/rows";
   import Clock from "../contest/Clock.svelte";
   import { isFrozen, phaseOf } from "../contest/phase";
-  import { SCORINGS } from "../contest/words";
-  import { count, period } from "../parts/format";
+  import { SCORINGS, sizeOf } from "../contest/words";
+  import { period } from "../parts/format";
   import { api, unwrap, type Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { Reading } from "../server/requests.svelte";
@@ -14,10 +14,11 @@
   const LEADERS = 5;
   const id = $derived(contest.id);
   const isRunning = $derived(phaseOf(contest, live.now) === "Running");
+  const hasBoard = $derived(isRunning && contest.seesScoreboard);
   const board = new Reading(async () => {
-    if (!isRunning) return [];
+    if (!hasBoard) return undefined;
     const params = { path: { id }, query: { to: LEADERS } };
-    return merged([], (await unwrap(api.GET("/api/v1/contests/{id}/scoreboard", { params }))).rows, true);
+    return (await unwrap(api.GET("/api/v1/contests/{id}/scoreboard", { params }))).rows;
   }, 15_000);
   const leaders = $derived(
     board.value?.filter((row) => !row.status && (row.numSolved || row.score)).slice(0, LEADERS) ?? [],
@@ -30,8 +31,7 @@
     <h2><a href={path("contests", id)}><bdi>{contest.name}</bdi></a></h2>
     <p class="muted">
       {period(contest.startTime, contest.endTime)}<br />
-      {count(contest.problemCount, "problem")} · {count(contest.teams.length, "team")} · {SCORINGS[contest.scoring]
-        .name}
+      {sizeOf(contest)} · {SCORINGS[contest.scoring].name}
     </p>
     <div class="row enter">
       <a class="button primary" href={path("contests", id, contest.role === "balloon" ? "balloons" : "overview")}>

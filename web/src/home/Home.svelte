@@ -1,68 +1,84 @@
 <!-- The home page: contests and practice problems. -->
 <script lang="ts">
   import Clock from "../contest/Clock.svelte";
+  import { listContests, UNFINISHED, type ContestQuery } from "../contest/lists";
   import { lengthOf, phaseOf } from "../contest/phase";
+  import { sizeOf } from "../contest/words";
   import Failure from "../parts/Failure.svelte";
-  import { count, dateAndTime, length } from "../parts/format";
+  import { dateAndTime, length } from "../parts/format";
+  import { Listing } from "../parts/listing.svelte";
+  import Search from "../parts/Search.svelte";
   import Title from "../parts/Title.svelte";
-  import { api, unwrap } from "../server/api";
   import { live } from "../server/live.svelte";
-  import { Reading } from "../server/requests.svelte";
   import { path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
   import Featured from "./Featured.svelte";
   import Practice from "./Practice.svelte";
 
   const MAX_FEATURED = 2;
-  const PAGE = 6;
-  const contests = new Reading(() => unwrap(api.GET("/api/v1/contests")), 30_000);
-  const all = $derived(contests.value?.contests ?? []);
-  const inPhase = (phase: string) =>
-    all.filter((one) => phaseOf(one, live.now) === phase).sort((a, b) => b.startTime.localeCompare(a.startTime));
-  const [running, upcoming] = $derived([
-    inPhase("Running").sort(
-      (a, b) => Number(b.role === "team") - Number(a.role === "team") || b.teams.length - a.teams.length,
-    ),
-    inPhase("Upcoming").toReversed(),
-  ]);
-  const featured = $derived(running.length ? running.slice(0, MAX_FEATURED) : upcoming.slice(0, 1));
+  const PAGE = 10;
+  const REFRESH = 30_000;
+  let search = $state("");
+  const list = (query: ContestQuery) =>
+    new Listing(
+      (cursor) => listContests({ order: "start", limit: PAGE, search: search || undefined, ...query, cursor }),
+      REFRESH,
+    );
+  const own = list({ phase: UNFINISHED, mine: true, order: "soonest" });
+  const lists = {
+    Running: list({ phase: "running,frozen" }),
+    Upcoming: list({ phase: "before", order: "soonest" }),
+    Finished: list({ phase: "over" }),
+  };
+  const sources = [own, ...Object.values(lists)];
+  const isLoaded = $derived(sources.every((one) => one.reading.value));
+  const all = $derived(
+    isLoaded ? [...new Map(sources.flatMap((one) => one.items).map((one) => [one.id, one])).values()] : [],
+  );
+  const inPhase = (phase: string) => all.filter((one) => phaseOf(one, live.now) === phase);
+  /** A team sees its own contests first, even if others are running. */
+  const featured = $derived.by(() => {
+    const [running, upcoming] = [inPhase("Running").sort((a, b) => b.teamCount - a.teamCount), inPhase("Upcoming")];
+    const mine = [...running, ...upcoming].filter((one) => one.role === "team");
+    return (mine.length ? mine : running.length ? running : upcoming.slice(0, 1)).slice(0, search ? 0 : MAX_FEATURED);
+  });
   const groups = $derived(
-    Object.entries({ Running: running, Upcoming: upcoming, Finished: inPhase("Finished") })
-      .map(([phase, some]) => ({ phase, some: some.filter((one) => !featured.includes(one)) }))
+    Object.entries(lists)
+      .map(([phase, list]) => ({ phase, list, some: inPhase(phase).filter((one) => !featured.includes(one)) }))
       .filter(({ some }) => some.length),
   );
-  const wanted = $state<Record<string, number>>({});
 </script>
 
 <Title of="Contests" />
 <div class="row">
   <h1>Contests</h1>
-  {#if me.mayCreateContests}<a class="button push" href="/contests/@new">New contest</a>{/if}
+  <span class="push"><Search label="Search contests" bind:value={search} /></span>
+  {#if me.mayCreateContests}<a class="button" href="/contests/@new">New contest</a>{/if}
 </div>
-<Failure of={contests} />
-{#if contests.value && !all.length}<p class="card muted">There are no {me.name ? "" : "public "}contests.</p>{/if}
+<Failure of={(sources.find((one) => one.reading.error) ?? own).reading} />
+{#if isLoaded && !all.length}<p class="card muted">
+    There are no {search ? "matching " : me.name ? "" : "public "}contests.
+  </p>{/if}
 {#each featured as contest (contest.id)}<Featured {contest} />{/each}
 <div class={["sides", { two: groups.length }]}>
   {#if groups.length}
     <div class="stack">
-      {#each groups as { phase, some } (phase)}
-        {const most = $derived(wanted[phase] ?? PAGE)}
+      {#each groups as { phase, list, some } (phase)}
         <h2>{phase}</h2>
-        {#each some.slice(0, most) as contest (contest.id)}
+        {#each some as contest (contest.id)}
           <article class="card stack">
             <h3><a href={path("contests", contest.id)}><bdi>{contest.name}</bdi></a></h3>
             <small>
-              {dateAndTime(contest.startTime)} · {length(lengthOf(contest))} · {count(contest.problemCount, "problem")} ·
-              {count(contest.teams.length, "team")}
+              {dateAndTime(contest.startTime)} · {length(lengthOf(contest))} · {sizeOf(contest)}
             </small>
             {#if phase !== "Finished"}<p><Clock {contest} /></p>{/if}
           </article>
         {/each}
-        {#if some.length > most}<button onclick={() => (wanted[phase] = most + 5 * PAGE)}>Show more</button>{/if}
+        {#if list.hasMore}<button onclick={() => list.more()}>Show more</button>{/if}
       {/each}
     </div>
   {/if}
-  {#if contests.value}<Practice contests={all} />{/if}
+  {#if isLoaded && !search}<Practice contests={all} />{/if}
 </div>
 
 <style>

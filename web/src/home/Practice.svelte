@@ -2,6 +2,7 @@
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { bytes, collate, millis } from "../parts/format";
+  import Search from "../parts/Search.svelte";
   import Table from "../parts/Table.svelte";
   import { absoluteId, PROBLEM_LIST } from "../problem/ids";
   import { api, unwrap, type Schemas } from "../server/api";
@@ -13,7 +14,6 @@
   /** The server sorts by id, so the order by title needs a whole page of its largest size. */
   const MAX_PROBLEMS = 1000;
   const PAGE = 50;
-  let words = $state("");
   let search = $state("");
   let wanted = $state(PAGE);
   const found = new Reading(async () => {
@@ -35,26 +35,13 @@
       .filter(({ id, owner }) => me.isOpen || !inUse.has(absoluteId(id, owner)))
       .sort((a, b) => collate(a.name, b.name)) ?? [],
   );
-
-  $effect(() => {
-    const typed = words.trim();
-    const timer = setTimeout(() => (search = typed), 250);
-    return () => clearTimeout(timer);
-  });
 </script>
 
-{#if practice.length || words || found.value?.search || found.value?.next || found.error}
+{#if practice.length || search || found.value?.search || found.value?.next || found.error}
   <div class="stack">
     <div class="row">
       <h2>Practice</h2>
-      <input
-        class="push"
-        type="search"
-        aria-label="Search practice problems"
-        placeholder="Search"
-        size="14"
-        bind:value={words}
-      />
+      <span class="push"><Search label="Search practice problems" bind:value={search} /></span>
       <a href={PROBLEM_LIST}>All problems</a>
     </div>
     <Failure of={found} />

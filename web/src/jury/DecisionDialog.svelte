@@ -1,5 +1,6 @@
 <!-- Makes a decision, with its reason. -->
 <script lang="ts">
+  import TeamField from "../contest/TeamField.svelte";
   import Choice from "../parts/Choice.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -78,7 +79,7 @@
       </div>
     {:else if type === "penalty"}
       <div class="columns">
-        <Choice label="Team" options={[["", "Choose a team"], ...jury.options("team")]} bind:value={values.team} />
+        <TeamField context={jury.context} label="Team" bind:value={values.team} />
         <Input label="Minutes" type="number" min="1" max="100000" required bind:value={values.minutes} />
       </div>
     {:else if type === "pause"}

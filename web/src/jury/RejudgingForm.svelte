@@ -1,6 +1,7 @@
 <!-- Selects the submissions of a new rejudging. The address can preset the selection. -->
 <script lang="ts">
   import { isFrozen } from "../contest/phase";
+  import TeamField from "../contest/TeamField.svelte";
   import { timeZone } from "../organising/settings";
   import Choice from "../parts/Choice.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -44,9 +45,13 @@
   <h2>New rejudging</h2>
   <p class="muted">Nothing changes for the teams until you have seen the preview and applied it.</p>
   <div class="fields">
-    {#each [["problem", "Problem"], ["team", "Team"], ["language", "Language"]] as const as [key, label] (key)}
-      <Choice {label} options={[["", `All ${key}s`], ...jury.options(key)]} bind:value={values[key]} />
-    {/each}
+    <Choice label="Problem" options={[["", "All problems"], ...jury.options("problem")]} bind:value={values.problem} />
+    <TeamField context={jury.context} label="Team" empty="All teams" bind:value={values.team} />
+    <Choice
+      label="Language"
+      options={[["", "All languages"], ...jury.options("language")]}
+      bind:value={values.language}
+    />
   </div>
   <fieldset class="row">
     <legend>Only these verdicts</legend>

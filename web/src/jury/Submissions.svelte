@@ -2,6 +2,7 @@
 <script lang="ts">
   import Letter from "../contest/Letter.svelte";
   import { minuteOf } from "../contest/phase";
+  import TeamField from "../contest/TeamField.svelte";
   import Failure from "../parts/Failure.svelte";
   import { count, millis, moment, VERDICTS } from "../parts/format";
   import Table from "../parts/Table.svelte";
@@ -46,7 +47,8 @@
   {#if errors}<span class="badge bad">{count(errors, "judge error")}{lists[0]?.hasMore ? " or more" : ""}</span>{/if}
   {#if waiting}<span class="badge wait">{waiting}{lists[1]?.hasMore ? " or more" : ""} waiting</span>{/if}
   <div class="row push filters">
-    {#each ["problem", "team", "language", "verdict"] as const as key (key)}
+    <TeamField {context} label="Filter by team" empty="All teams" isBare bind:value={filter.team} />
+    {#each ["problem", "language", "verdict"] as const as key (key)}
       <select aria-label="Filter by {key}" bind:value={filter[key]}>
         <option value="">All {key}s</option>
         {#each key === "verdict" ? Object.entries(VERDICTS) : jury.options(key) as [value, text] (value)}
@@ -95,7 +97,7 @@
 </div>
 
 <style>
-  select {
+  .filters :global(select) {
     max-width: 10.5rem;
   }
   tr {

@@ -1,6 +1,5 @@
 /** What the jury's pages of a contest share. */
 import type { ContestContext } from "../contest/context.svelte";
-import { collate } from "../parts/format";
 import { api, unwrap, type Schemas } from "../server/api";
 import { Reading } from "../server/requests.svelte";
 import { me } from "../state/me.svelte";
@@ -48,10 +47,9 @@ export class JuryContext {
   }
 
   /** Returns the values and texts of a select. */
-  options(of: "problem" | "team" | "language"): [string, string][] {
-    const { problems, teams } = this.context.view;
+  options(of: "problem" | "language"): [string, string][] {
+    const { problems } = this.context.view;
     if (of === "problem") return problems.map(({ id, label }) => [id, `${label}. ${this.problemName(id)}`]);
-    if (of === "team") return teams.toSorted((a, b) => collate(a.name, b.name)).map(({ id, name }) => [id, name]);
     return (this.languages.value ?? []).filter((one) => one.state !== "off").map(({ id, name }) => [id, name]);
   }
 }

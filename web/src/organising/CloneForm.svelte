@@ -1,14 +1,15 @@
 <script lang="ts">
   import { openCreated } from "../contest/context.svelte";
+  import { requestContest } from "../contest/lists";
   import Failure from "../parts/Failure.svelte";
   import { count } from "../parts/format";
   import Input from "../parts/Input.svelte";
-  import { api, byId, unwrap } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { explained, mayStartAt, timeZone, zoned } from "./settings";
 
   const { id }: { id: string } = $props();
-  const original = new Reading(() => unwrap(api.GET("/api/v1/contests/{id}", byId(id))));
+  const original = new Reading(() => unwrap(requestContest(id)));
   const cloning = new Action();
   const values = $state({ name: "", startTime: "", teams: true });
 
@@ -34,7 +35,7 @@
       <Input label="Start" hint={timeZone} type="datetime-local" required bind:value={values.startTime} />
     </div>
     <label class="check">
-      <input type="checkbox" bind:checked={values.teams} /> Copy its {count(original.value.teams.length, "team")}
+      <input type="checkbox" bind:checked={values.teams} /> Copy its {count(original.value.teamCount, "team")}
     </label>
     <Failure of={cloning} />
     <p><button class="primary" aria-disabled={cloning.busy}>Clone contest</button></p>

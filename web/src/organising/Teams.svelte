@@ -4,38 +4,43 @@
   import Slips from "../accounts/Slips.svelte";
   import Logo from "../contest/Logo.svelte";
   import type { TabProps } from "../contest/tabs";
-  import { collate, count, matches } from "../parts/format";
+  import Failure from "../parts/Failure.svelte";
+  import { count } from "../parts/format";
+  import { Listing } from "../parts/listing.svelte";
+  import Search from "../parts/Search.svelte";
   import Table from "../parts/Table.svelte";
-
+  import type { Schemas } from "../server/api";
   import TeamDialog from "./TeamDialog.svelte";
 
   const { contest, context }: TabProps = $props();
   const PAGE = 100;
   const TONES: Record<string, string> = { unranked: "wait", hidden: "warn", disqualified: "bad" };
   let search = $state("");
-  let wanted = $state(PAGE);
+  let status = $state<Schemas["TeamStatus"] | "">("");
   /** The id of the team in the dialog. It is empty for a new team. */
   let edited = $state<string>();
   const passwords = new Passwords();
-  const found = $derived(
-    contest.teams
-      .filter((one) =>
-        matches(search, one.id, one.name, one.organization, one.location, one.status, ...(one.groups ?? [])),
-      )
-      .sort((a, b) => collate(a.name, b.name)),
+  const found = new Listing((cursor) =>
+    context.teams.list({ search: search || undefined, status: status || undefined, limit: PAGE, cursor }),
   );
 </script>
 
 <Slips {passwords} title={contest.name} />
 <section class="card stack">
   <div class="row">
-    <h2>{count(contest.teams.length, "team")}</h2>
-    <input class="push" type="search" aria-label="Search teams" placeholder="Search" size="14" bind:value={search} />
+    <h2>{count(contest.teamCount, "team")}</h2>
+    <span class="push"><Search label="Search teams" bind:value={search} /></span>
+    <select aria-label="Filter by status" bind:value={status}>
+      <option value="">Any status</option>{#each ["ranked", ...Object.keys(TONES)] as one (one)}<option>
+          {one}
+        </option>{/each}
+    </select>
     <button class="primary" onclick={() => (edited = "")}>Add a team</button>
   </div>
-  {#if found.length}
+  <Failure of={found.reading} />
+  {#if found.items.length}
     <Table name="Teams" heads={["Team", "Status", "Id", "Groups", "Location"]}>
-      {#each found.slice(0, wanted) as team (team.id)}
+      {#each found.items as team (team.id)}
         <tr>
           <td class="wide">
             <div class="team">
@@ -55,9 +60,9 @@
         </tr>
       {/each}
     </Table>
-    {#if found.length > wanted}<button onclick={() => (wanted += PAGE)}>Show more</button>{/if}
-  {:else if search}<p class="muted">No matching teams.</p>
-  {:else}<p class="muted">
+    {#if found.hasMore}<button onclick={() => found.more()}>Show more</button>{/if}
+  {:else if search || status}<p class="muted">No matching teams.</p>
+  {:else if !contest.teamCount}<p class="muted">
       Add teams one by one, or <a href={context.path("manage", "import")}>import a spreadsheet</a>.
     </p>{/if}
 </section>

@@ -1,6 +1,7 @@
 /** The rows of the form that lists a contest's problems. */
 import { colourOf } from "../contest/colours";
-import { api, byId, unwrap, type Schemas } from "../server/api";
+import { requestContest, SUMMARY } from "../contest/lists";
+import { api, unwrap, type Schemas } from "../server/api";
 
 export interface Listed {
   label: string;
@@ -52,10 +53,12 @@ export function newRow(id: string, rows: Listed[]): Listed {
 
 /** Appends problems, given their absolute ids, unless the contest has them. */
 export async function addToContest(id: string, added: string[]) {
-  const request = api.GET("/api/v1/contests/{id}", byId(id));
+  const request = requestContest(id);
   const contest = await unwrap(request);
   const header = { "If-Match": (await request).response.headers.get("ETag") ?? "" };
   const { problems } = listedOf(contest);
   for (const one of added) if (!Object.values(contest.problemIds).includes(one)) problems.push(newRow(one, problems));
-  await unwrap(api.PATCH("/api/v1/contests/{id}", { params: { path: { id }, header }, body: { problems } }));
+  await unwrap(
+    api.PATCH("/api/v1/contests/{id}", { params: { path: { id }, query: SUMMARY, header }, body: { problems } }),
+  );
 }

@@ -51,7 +51,8 @@ const plain = (text: string) => text.normalize("NFD").replace(/\p{M}/gu, "").toL
 export const matches = (search: string, ...texts: (string | null | undefined)[]) =>
   !search || plain(texts.join(" ")).includes(plain(search.trim()));
 
-export const count = (n: number, one: string, many = `${one}s`) => `${n} ${n === 1 ? one : many}`;
+export const count = (n: number, one: string, many = `${one}s`) =>
+  `${n < 10_000 ? n : n.toLocaleString("en")} ${n === 1 ? one : many}`;
 
 export const VERDICTS: Record<string, string> = {
   AC: "Accepted",

@@ -25,18 +25,9 @@ class Me {
     return this.identity?.scopes.includes(scope) ?? false;
   }
 
-  teamIn(contest: Contest) {
-    if (this.isOpen) return contest.teams.find((team) => team.id === this.chosenTeam.value)?.id;
-    return contest.ownTeam ?? undefined;
-  }
-
   /** Returns the name of the user's team in the open contest, or else in the latest one. */
-  teamName(contests: Contest[]) {
-    const latest = contests.toSorted((a, b) => b.startTime.localeCompare(a.startTime));
-    const named = (contest: Contest) => {
-      const id = this.teamIn(contest);
-      return contest.teams.find((team) => team.id === id)?.name;
-    };
+  teamName(latest: Contest[]) {
+    const named = (contest: Contest) => contest.teams.find((team) => team.id === contest.ownTeam)?.name;
     return [...(this.contest ? [this.contest] : []), ...latest].map(named).find(Boolean);
   }
 }

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import { absoluteId } from "../problem/ids";
-  import { api, byId, unwrap, type Schemas } from "../server/api";
+  import { api, byId, unwrap } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import { languageName } from "../state/languages.svelte";
   import { History } from "./history.svelte";
@@ -11,7 +11,7 @@
   import Source from "./Source.svelte";
   import Standing from "./Standing.svelte";
 
-  const { id, contest }: { id: string; contest: Schemas["ContestView"] } = $props();
+  const { id }: { id: string } = $props();
   const history = new History(() => id);
   const view = $derived(history.view);
   const problem = $derived(view?.problem && absoluteId(view.problem, view.problemOwner));
@@ -26,9 +26,7 @@
   {#if view && sources.value}
     <h2><bdi>{statement.value?.name ?? view.problem ?? "Submission"}</bdi></h2>
     <small>
-      <bdi>{contest.teams.find((one) => one.id === view.team)?.name}</bdi> · {view.user} · {languageName(
-        view.language ?? "",
-      )}
+      {view.user} · {languageName(view.language ?? "")}
     </small>
     <Standing {history} />
     <Judgement {view} samples={statement.value?.samples} />

@@ -39,7 +39,7 @@
       {#if lines.hasMore}<button onclick={() => lines.more()}>Show older</button>{/if}
     {:else}<p class="muted">{lines.isRead ? "No submissions yet." : "Loading…"}</p>{/if}
   </div>
-  {#if id}{#key id}<Details {id} {contest} />{/key}{/if}
+  {#if id}{#key id}<Details {id} />{/key}{/if}
 </div>
 
 <style>

@@ -1,5 +1,6 @@
 <!-- What needs attention, then accounts, problems and contests, and for operators the status. -->
 <script lang="ts">
+  import { listContests } from "../contest/lists";
   import Failure from "../parts/Failure.svelte";
   import { count } from "../parts/format";
   import Table from "../parts/Table.svelte";
@@ -14,7 +15,7 @@
   import { ofCalibration } from "./timing";
 
   const MAX_LISTED = 4;
-  const contests = new Reading(() => unwrap(api.GET("/api/v1/contests")), 30_000);
+  const contests = new Reading(() => listContests({ order: "start", limit: 100 }), 30_000);
   const problems = new Reading(() => unwrap(api.GET("/api/v1/problems", { params: { query: { limit: 1000 } } })));
   const languages = new Reading(() => unwrap(api.GET("/api/v1/languages")), 30_000);
   const users = new Reading(async () => (me.isOpen ? undefined : unwrap(api.GET("/api/v1/admin/users"))));
@@ -91,7 +92,7 @@
     </p>
   </section>
   <section class="card">
-    <h2><b>{own.length}</b> {own.length === 1 ? "contest" : "contests"}</h2>
+    <h2><b>{own.length}{contests.value?.nextCursor ? "+" : ""}</b> {own.length === 1 ? "contest" : "contests"}</h2>
     <div>
       {#each current.slice(0, MAX_LISTED) as one (one.id)}
         <p class="contest">
