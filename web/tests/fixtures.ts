@@ -96,21 +96,27 @@ async function violations(page: Page) {
 
 /**
  * Checks accessibility and horizontal overflow in both colour schemes and two widths. Saves
- * screenshots in `test-results/looks`.
+ * screenshots in `test-results/looks`. `isBrief` takes one scheme for each width, and saves only
+ * the top of the page.
  */
-export async function look(page: Page, name: string) {
-  for (const [width, colorScheme] of [
+export async function look(page: Page, name: string, { isBrief = false } = {}) {
+  const all = [
     [390, "light"],
     [390, "dark"],
     [1280, "dark"],
     [1280, "light"],
-  ] as const) {
+  ] as const;
+  const brief = [
+    [390, "dark"],
+    [1366, "light"],
+  ] as const;
+  for (const [width, colorScheme] of isBrief ? brief : all) {
     await page.setViewportSize({ width, height: 800 });
     await page.emulateMedia({ colorScheme });
     await page.evaluate(() => scrollTo(0, 0));
     await page.screenshot({
       path: `test-results/looks/${name}-${width}-${colorScheme}.png`,
-      fullPage: true,
+      fullPage: !isBrief,
       caret: "initial",
     });
     expect.soft(await violations(page), `${name}, ${width}, ${colorScheme}`).toEqual([]);

@@ -8,12 +8,13 @@
   import { count, moment } from "../parts/format";
   import Title from "../parts/Title.svelte";
   import { address } from "../state/address.svelte";
+  import { me } from "../state/me.svelte";
   import "./board.css";
   import Controls, { type Choices } from "./Controls.svelte";
   import History from "./History.svelte";
   import { present } from "./motion";
   import Row from "./Row.svelte";
-  import { headsOf, type Row as TeamRow } from "./rows";
+  import { collated, headsOf, type Row as TeamRow } from "./rows";
   import { Standings, withOwnResults } from "./standings.svelte";
   import { Viewport } from "./viewport.svelte";
 
@@ -36,12 +37,14 @@
       : new Date(momentOf(contest, choices.minute * MINUTE)).toISOString(),
   );
   const team = $derived(isShow ? undefined : context.team);
+  /** Without accounts, the server does not know the own team. It refuses one that has no row. */
+  const named = $derived(me.isOpen && (context.ownTeam?.status ?? "unranked") === "unranked" ? team : undefined);
   const viewport = new Viewport();
   const standings = new Standings(
     () => ({
       contestId,
       view,
-      team,
+      team: named,
       from: viewport.from,
       to: viewport.to,
       group: group || undefined,
@@ -56,7 +59,7 @@
   const isFrozen = $derived(Boolean(standings.current?.freezeNotice) && view === "public");
   const isFiltered = $derived(Boolean(group || choices.organization || choices.search));
   const completed = (row: TeamRow) => (row.teamId === team && isFrozen && !at ? withOwnResults(row, context) : row);
-  const shown = $derived(rows.slice(0, drawn).map(completed));
+  const shown = $derived((rows.length === teamCount ? collated(rows) : rows).slice(0, drawn).map(completed));
   const own = $derived(team && standings.shown.own ? completed(standings.shown.own) : undefined);
   const isPinned = $derived(rows.some((row) => row.teamId === team) ? !isOwnInSight : !isFiltered);
   const rowOf = (id: string) => [...shown, own].find((row) => row?.teamId === id);

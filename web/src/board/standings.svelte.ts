@@ -28,12 +28,16 @@ export class Standings {
     this.past = new Reading(async () => {
       if (!at()) return undefined;
       void rules;
-      const { contestId: id, view, from = 1, to, group, organization, search } = topic();
-      const query = { view, from, to, group, organization, search, team: "", at: at() };
+      const { contestId: id, view, team, from = 1, to = Infinity, group, organization, search } = topic();
+      const query = { view, from, to, group, organization, search, team, at: at() };
       const { rows, range } = await unwrap(
         api.GET("/api/v1/contests/{id}/scoreboard", { params: { path: { id }, query } }),
       );
-      return { rows, from, teamCount: range?.teamCount ?? rows.length };
+      const teamCount = range?.teamCount ?? rows.length;
+      // The own row is included even if it is outside the window.
+      const own = rows.find((row) => row.teamId === range?.teamId);
+      const isOutside = rows.length > Math.min(to, teamCount) - from + 1;
+      return { rows: rows.filter((row) => !isOutside || row !== own), own, from, teamCount };
     });
   }
 

@@ -202,7 +202,7 @@
     .name {
       font-size: 1.15rem;
     }
-    label {
+    .player {
       flex-basis: 100%;
       order: 1;
     }

@@ -138,7 +138,7 @@
       flex-basis: 100%;
       grid-template-columns: 1fr 1fr;
     }
-    select {
+    .filters :global(select) {
       max-width: none;
     }
     .card :global(thead),

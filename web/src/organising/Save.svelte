@@ -1,9 +1,9 @@
 <!-- The end of a form: why saving failed, and the button that saves. -->
-<script lang="ts" generics="Values extends object">
+<script lang="ts" generics="Values extends object, View">
   import FormFailure from "../authoring/FormFailure.svelte";
   import type { ContestForm } from "./form.svelte";
 
-  const { form, labels }: { form: ContestForm<Values>; labels: Record<keyof Values, string> } = $props();
+  const { form, labels }: { form: ContestForm<Values, View>; labels: Record<keyof Values, string> } = $props();
 
   function describe(value: unknown): string {
     if (Array.isArray(value)) return value.map(describe).join("; ");

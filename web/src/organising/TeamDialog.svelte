@@ -14,12 +14,15 @@
   import { asBody } from "./imports";
   import Members from "./Members.svelte";
   import Save from "./Save.svelte";
+  import { ANY, EditedTeam } from "./team.svelte";
 
-  /** `id` is empty for a new team. */
-  const props: { context: ContestContext; id: string; passwords: Passwords; onclose: () => void } = $props();
+  /** `listed` is absent for a new team. */
+  const props: { context: ContestContext; listed?: Schemas["Team"]; passwords: Passwords; onclose: () => void } =
+    $props();
   // The dialog is created again for another team.
   // svelte-ignore state_referenced_locally
-  const { context, id, passwords, onclose } = props;
+  const { context, listed, passwords, onclose } = props;
+  const id = listed?.id ?? "";
   const LABELS = {
     id: "Id",
     name: "Name",
@@ -37,10 +40,10 @@
     disqualified: "It is hidden and cannot submit.",
   };
   const MAX_LOGO_BYTES = 47 << 10;
-  const teamOf = (contest: Schemas["ContestView"]) => contest.teams.find((one) => one.id === id);
-  const team = $derived(teamOf(context.view));
-  const form = new ContestForm(context, (contest) => {
-    const { name = "", organization, groups = [], location, icpcId, label, status = "ranked" } = teamOf(contest) ?? {};
+  const edited = new EditedTeam(context, listed);
+  const team = $derived(edited.version.view);
+  const form = new ContestForm(edited, (team) => {
+    const { name = "", organization, groups = [], location, icpcId, label, status = "ranked" } = team ?? {};
     return {
       id,
       name,
@@ -98,15 +101,15 @@
     if (!file) return;
     if (file.size > MAX_LOGO_BYTES) throw new Error(`the image ${file.name} is larger than 47 KiB`);
     const route = "/api/v1/contests/{id}/teams/{team}/logo";
-    await context.change((params) => api.POST(route, { params: ofTeam(params), ...asBody(file) }));
+    await context.change((params) => api.POST(route, { params: ofTeam(params), ...asBody(file) }), ANY);
   }
 
   const removeLogo = () =>
-    context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }));
+    context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }), ANY);
 
   async function remove() {
     if (!confirm(`Remove ${team?.name}? Its submissions are kept, and count again if you add this team again.`)) return;
-    await context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params) }));
+    await edited.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params) }));
     onclose();
   }
 </script>
@@ -162,7 +165,7 @@
       {#if team.logo}<button class="small" onclick={() => action.run(removeLogo)}>Remove the logo</button>{/if}
       <small>A PNG, JPEG or WebP image of at most 47 KiB. It is saved at once.</small>
     </fieldset>
-    <Failure of={action} />
+    <Failure of={edited.reading} /><Failure of={action} />
     <p><button class="danger" onclick={() => action.run(remove)}>Remove team</button></p>
   {/if}
 </Dialog>

@@ -17,8 +17,7 @@
   const TONES: Record<string, string> = { unranked: "wait", hidden: "warn", disqualified: "bad" };
   let search = $state("");
   let status = $state<Schemas["TeamStatus"] | "">("");
-  /** The id of the team in the dialog. It is empty for a new team. */
-  let edited = $state<string>();
+  let dialog = $state.raw<{ team?: Schemas["Team"] }>();
   const passwords = new Passwords();
   const found = new Listing((cursor) =>
     context.teams.list({ search: search || undefined, status: status || undefined, limit: PAGE, cursor }),
@@ -35,7 +34,7 @@
           {one}
         </option>{/each}
     </select>
-    <button class="primary" onclick={() => (edited = "")}>Add a team</button>
+    <button class="primary" onclick={() => (dialog = {})}>Add a team</button>
   </div>
   <Failure of={found.reading} />
   {#if found.items.length}
@@ -46,7 +45,7 @@
             <div class="team">
               <Logo contestId={contest.id} team={team.id} name={team.name} logo={team.logo} />
               <div>
-                <button class="plain" aria-label="Edit {team.name}" onclick={() => (edited = team.id)}>
+                <button class="plain" aria-label="Edit {team.name}" onclick={() => (dialog = { team })}>
                   <bdi>{team.name}</bdi>
                 </button>
                 <small dir="auto">{team.organization}</small>
@@ -66,7 +65,7 @@
       Add teams one by one, or <a href={context.path("manage", "import")}>import a spreadsheet</a>.
     </p>{/if}
 </section>
-{#if edited !== undefined}<TeamDialog {context} id={edited} {passwords} onclose={() => (edited = undefined)} />{/if}
+{#if dialog}<TeamDialog {context} listed={dialog.team} {passwords} onclose={() => (dialog = undefined)} />{/if}
 
 <style>
   .team {
