@@ -26,6 +26,19 @@ test("an edit that conflicts with someone else's is refused and explained", asyn
     .poll(() => server.ask("/api/v1/contests/cup"))
     .toMatchObject({ name: "My Cup", penaltyMinutes: 7, rules: "Be kind." });
 
+  // Another contest cannot hide a problem from the teams of this one.
+  await page.goto(`${server.url}/contests/@new?clone=cup`);
+  await named(page, "Name").fill("Next Cup");
+  await named(page, "Start").fill("2099-01-09T09:00");
+  await button(page, "Clone contest").click();
+  await expect(named(page, "Warnings")).toContainText("hello");
+  await button(page, "Dismiss").click();
+  await manage(page, "Settings");
+  await named(page, "Start").fill("2099-01-10T09:00");
+  await button(page, "Save").click();
+  await expect(named(page, "Warnings")).toContainText("hello");
+  await page.goto(`${server.url}/contests/cup`);
+
   // Someone else extends the contest while the organiser is asked whether to end it.
   await manage(page, "Control");
   page.once("dialog", (dialog) => server.ask("/api/v1/contests/cup/extend", { by: "1h" }).then(() => dialog.accept()));

@@ -2,53 +2,46 @@
 <script lang="ts">
   import type { TabProps } from "../contest/tabs";
   import Failure from "../parts/Failure.svelte";
-  import { collate, moment } from "../parts/format";
+  import { moment } from "../parts/format";
+  import { Listing } from "../parts/listing.svelte";
   import Table from "../parts/Table.svelte";
-  import { api, byId, unwrap } from "../server/api";
-  import { Reading } from "../server/requests.svelte";
+  import { api, unwrap, type Schemas } from "../server/api";
   import Finding from "./Finding.svelte";
 
   const { context }: TabProps = $props();
   const PAGE = 100;
-  const check = new Reading(() => {
+  let latest = $state.raw<Schemas["ContestCheck"]>();
+  const teams = new Listing(async (cursor) => {
     void context.version;
-    return unwrap(api.GET("/api/v1/contests/{id}/check", byId(context.id)));
+    const params = { path: { id: context.id }, query: { limit: PAGE, cursor } };
+    const page = (latest = await unwrap(api.GET("/api/v1/contests/{id}/check", { params })));
+    return { items: page.teams, nextCursor: page.nextCursor };
   }, 15_000);
-  let wanted = $state(PAGE);
-  /** Teams that need help come first. */
-  const teams = $derived(
-    check.value?.teams.toSorted(
-      (a, b) =>
-        Number(a.submitted) - Number(b.submitted) ||
-        Number(!b.signedInAt) - Number(!a.signedInAt) ||
-        collate(a.name, b.name),
-    ) ?? [],
-  );
 </script>
 
-<Failure of={check} />
-{#if check.value}
+<Failure of={teams.reading} />
+{#if latest}
   <section class="card stack" aria-label="Findings">
     <div class="row">
       <h2>Setup</h2>
-      <button class="small push" onclick={() => check.again()}>Check again</button>
+      <button class="small push" onclick={() => teams.reading.again()}>Check again</button>
     </div>
-    {#each check.value.findings as finding, at (at)}
+    {#each latest.findings as finding, at (at)}
       <Finding {context} {finding} />
     {:else}<p class="note good">✓ Nothing is wrong with the setup.</p>{/each}
     <small>
       The check runs no programs. To judge the jury's solutions, open a problem under “Problems”, and verify it.
     </small>
   </section>
-  {#if teams.length}
+  {#if latest.teamCount}
     <section class="card stack">
       <div class="row">
         <h2>Teams</h2>
-        <span class="badge">{teams.filter((one) => one.signedInAt).length} of {teams.length} signed in</span>
-        <span class="badge">{teams.filter((one) => one.submitted).length} of {teams.length} submitted</span>
+        <span class="badge">{latest.signedInCount} of {latest.teamCount} signed in</span>
+        <span class="badge">{latest.submittedCount} of {latest.teamCount} submitted</span>
       </div>
       <Table name="Teams" heads={["Team", "Location", "Accounts", "Signed in", "Submitted"]}>
-        {#each teams.slice(0, wanted) as team (team.id)}
+        {#each teams.items as team, at (at)}
           <tr>
             <td class="wide"><bdi>{team.name}</bdi></td>
             <td><bdi class="clip short">{team.location}</bdi></td>
@@ -68,7 +61,7 @@
           </tr>
         {/each}
       </Table>
-      {#if teams.length > wanted}<button onclick={() => (wanted += PAGE)}>Show more</button>{/if}
+      {#if teams.hasMore}<button onclick={() => teams.more()}>Show more</button>{/if}
     </section>
   {/if}
 {/if}

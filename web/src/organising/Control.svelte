@@ -4,7 +4,7 @@
   import type { TabProps } from "../contest/tabs";
   import Failure from "../parts/Failure.svelte";
   import { count, dateAndTime } from "../parts/format";
-  import { api, byId, unwrap } from "../server/api";
+  import { api, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { go } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
@@ -17,7 +17,8 @@
   const [acting, deleting] = [new Action(), new Action()];
   let minutes = $state(15);
   const isOver = $derived(contest.phase === "over");
-  const readCheck = () => unwrap(api.GET("/api/v1/contests/{id}/check", byId(context.id)));
+  const readCheck = () =>
+    unwrap(api.GET("/api/v1/contests/{id}/check", { params: { path: { id: context.id }, query: { limit: 1 } } }));
   const check = new Reading(async () => (contest.phase === "before" ? readCheck() : undefined));
   const readOutdated = async () => (await readCheck()).findings.filter(({ code }) => code === "outdated_verdicts");
   const outdated = new Reading(async () => (isOver && !contest.finalisedAt ? readOutdated() : []));
