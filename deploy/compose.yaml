@@ -10,6 +10,10 @@
 # passwords and must be readable by the broker's user (chmod 644). The gateways listen on
 # 127.0.0.1:8080 and :8081, and either can serve any request. Apps are on :8082 and :8083.
 #
+# LANGUAGES in deploy/.env chooses the image's languages. All judgehosts share their environments:
+#
+#   docker compose -f deploy/compose.yaml exec judgehost-container gavel env add --recipe scientific
+#
 # Before you put a reverse proxy in front, create the first account:
 #
 #   docker compose -f deploy/compose.yaml exec gateway-1 gavel admin init
@@ -27,6 +31,8 @@ x-gavel: &gavel
   build:
     context: ..
     dockerfile: deploy/images/gavel.Dockerfile
+    args:
+      LANGUAGES: ${LANGUAGES:-c cpp python3 java}
   restart: always
   depends_on:
     rabbitmq:
@@ -99,8 +105,8 @@ services:
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:8083:8082"]
     volumes: ["gateway-2:/var/lib/gavel"]
 
-  # The service has no fixed name, port or volume, so it can be scaled. Without --node, a judgehost
-  # is named after its container's hostname.
+  # The service has no fixed name, port or data volume, so it can be scaled. Without --node, a
+  # judgehost is named after its container's hostname.
   judgehost-container:
     <<: *gavel
     command: ["judgehost"]
@@ -109,6 +115,7 @@ services:
       GAVEL_AMQP_PASSWORD_FILE: /run/secrets/gavel-judgehost.password
       GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
       GAVEL_CLUSTER_GATEWAYS: http://gateway-1:8090,http://gateway-2:8090
+      GAVEL_LANGUAGES_ENVIRONMENTS: /var/lib/gavel-environments
       GAVEL_POOLS_CONTAINER_WALL: native
       GAVEL_POOLS_CONTAINER_MAX_CONCURRENT: "2"
       # The number of judgehosts is set with --scale.
@@ -117,6 +124,7 @@ services:
     # Longer than the longest judgement. Running jobs finish, and the others are requeued.
     stop_grace_period: 150s
     secrets: [gavel-judgehost.password, cluster.secret]
+    volumes: ["environments:/var/lib/gavel-environments"]
     # The sandbox creates namespaces, mounts and cgroups, and Docker gives writable cgroups only to
     # privileged containers. Judged programs run inside the sandbox, without these privileges.
     privileged: true
@@ -135,11 +143,12 @@ services:
     cpu_shares: 2
     stop_grace_period: 30s
     secrets: [gavel-judgehost.password, cluster.secret]
-    volumes: ["workspace-host:/var/lib/gavel"]
+    volumes: ["workspace-host:/var/lib/gavel", "environments:/var/lib/gavel-environments"]
     privileged: true
     cgroup: private
 
 volumes:
+  environments:
   workspace-host:
   rabbitmq:
   gateway-1:

@@ -7,10 +7,14 @@ COPY . .
 RUN deploy/page && deploy/testlib && cargo build --profile dist --locked && testdata/generate
 
 FROM debian:bookworm-slim
+# The ids of sandboxes/languages/*.toml, for --build-arg.
+ARG LANGUAGES="c cpp python3 java"
 COPY deploy/languages deploy/machine.sh /src/deploy/
 COPY sandboxes/languages /src/sandboxes/languages
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make pandoc poppler-utils uidmap && /src/deploy/languages c cpp python3 java && \
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make npm pandoc poppler-utils python3-pip python3-venv uidmap && \
+    /src/deploy/languages $LANGUAGES && \
     rm -rf /src /var/lib/apt/lists/*
+COPY --from=mambaorg/micromamba:2.3.2 /bin/micromamba /usr/local/bin/micromamba
 COPY --from=build /src/target/dist/gavel /usr/local/bin/gavel
 COPY --from=build /src/testdata/problems /usr/local/share/gavel/problems
 ENV GAVEL_DATA=/var/lib/gavel GAVEL_PROBLEMS=/usr/local/share/gavel/problems GAVEL_CONTESTS=

@@ -44,6 +44,8 @@ spec:
             # No fallback: microVM jobs wait for microVM judgehosts. Remove this setting if you run
             # none (see README.md).
             - {name: GAVEL_POOLS_FALLBACK, value: ""}
+            # Environments are part of the image, so that every new pod has them (see README.md).
+            - {name: GAVEL_LANGUAGES_ENVIRONMENTS, value: /var/lib/gavel-environments}
             - {name: GAVEL_POOLS_CONTAINER_WALL, value: "native"}
             - {name: GAVEL_POOLS_CONTAINER_MAX_CONCURRENT, value: "2"}
           ports:

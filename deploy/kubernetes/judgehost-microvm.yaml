@@ -1,5 +1,4 @@
-# Judgehosts of the pool `microvm`. The image is Gavel's, plus QEMU and the output of
-# deploy/microvm/build in /usr/local/share/gavel/microvm.
+# Judgehosts of the pool `microvm`. deploy/images/microvm.Dockerfile builds their image.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
