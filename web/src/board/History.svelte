@@ -62,7 +62,7 @@
     <Table name="History" heads={["Minute", "Problem", "Verdict"]}>
       {#each lines as line (line.id)}
         <tr>
-          <td>{minuteOf(contest, line.receivedAt)}</td>
+          <td>{minuteOf(contest, line.receivedAt, context.teams.get(row.teamId))}</td>
           <td class="wide">
             <Letter of={context.listed(line.problem) ?? { label: "?" }} />
             <bdi>{context.summary(line.problem)?.name}</bdi>

@@ -49,7 +49,7 @@ export class Clarifications {
   constructor(context: ContestContext) {
     this.#context = context;
     this.#read = new Kept(`${me.key}:contest/${context.id}:read`, {});
-    const isBefore = $derived(context.view.phase === "before");
+    const isBefore = $derived(context.view.phase === "before" || !context.view.seesProblems);
     this.list = new Reading(async () => {
       // The start reveals the clarifications about problems.
       void isBefore;

@@ -11,4 +11,5 @@
 
 {#if problem && id}{#key id}<Problem {id} entry={{ context, problem, label: part }} />{/key}
 {:else if contest.phase === "before" && !context.isStaff}<Absent why="The problems open when the contest starts" />
+{:else if !contest.seesProblems}<Absent why="The problems open when your clock starts" />
 {:else}<Absent />{/if}

@@ -1,9 +1,10 @@
 <!-- The large countdown before the start. -->
 <script lang="ts">
-  import { count, dateAndTime, length } from "../parts/format";
+  import { dateAndTime, length } from "../parts/format";
   import type { Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { clockOf, lengthOf } from "./phase";
+  import { sizeOf } from "./words";
 
   const { contest, isShow }: { contest: Schemas["ContestView"]; isShow: boolean } = $props();
   const left = $derived(Math.max(0, Math.floor((Date.parse(contest.startTime) - clockOf(contest, live.now)) / 1000)));
@@ -26,7 +27,7 @@
   </div>
   <p class="muted">
     {contest.pausedAt ? "" : `${dateAndTime(contest.startTime)} · `}{length(lengthOf(contest))} ·
-    {count(contest.problemCount, "problem")} · {count(contest.teamCount, "team")}
+    {sizeOf(contest)}
   </p>
 </section>
 

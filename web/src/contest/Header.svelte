@@ -6,14 +6,16 @@
   import { JURY, type ContestContext } from "./context.svelte";
   import Letter from "./Letter.svelte";
   import { stateOf } from "./own.svelte";
-  import { clockOf, elapsed, lengthOf } from "./phase";
+  import { clockOf, elapsed, isTimeUp } from "./phase";
   import { mayOpen, TABS } from "./tabs";
   import TeamField from "./TeamField.svelte";
 
   const { context, path, part }: { context: ContestContext; path: string; part?: string } = $props();
   const contest = $derived(context.view);
   const tabs = $derived(TABS.filter((tab) => mayOpen(tab, context) && (tab.isListed?.(context) ?? true)));
-  const percent = (at: number) => `${(100 * Math.min(1, elapsed(contest, at) / lengthOf(contest))).toFixed(1)}%`;
+  const clock = $derived(contest.clock?.startTime ? contest.clock : contest);
+  const used = (at: number) => Math.max(0, elapsed(contest, at) - elapsed(contest, Date.parse(clock.startTime ?? "")));
+  const percent = (at: number) => `${(100 * Math.min(1, used(at) / used(Date.parse(clock.endTime)))).toFixed(1)}%`;
   const hasCountdown = $derived(path === "overview" && contest.phase === "before");
 </script>
 
@@ -68,11 +70,16 @@
     </nav>
   {/if}
   <div class="time">
-    {#if contest.freezeTime}<div class="freeze" style:left={percent(Date.parse(contest.freezeTime))}></div>{/if}
+    {#if contest.freezeTime && !contest.clock?.virtual}<div
+        class="freeze"
+        style:left={percent(Date.parse(contest.freezeTime))}
+      ></div>{/if}
     <div class="gone" style:width={percent(clockOf(contest, live.now))}></div>
   </div>
 </div>
-{#if contest.pausedAt && contest.phase !== "before" && !context.isShow}
+{#if isTimeUp(contest, live.now) && !context.isShow}
+  <p class="note wait" role="status">Your time is over. Practice opens when the time of all teams has ended.</p>
+{:else if contest.pausedAt && contest.phase !== "before" && !context.isShow}
   <p class="note warn" role="status">The contest is paused. The clock stands still, and teams cannot submit.</p>
 {/if}
 

@@ -6,6 +6,7 @@
   import Languages from "./Languages.svelte";
   import ProblemCards from "./ProblemCards.svelte";
   import Rules from "./Rules.svelte";
+  import StartClock from "./StartClock.svelte";
   import type { TabProps } from "./tabs";
 
   const { contest, context }: TabProps = $props();
@@ -45,8 +46,12 @@
 <Title of={contest.name} />
 {#if isBefore}<Countdown {contest} isShow={context.isShow} />{/if}
 {#if !context.isShow}
-  {#if status && STATUS_NOTES[status]}<p class="note warn">{STATUS_NOTES[status]}</p>{/if}
-  {#if isBefore}
+  {#if !isBefore}<StartClock {context} />{/if}
+  {#if contest.clock?.virtual && status === "unranked"}<p class="note wait">
+      You take part virtually. Your result is listed after the original ones.
+    </p>
+  {:else if status && STATUS_NOTES[status]}<p class="note warn">{STATUS_NOTES[status]}</p>{/if}
+  {#if isBefore || !contest.seesProblems}
     {@render news()}
     <div class="halves"><Rules {contest} /><Languages {contest} /></div>
     {#if contest.problems.length}<ProblemCards {context} />{/if}

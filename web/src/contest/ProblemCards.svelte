@@ -7,6 +7,7 @@
   import type { ContestContext } from "./context.svelte";
   import Letter from "./Letter.svelte";
   import { stateOf } from "./own.svelte";
+  import { isPractising } from "./phase";
 
   const { context }: { context: ContestContext } = $props();
   /** Milliseconds between updates of the numbers of solvers, which have no events. */
@@ -25,13 +26,18 @@
   <div class="row">
     <h2>Problems</h2>
     {#if contest.phase === "before"}<small>Only staff see them before the start.</small>
-    {:else if contest.phase === "over"}<small>The contest is over. The problems are open for practice.</small>{/if}
+    {:else if isPractising(contest)}<small>The contest is over. The problems are open for practice.</small>{/if}
+    {#if !contest.seesScoreboard && context.own.row}
+      {const { score, numSolved } = $derived(context.own.row)}
+      <p class="push">Your result: <b>{score == null ? `${numSolved} solved` : `${points(score)} points`}</b></p>
+    {/if}
   </div>
   <Failure of={context.problems} />
   <ul class="tiles">
     {#each contest.problems as problem (problem.id)}
       {const summary = $derived(context.summary(problem.id))}
       {const cell = $derived(context.own.cell(problem.id))}
+      {const left = $derived(context.own.triesLeft(problem.id))}
       {const state = $derived(stateOf(cell))}
       <li class="card" style:--colour={colourOf(problem)}>
         <div class="head">
@@ -54,7 +60,8 @@
           </div>
         </div>
         <div class="row">
-          <small>{summary?.solved ?? 0} solved · {summary?.tried ?? 0} tried</small>
+          {#if contest.seesScoreboard}<small>{summary?.solved ?? 0} solved · {summary?.tried ?? 0} tried</small>{/if}
+          {#if left && !isPractising(contest)}<small>{left}</small>{/if}
           {#if cell && state}
             <span class="badge push {state.tone}">
               {state.mark}
@@ -66,7 +73,9 @@
             </span>
           {/if}
         </div>
-        <div class="solvers"><div style:width="{(100 * (summary?.solved ?? 0)) / ranked}%"></div></div>
+        {#if contest.seesScoreboard}<div class="solvers">
+            <div style:width="{(100 * (summary?.solved ?? 0)) / ranked}%"></div>
+          </div>{/if}
       </li>
     {/each}
   </ul>

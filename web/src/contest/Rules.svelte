@@ -2,8 +2,8 @@
 <script lang="ts">
   import { count, dateAndTime, length } from "../parts/format";
   import type { Schemas } from "../server/api";
-  import { lengthOf } from "./phase";
-  import { FEEDBACKS, hasPenalty, SCORINGS } from "./words";
+  import { lengthOf, parseLength } from "./phase";
+  import { FEEDBACKS, hasPenalty, SCORINGS, VISIBILITIES } from "./words";
 
   const { contest }: { contest: Schemas["ContestView"] } = $props();
   const medals = $derived(Object.entries(contest.medals).filter(([, number]) => number));
@@ -22,6 +22,12 @@
   <dl>
     <dt class="eyebrow">Time</dt>
     <dd>{dateAndTime(contest.startTime)}, for {length(lengthOf(contest))}</dd>
+    {#if contest.window}<dd>Each team has {length(parseLength(contest.window))} from its own start.</dd>{/if}
+    {#if contest.clock?.extraTime}<dd>You have {length(parseLength(contest.clock.extraTime))} of extra time.</dd>{/if}
+    {#if contest.maxTries}<dt class="eyebrow">Tries</dt>
+      <dd>{contest.maxTries} for each problem. Compile errors do not count.</dd>{/if}
+    {#if contest.scoreboardVisibility && contest.scoreboardVisibility !== "everyone"}<dt class="eyebrow">Scoreboard</dt>
+      <dd>{VISIBILITIES[contest.scoreboardVisibility].text}</dd>{/if}
     <dt class="eyebrow">Scoring: {SCORINGS[contest.scoring].name}</dt>
     <dd>
       {SCORINGS[contest.scoring].text}
@@ -31,7 +37,7 @@
     </dd>
     <dt class="eyebrow">Feedback</dt>
     <dd>{FEEDBACKS[contest.feedback].text} Running the samples is free.</dd>
-    {#if contest.freezeTime}
+    {#if contest.freezeTime && contest.scoreboardVisibility !== "staff"}
       <dt class="eyebrow">Freeze</dt>
       <dd>From {dateAndTime(contest.freezeTime)}, teams see only their own new results.</dd>
     {/if}

@@ -1,9 +1,12 @@
 <!-- Shows the header of a contest and the page that the address names. -->
 <script lang="ts">
+  import { untrack } from "svelte";
   import Absent from "../parts/Absent.svelte";
   import Loaded from "../parts/Loaded.svelte";
+  import { live } from "../server/live.svelte";
   import { ContestContext, type Version } from "./context.svelte";
   import Header from "./Header.svelte";
+  import { clockOf } from "./phase";
   import { mayOpen, TABS } from "./tabs";
 
   const { first, path, part }: { first: Version; path: string; part?: string } = $props();
@@ -11,9 +14,16 @@
   // svelte-ignore state_referenced_locally
   const context = new ContestContext(first);
   const contest = $derived(context.view);
-  /** Before the start, the countdown takes the place of the scoreboard. */
-  const shown = $derived(!path && contest.phase === "before" ? "overview" : path);
+  /** The overview takes the place of a scoreboard that is hidden or has not begun. */
+  const shown = $derived(!path && (contest.phase === "before" || !contest.seesScoreboard) ? "overview" : path);
   const tab = $derived(TABS.find((one) => one.path === shown));
+
+  // The server announces the phases of the contest, but not those of one team's clock.
+  $effect(() => {
+    const { clock } = contest;
+    const next = clock?.state === "running" ? clock.endTime : clock?.state === "waiting" && clock.startTime;
+    if (next && clockOf(contest, live.now) >= Date.parse(next)) void untrack(() => context.refresh());
+  });
 </script>
 
 {#if context.error}<Absent why={context.error} />

@@ -1,5 +1,5 @@
 /** The submissions and results of the user's team. It is notified of its verdicts on every page. */
-import { verdictOf } from "../parts/format";
+import { count, verdictOf } from "../parts/format";
 import { api, unwrap, type Schemas } from "../server/api";
 import { Reading } from "../server/requests.svelte";
 import { me } from "../state/me.svelte";
@@ -50,6 +50,12 @@ export class OwnResults {
 
   refresh() {
     this.#reading.again();
+  }
+
+  /** Says how many tries are left, if they are limited. */
+  triesLeft(problem: string) {
+    const left = this.row?.triesLeft?.[problem];
+    return typeof left === "number" ? `${count(left, "try", "tries")} left` : undefined;
   }
 
   cell(problem: string) {

@@ -10,7 +10,8 @@ export const clockOf = ({ pausedAt }: Contest, now: number) => (pausedAt ? Math.
 
 export function phaseOf(contest: Contest, now: number) {
   const clock = clockOf(contest, now);
-  if (contest.phase === "over" || clock >= Date.parse(contest.endTime)) return "Finished";
+  const ends = [contest.endTime, contest.lastEndTime, contest.clock?.endTime];
+  if (contest.phase === "over" || ends.every((end) => !end || clock >= Date.parse(end))) return "Finished";
   return contest.phase === "before" && clock < Date.parse(contest.startTime) ? "Upcoming" : "Running";
 }
 
@@ -29,7 +30,28 @@ export const momentOf = (contest: Contest, time: number) =>
 
 export const lengthOf = (contest: Contest) => elapsed(contest, Date.parse(contest.endTime));
 
-export const minuteOf = (contest: Contest, at: string) => Math.floor(elapsed(contest, Date.parse(at)) / MINUTE);
+/** Returns the minute on the clock of a team. Other teams do not know its own start. */
+export function minuteOf(contest: Contest, at: string, team?: Schemas["Team"]) {
+  const start = contest.window || team?.virtual ? team?.startedAt : contest.startTime;
+  if (!start) return "–";
+  return Math.floor((elapsed(contest, Date.parse(at)) - elapsed(contest, Date.parse(start))) / MINUTE);
+}
+
+/** Parses a length like `0:30:00.000`. */
+export const parseLength = (text?: string | null) =>
+  1000 * (text ?? "").split(":").reduce((sum, part) => 60 * sum + Number(part), 0);
+
+/** Returns the length of the user's clock, if nothing cuts it short. */
+export const allowance = (contest: Contest) =>
+  Math.min(parseLength(contest.window) || Infinity, lengthOf(contest)) + parseLength(contest.clock?.extraTime);
+
+/** Whether the user's time is over, while that of other teams may not be. */
+export const isTimeUp = (contest: Contest, now: number) =>
+  contest.role === "team" &&
+  contest.phase !== "over" &&
+  clockOf(contest, now) >= Date.parse((contest.clock ?? contest).endTime);
+
+export const isPractising = ({ phase, clock }: Contest) => phase === "over" && clock?.state !== "running";
 
 /** Whether the freeze has begun. It may have been thawed since. */
 export const hasFrozen = ({ phase, freezeTime }: Contest) =>

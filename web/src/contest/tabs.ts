@@ -37,7 +37,7 @@ export const TABS: Tab[] = [
     path: "",
     text: "Scoreboard",
     page: () => import("../board/Board.svelte"),
-    isListed: ({ view }) => view.phase !== "before",
+    isListed: ({ view }) => view.phase !== "before" && Boolean(view.seesScoreboard),
   },
   { path: "problems", text: "Problems", page: () => import("./ContestProblem.svelte"), isListed: () => false },
   { path: "submissions", text: "Submissions", page: () => import("../submissions/Own.svelte"), audience: "teams" },

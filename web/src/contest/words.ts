@@ -36,3 +36,9 @@ export const hasPenalty = (scoring: Schemas["Scoring"]) => scoring === "icpc" ||
 /** A hidden scoreboard also hides the number of teams. */
 export const sizeOf = ({ problemCount, teamCount, seesScoreboard }: Schemas["ContestView"]) =>
   count(problemCount, "problem") + (seesScoreboard ? ` · ${count(teamCount, "team")}` : "");
+
+export const VISIBILITIES: Record<Schemas["ScoreboardVisibility"], { name: string; text: string }> = {
+  everyone: { name: "Everyone", text: "Everybody who can view the contest sees it." },
+  teams: { name: "Teams", text: "Only the teams and the staff of the contest see it." },
+  staff: { name: "Staff", text: "Only staff see it. Each team sees its own results." },
+};

@@ -61,7 +61,9 @@
                           {shortNumber(one.submission)}
                         </a>
                       {:else}{shortNumber(one.submission)}{/if}
-                      · {isOwn ? `minute ${minuteOf(context.view, one.receivedAt)}` : moment(one.receivedAt)}
+                      · {isOwn
+                        ? `minute ${minuteOf(context.view, one.receivedAt, context.teams.get(one.team ?? ""))}`
+                        : moment(one.receivedAt)}
                       · {languageName(one.language)}
                     </small>
                   </div>

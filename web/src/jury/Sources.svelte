@@ -55,7 +55,7 @@
     {const line = $derived(previous.value)}
     <p class="row muted">
       <a href={jury.path("", { id: line.id })}>Previous try: {shortNumber(line.id)}</a>
-      minute {minuteOf(jury.context.view, line.receivedAt)}
+      minute {minuteOf(jury.context.view, line.receivedAt, jury.context.teams.get(line.team ?? ""))}
       <Verdict of={line} />
     </p>
   {/if}

@@ -85,7 +85,8 @@
       </div>
       <p class="muted">
         <b><bdi>{context.teamName(stored.team ?? "")}</bdi></b> (<bdi>{stored.user}</bdi>) · minute
-        {minuteOf(context.view, stored.receivedAt)} ({moment(stored.receivedAt)}) ·
+        {minuteOf(context.view, stored.receivedAt, context.teams.get(stored.team ?? ""))} ({moment(stored.receivedAt)})
+        ·
         {languageName(stored.language ?? "")}
       </p>
       <Standing {history} />

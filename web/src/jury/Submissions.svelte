@@ -66,7 +66,9 @@
       {#each lines as line (line.id)}
         <tr class={{ error: isError(line), waiting: !line.verdict }}>
           <td class="number"><a href={jury.path("", { id: line.id })}><code>{shortNumber(line.id)}</code></a></td>
-          <td class="minute" title={moment(line.receivedAt)}>{minuteOf(context.view, line.receivedAt)}</td>
+          <td class="minute" title={moment(line.receivedAt)}>
+            {minuteOf(context.view, line.receivedAt, context.teams.get(line.team ?? ""))}
+          </td>
           <td class="team"><bdi class="clip">{context.teamName(line.team ?? "")}</bdi></td>
           <td class="problem">
             <div><Letter of={jury.letter(line.problem)} /><bdi class="clip">{jury.problemName(line.problem)}</bdi></div>

@@ -27,6 +27,7 @@
       { name: "Start", at: contest.startTime, isDone: contest.phase !== "before" },
       contest.freezeTime && { name: "Freeze", at: contest.freezeTime, isDone: hasFrozen(contest) },
       { name: "End", at: contest.endTime, isDone: isOver },
+      contest.lastEndTime && { name: "End of extra time", at: contest.lastEndTime, isDone: isOver },
       contest.freezeTime && { name: "Thaw", at: contest.thawTime, isDone: contest.thawed },
       { name: "Final results", at: contest.finalisedAt, isDone: Boolean(contest.finalisedAt) },
     ].filter((step) => !!step),

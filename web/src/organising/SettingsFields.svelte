@@ -1,7 +1,7 @@
 <!-- The fields of a contest's settings and times. -->
 <script lang="ts">
   import { hasFrozen } from "../contest/phase";
-  import { FEEDBACKS, hasPenalty, SCORINGS } from "../contest/words";
+  import { FEEDBACKS, hasPenalty, SCORINGS, VISIBILITIES } from "../contest/words";
   import Choice from "../parts/Choice.svelte";
   import { collate, span } from "../parts/format";
   import Input from "../parts/Input.svelte";
@@ -77,6 +77,35 @@
     />
   </div>
 </section>
+<section class="card stack">
+  <h2>Participants</h2>
+  <div class="columns pairs">
+    <Choice
+      label={LABELS.scoreboardVisibility}
+      hint={VISIBILITIES[values.scoreboardVisibility].text}
+      options={optionsOf(VISIBILITIES)}
+      bind:value={values.scoreboardVisibility}
+    />
+    <Input
+      label={LABELS.window}
+      hint="From its own start, such as 3h. Empty if all start together."
+      bind:value={values.window}
+    />
+    <Input
+      label={LABELS.maxTries}
+      hint="Empty for no limit"
+      type="number"
+      min="1"
+      max="1000"
+      bind:value={values.maxTries}
+    />
+  </div>
+  <label class="check">
+    <input type="checkbox" bind:checked={values.virtualParticipation} />
+    {LABELS.virtualParticipation}
+  </label>
+</section>
+
 <section class="card stack">
   <h2>Judging</h2>
   <div class="columns pairs">

@@ -3,9 +3,11 @@
   import type { Passwords } from "../accounts/passwords.svelte";
   import type { ContestContext } from "../contest/context.svelte";
   import Logo from "../contest/Logo.svelte";
+  import { parseLength } from "../contest/phase";
   import Choice from "../parts/Choice.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
+  import { length } from "../parts/format";
   import Input from "../parts/Input.svelte";
   import { api, sentence, unwrap, type Schemas } from "../server/api";
   import { Action } from "../server/requests.svelte";
@@ -14,6 +16,7 @@
   import { asBody } from "./imports";
   import Members from "./Members.svelte";
   import Save from "./Save.svelte";
+  import { local, zoned } from "./settings";
   import { ANY, EditedTeam } from "./team.svelte";
 
   /** `listed` is absent for a new team. */
@@ -32,6 +35,8 @@
     status: "Status",
     icpcId: "ICPC id",
     label: "Label",
+    extraTime: "Extra time",
+    startedAt: "Own start",
   };
   const STATUSES: Record<Schemas["TeamStatus"], string> = {
     ranked: "It competes for ranks and medals.",
@@ -53,6 +58,8 @@
       status,
       icpcId: icpcId ?? "",
       label: label ?? "",
+      extraTime: team?.extraTime ? length(parseLength(team.extraTime)) : "",
+      startedAt: local(team?.startedAt),
     };
   });
   const action = new Action();
@@ -64,6 +71,7 @@
     const { groups, ...rest } = form.changed;
     const body = {
       ...rest,
+      startedAt: rest.startedAt && zoned(rest.startedAt),
       groups: groups
         ?.split(",")
         .map((name) => name.trim())
@@ -143,6 +151,17 @@
       />
       <Input label={LABELS.icpcId} hint="For results.tsv" maxlength={200} bind:value={form.values.icpcId} />
       <Input label={LABELS.label} hint="For the ICPC’s tools" maxlength={200} bind:value={form.values.label} />
+      <Input
+        label={LABELS.extraTime}
+        hint="Such as 30m. Other teams do not see it."
+        bind:value={form.values.extraTime}
+      />
+      {#if context.view.window}<Input
+          label={LABELS.startedAt}
+          hint="If it is empty, the team starts itself."
+          type="datetime-local"
+          bind:value={form.values.startedAt}
+        />{/if}
     </div>
     {#if mayAddAccount}
       <label class="check">

@@ -3,9 +3,10 @@
   import { Passwords } from "../accounts/passwords.svelte";
   import Slips from "../accounts/Slips.svelte";
   import Logo from "../contest/Logo.svelte";
+  import { parseLength } from "../contest/phase";
   import type { TabProps } from "../contest/tabs";
   import Failure from "../parts/Failure.svelte";
-  import { count } from "../parts/format";
+  import { count, length, moment } from "../parts/format";
   import { Listing } from "../parts/listing.svelte";
   import Search from "../parts/Search.svelte";
   import Table from "../parts/Table.svelte";
@@ -52,7 +53,12 @@
               </div>
             </div>
           </td>
-          <td><span class={["badge", TONES[team.status ?? ""]]}>{team.status ?? "ranked"}</span></td>
+          <td>
+            <span class={["badge", TONES[team.status ?? ""]]}>{team.status ?? "ranked"}</span>
+            {#if team.virtual}<span class="badge">virtual</span>{/if}
+            {#if team.extraTime}<span class="badge">+{length(parseLength(team.extraTime))}</span>{/if}
+            {#if team.startedAt}<small>from {moment(team.startedAt)}</small>{/if}
+          </td>
           <td>{team.id}</td>
           <td><bdi class="clip short">{team.groups?.join(", ")}</bdi></td>
           <td><bdi class="clip short">{team.location}</bdi></td>

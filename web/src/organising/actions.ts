@@ -1,6 +1,7 @@
 /** The actions on a contest that need no input, and when each is offered. */
-import { isFrozen } from "../contest/phase";
+import { clockOf, isFrozen } from "../contest/phase";
 import type { Schemas } from "../server/api";
+import { live } from "../server/live.svelte";
 
 export interface ContestAction {
   name: "start" | "pause" | "resume" | "freeze" | "end" | "thaw" | "finalise" | "reopen";
@@ -40,8 +41,15 @@ export function actionsOf(contest: Schemas["ContestView"]): ContestAction[] {
     isOpen && {
       name: "end",
       text: "End now",
-      effect: "Later submissions do not count, and the problems open for practice.",
-      question: "End the contest now? Teams can then solve its problems as practice.",
+      ...(contest.lastEndTime && clockOf(contest, live.now) < Date.parse(contest.endTime)
+        ? {
+            effect: "Extra time begins, and runs until it is used up or you end the contest again.",
+            question: "End the contest now for all teams without extra time?",
+          }
+        : {
+            effect: "Later submissions do not count, and the problems open for practice.",
+            question: "End the contest now? Teams can then solve its problems as practice.",
+          }),
       look: "danger",
     },
     phase === "over" &&

@@ -1,5 +1,5 @@
 /** Converts between a contest and the fields of its form. */
-import { lengthOf } from "../contest/phase";
+import { lengthOf, parseLength } from "../contest/phase";
 import { length } from "../parts/format";
 import { ApiError, type Schemas } from "../server/api";
 
@@ -12,7 +12,7 @@ export const timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 export const zoned = (local: string) => local && `${local.replace("T", " ")} ${timeZone}`;
 
 /** Returns a time as the value of a `datetime-local` input. */
-function local(at?: string | null) {
+export function local(at?: string | null) {
   if (!at) return "";
   const date = new Date(at);
   return new Date(date.getTime() - 60_000 * date.getTimezoneOffset()).toISOString().slice(0, 16);
@@ -40,6 +40,10 @@ export const valuesOf = (contest?: Contest) => ({
   languages: [...(contest?.languages ?? [])],
   openRegistration: contest?.openRegistration ?? false,
   rules: contest?.rules ?? "",
+  scoreboardVisibility: contest?.scoreboardVisibility ?? "everyone",
+  window: contest?.window ? length(parseLength(contest.window)) : "",
+  maxTries: contest?.maxTries ?? null,
+  virtualParticipation: contest?.virtualParticipation ?? false,
 });
 
 export const LABELS: Record<keyof Values, string> = {
@@ -59,6 +63,10 @@ export const LABELS: Record<keyof Values, string> = {
   languages: "Allowed languages",
   openRegistration: "Add an unknown team when it first submits",
   rules: "Rules",
+  scoreboardVisibility: "Who sees the scoreboard",
+  window: "Time for each team",
+  maxTries: "Tries for each problem",
+  virtualParticipation: "Allow virtual participation after the end",
 };
 
 /** Returns the request that sets `changed`. A new start also moves the end and the freeze. */
@@ -66,6 +74,7 @@ export function bodyOf(changed: Partial<Values>, all: Values): Schemas["ContestB
   const { startTime, thawTime, ...rest } = changed;
   return {
     ...rest,
+    ...(rest.maxTries === null && { maxTries: 0 }),
     // Each scoring has its own default, which would replace the penalty that the form shows.
     ...(rest.scoring && { penaltyMinutes: all.penaltyMinutes }),
     ...(startTime !== undefined && {

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { JURY } from "../contest/context.svelte";
+  import { isPractising } from "../contest/phase";
   import { Draft } from "../editor/draft.svelte";
   import Editor from "../editor/Editor.svelte";
   import Divider from "../parts/Divider.svelte";
@@ -31,7 +32,7 @@
   const id = $derived(problem.id);
   const contest = $derived(entry?.context.view);
   const team = $derived(entry?.context.sender);
-  const isPractice = $derived(!contest || (contest.phase === "over" && team !== JURY));
+  const isPractice = $derived(!contest || (isPractising(contest) && team !== JURY));
   const allowed = $derived(isPractice || team === JURY || !contest?.languages.length ? undefined : contest.languages);
   const takesAnswers = $derived(problem.submitAnswer);
   const starterCode = $derived(problem.function ? (problem.starterCode ?? {}) : undefined);
@@ -62,6 +63,7 @@
   ]);
   const last = $derived(fresh && !tries.some((line) => line.id === fresh) ? fresh : tries[0]?.id);
   const total = $derived(entry?.context.own.cell(entry.problem)?.score);
+  const triesLeft = $derived(!isPractice && entry?.context.own.triesLeft(entry.problem));
   const shownId = $derived(chosen ?? last);
   const [followed, tested] = [new Followed(() => shownId), new Followed(() => sampleRun)];
   const view = $derived(shownId === fresh || followed.view?.status ? followed.view : undefined);
@@ -129,7 +131,8 @@
       {#if takesInput && hasSamples}<label>
           <input type="checkbox" bind:checked={wantsOwnInput} /> Custom input
         </label>{/if}
-      <button class="primary push" aria-disabled={submitting.busy} onclick={submit}>Submit</button>
+      {#if triesLeft}<small class="push">{triesLeft}</small>{/if}
+      <button class={["primary", { push: !triesLeft }]} aria-disabled={submitting.busy} onclick={submit}>Submit</button>
     </div>
     <Failure of={running} /><Failure of={submitting} />
   </section>

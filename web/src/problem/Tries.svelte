@@ -28,7 +28,15 @@
         <td><button class="plain" onclick={() => onchoose(line.id)}>{moment(line.receivedAt)}</button></td>
         <td><Verdict of={line} /></td>
         <td>{languageName(line.language)}</td>
-        {#if contest}<td>{line.contest ? minuteOf(contest, line.receivedAt) : "practice"}</td>{/if}
+        {#if contest}<td>
+            {line.contest
+              ? minuteOf(
+                  contest,
+                  line.receivedAt,
+                  contest.teams.find(({ id }) => id === line.team),
+                )
+              : "practice"}
+          </td>{/if}
       </tr>
     {/each}
   </Table>

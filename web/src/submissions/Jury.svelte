@@ -3,6 +3,7 @@
   import type { TabProps } from "../contest/tabs";
   import Decisions from "../jury/Decisions.svelte";
   import { JuryContext } from "../jury/jury.svelte";
+  import Late from "../jury/Late.svelte";
   import Rejudging from "../jury/Rejudging.svelte";
   import Rejudgings from "../jury/Rejudgings.svelte";
   import RunTimes from "../jury/RunTimes.svelte";
@@ -12,7 +13,13 @@
   import { address } from "../state/address.svelte";
 
   const { contest, context, part = "" }: TabProps = $props();
-  const PAGES = { "": "Submissions", "run-times": "Run times", rejudgings: "Rejudgings", decisions: "Decisions" };
+  const PAGES = {
+    "": "Submissions",
+    "run-times": "Run times",
+    rejudgings: "Rejudgings",
+    decisions: "Decisions",
+    late: "Late",
+  };
   // The router creates this component again for another contest.
   // svelte-ignore state_referenced_locally
   const jury = new JuryContext(context);
@@ -44,6 +51,7 @@
   {:else if part === "rejudgings" && id}<Rejudging {jury} {id} />
   {:else if part === "rejudgings"}<Rejudgings {jury} />
   {:else if part === "decisions"}<Decisions {jury} />
+  {:else if part === "late"}<Late {jury} />
   {:else}<Absent />{/if}
 {/key}
 

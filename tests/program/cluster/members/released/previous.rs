@@ -43,6 +43,7 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     at_first.reuse_names("at-new");
     at_first.wait_for_reused_names("at-old");
     assert!(at_first.imports_tenant_wide("at-new", &at_last));
+    refuses_hidden_scoreboard(&first, &at_first);
     progress();
     assert!(last.terminate(WAIT_TIMEOUT).success());
     loads[0].wait_for_rounds();
@@ -74,6 +75,18 @@ fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
     for operator in [&at_first, &at_last, &at_away] {
         assert_eq!(operator.identities(), identities);
     }
+}
+
+/// The old gateway would show it to everybody.
+fn refuses_hidden_scoreboard(gateway: &Member, operator: &Operator) {
+    let body = json!({"name": "Exam", "startTime": "2099-01-01T09:00:00Z", "duration": "1h",
+        "scoreboardVisibility": "staff"});
+    let who = Caller::default().with("authorization", &operator.bearer);
+    within("the setting is refused", WAIT_TIMEOUT, || {
+        let response = who.send(gateway.url(), "POST /api/v1/contests", &body);
+        assert!(response.status >= 400, "{response:?}");
+        response.json()["code"] == "upgrade_unfinished"
+    });
 }
 
 /// Creates the first account and a tenant, and returns a client for each gateway.
