@@ -35,6 +35,15 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         memory.0,
         memory.1,
     ))?;
+    // The rest is pages of the program file, which processes share and the kernel can reclaim.
+    let own = |server: &Server| status_mib(server.pid(), "RssAnon:");
+    output.show(&Figure::new(
+        "idle",
+        "heap and stacks",
+        "MiB",
+        own(&bare)?,
+        own(&gavel)?,
+    ))?;
     output.show(&Figure::new(
         "idle",
         "CPU",
@@ -89,11 +98,15 @@ pub(super) fn await_rest(server: &Server, output: &Output) -> anyhow::Result<()>
 }
 
 pub(super) fn resident_mib(pid: u32) -> anyhow::Result<f64> {
+    status_mib(pid, "VmRSS:")
+}
+
+fn status_mib(pid: u32, field: &str) -> anyhow::Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status
         .lines()
-        .find(|line| line.starts_with("VmRSS:"))
-        .context("no VmRSS")?;
+        .find(|line| line.starts_with(field))
+        .with_context(|| format!("no {field}"))?;
     let kib: f64 = line
         .split_whitespace()
         .nth(1)
