@@ -20,7 +20,8 @@ const SECRET: &str = "the secret answer";
 const CONTEST: &str = "id: a\nname: A\nstart_time: now\nduration: 5:00:00\n\
     problems: [{id: p}]\nteams: [{id: t}]\n";
 /// The seeds that together are a workbook.
-const WORKBOOK: [&[u8]; 4] = [
+const WORKBOOK: [&[u8]; 5] = [
+    include_bytes!("../corpus/spreadsheets/root"),
     include_bytes!("../corpus/spreadsheets/workbook"),
     include_bytes!("../corpus/spreadsheets/relationships"),
     include_bytes!("../corpus/spreadsheets/strings"),
@@ -95,7 +96,7 @@ pub fn contest_import(data: &[u8]) {
 /// Fuzzes a list of teams or accounts: text, or a part of a workbook.
 pub fn spreadsheet(data: &[u8]) {
     let (name, content) = split(data);
-    let bytes = match name.starts_with("xl/") {
+    let bytes = match name.contains('/') {
         true => workbook_with(name, content).expect("an archive can be written to memory"),
         false => content.to_vec(),
     };

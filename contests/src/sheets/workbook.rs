@@ -1,37 +1,47 @@
-//! Reads the cells of an xlsx workbook (ECMA-376, part 1, section 18) as text.
+//! Reads the cells of an xlsx workbook as text. The library calamine parses it.
 //!
 //! **Invariant**: time and memory depend only on the limits here, never on a size or a position
 //! that the file declares. A formula counts as its saved value.
 
-use std::collections::HashMap;
-use std::io::{Cursor, Read};
+use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
 
-use quick_xml::escape::unescape;
-use quick_xml::events::{BytesStart, Event};
-use quick_xml::{Reader, XmlVersion};
-use zip::ZipArchive;
+use calamine::{Data, Reader, SheetType, SheetVisible, Xlsx};
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
 use super::SheetError::{self, NotText, TooMuch};
 use super::{MAX_BYTES, MAX_ROWS, Row, TOP_ROWS};
 
-/// For all parts that are read, together.
+/// For all parts that are kept, together.
 const MAX_UNPACKED_BYTES: usize = 32 << 20;
-const MAX_STRINGS: usize = 500_000;
 const MAX_SHEETS: usize = 100;
-const MAX_DEPTH: usize = 64;
+/// For a part that lists the sheets or their paths. The library copies a path for each sheet.
+const MAX_INDEX_BYTES: usize = 256 << 10;
+const INDEX_PARTS: [&str; 3] = [
+    "_rels/.rels",
+    "xl/workbook.xml",
+    "xl/_rels/workbook.xml.rels",
+];
 
-struct Workbook<'a> {
-    archive: ZipArchive<Cursor<&'a [u8]>>,
-    unpacked_bytes: usize,
-    /// Many cells can refer to one long string.
-    text_bytes: usize,
+/// An uncompressed archive with a limit on reading, because many sheets can refer to one part.
+struct Unpacked {
+    archive: Cursor<Vec<u8>>,
+    bytes_left: usize,
 }
 
-/// A step through the XML of a part. Names have no namespace.
-enum Step<'a> {
-    Start(&'a str, &'a BytesStart<'a>),
-    /// The end of a cell or of a shared string, with its text.
-    Value(String),
+impl Read for Unpacked {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.archive.read(buffer)?;
+        let left = self.bytes_left.checked_sub(count);
+        self.bytes_left = left.ok_or(io::ErrorKind::FileTooLarge)?;
+        Ok(count)
+    }
+}
+
+impl Seek for Unpacked {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        self.archive.seek(position)
+    }
 }
 
 /// Returns the rows of the first visible sheet that is wanted, or else of the first that has any.
@@ -40,16 +50,12 @@ pub(super) fn read(
     bytes: &[u8],
     is_wanted: impl Fn(&[Row]) -> bool,
 ) -> Result<(Vec<Row>, Option<String>), SheetError> {
-    let mut book = Workbook {
-        archive: ZipArchive::new(Cursor::new(bytes)).map_err(|_| NotText)?,
-        unpacked_bytes: 0,
-        text_bytes: 0,
-    };
-    let (sheets, strings) = book.parts()?;
-    let strings = strings.map_or(Ok(Vec::new()), |path| book.strings(&path))?;
-    let (mut chosen, mut rows) = (1, Vec::new());
-    for (number, path) in (1..).zip(&sheets) {
-        let found = book.rows(path, &strings)?;
+    let mut book = Xlsx::new(unpack(bytes)?).map_err(|_| NotText)?;
+    let mut sheets = book.sheets_metadata().to_vec();
+    sheets.retain(|it| it.visible == SheetVisible::Visible && it.typ == SheetType::WorkSheet);
+    let (mut chosen, mut rows, mut text_bytes) = (1, Vec::new(), 0);
+    for (number, sheet) in (1..).zip(&sheets) {
+        let found = rows_of(&mut book, &sheet.name, &mut text_bytes)?;
         if rows.is_empty() || is_wanted(&found) {
             (chosen, rows) = (number, found);
         }
@@ -61,152 +67,74 @@ pub(super) fn read(
     Ok((rows, (sheets.len() > 1).then_some(warning)))
 }
 
-impl Workbook<'_> {
-    /// Returns the paths of the visible sheets, and that of the shared strings.
-    fn parts(&mut self) -> Result<(Vec<String>, Option<String>), SheetError> {
-        let (mut ids, mut paths, mut strings) = (Vec::new(), HashMap::new(), None);
-        walk(&self.unpack("xl/workbook.xml")?, |step| {
-            if let Step::Start("sheet", tag) = step
-                && attribute(tag, "state").is_none_or(|it| it == "visible")
-            {
-                ids.extend(attribute(tag, "id"));
-            }
-            within(ids.len(), MAX_SHEETS, "sheets")
-        })?;
-        walk(&self.unpack("xl/_rels/workbook.xml.rels")?, |step| {
-            if let Step::Start("Relationship", tag) = step {
-                let [id, kind, target] =
-                    ["Id", "Type", "Target"].map(|it| attribute(tag, it).unwrap_or_default());
-                let absolute = target.strip_prefix('/').map(str::to_owned);
-                let path = absolute.unwrap_or_else(|| format!("xl/{target}"));
-                if kind.ends_with("/sharedStrings") {
-                    strings = Some(path);
-                } else if ids.contains(&id) {
-                    paths.insert(id, path);
-                }
-            }
-            Ok(())
-        })?;
-        let sheets = ids.iter().map(|id| paths.remove(id).ok_or(NotText));
-        Ok((sheets.collect::<Result<_, _>>()?, strings))
-    }
-
-    fn strings(&mut self, path: &str) -> Result<Vec<String>, SheetError> {
-        let mut all = Vec::new();
-        walk(&self.unpack(path)?, |step| {
-            if let Step::Value(text) = step {
-                all.push(text);
-            }
-            within(all.len(), MAX_STRINGS, "different texts")
-        })?;
-        Ok(all)
-    }
-
-    /// Returns the rows that are not blank.
-    fn rows(&mut self, path: &str, strings: &[String]) -> Result<Vec<Row>, SheetError> {
-        let (mut rows, mut row, mut kind) = (Vec::new(), Row::new(0), None);
-        walk(&self.unpack(path)?, |step| {
-            match step {
-                Step::Start("row", tag) => {
-                    let number = attribute(tag, "r").and_then(|it| it.parse::<u32>().ok());
-                    let next = Row::new(number.map_or(row.number + 1, |it| it as usize));
-                    let last = std::mem::replace(&mut row, next);
-                    rows.extend(Some(last).filter(|it| !it.cells.is_empty()));
-                }
-                Step::Start("c", tag) => {
-                    kind = attribute(tag, "t");
-                    let at = attribute(tag, "r").map_or(Some(row.width), |it| column(&it));
-                    row.width = at.filter(|at| *at >= row.width).ok_or(NotText)?;
-                }
-                Step::Start(..) => {}
-                Step::Value(value) => {
-                    let text = shown(kind.as_deref(), value, strings).ok_or(NotText)?;
-                    self.text_bytes += text.len();
-                    within(self.text_bytes, MAX_BYTES, "bytes of text")?;
-                    row.push(&text)?;
-                }
-            }
-            within(rows.len().saturating_sub(TOP_ROWS), MAX_ROWS, "rows")
-        })?;
-        rows.extend(Some(row).filter(|it| !it.cells.is_empty()));
-        let width = rows.iter().map(|it| it.cells.len()).max().unwrap_or(0);
-        Ok(rows.into_iter().map(|row| Row { width, ..row }).collect())
-    }
-
-    fn unpack(&mut self, path: &str) -> Result<String, SheetError> {
-        let (mut bytes, left) = (Vec::new(), MAX_UNPACKED_BYTES - self.unpacked_bytes);
-        let file = self.archive.by_name(path).map_err(|_| NotText)?;
-        let read = file.take(left as u64 + 1).read_to_end(&mut bytes);
-        self.unpacked_bytes += read.map_err(|_| NotText)?;
-        within(self.unpacked_bytes, MAX_UNPACKED_BYTES, "unpacked bytes")?;
-        String::from_utf8(bytes).map_err(|_| NotText)
-    }
-}
-
-fn walk(
-    xml: &str,
-    mut visit: impl FnMut(Step<'_>) -> Result<(), SheetError>,
-) -> Result<(), SheetError> {
-    let mut reader = Reader::from_str(xml);
-    reader.config_mut().expand_empty_elements = true;
-    let (mut text, mut depth, mut is_text, mut is_phonetic) = (String::new(), 0, false, false);
-    loop {
-        match reader.read_event().map_err(|_| NotText)? {
-            Event::Start(tag) => {
-                let name = tag.local_name().into_inner();
-                depth += 1;
-                within(depth, MAX_DEPTH, "levels of elements")?;
-                is_phonetic |= name == "rPh";
-                is_text = !is_phonetic && matches!(name, "t" | "v");
-                visit(Step::Start(name, &tag))?;
-            }
-            Event::End(tag) => {
-                (depth, is_text) = (usize::saturating_sub(depth, 1), false);
-                match tag.local_name().into_inner() {
-                    "rPh" => is_phonetic = false,
-                    "c" | "si" => visit(Step::Value(std::mem::take(&mut text)))?,
-                    _ => {}
-                }
-            }
-            Event::Text(part) if is_text => text.push_str(&part),
-            Event::CData(part) if is_text => text.push_str(&part),
-            Event::GeneralRef(name) if is_text => {
-                text.push_str(&unescape(&format!("&{};", &*name)).map_err(|_| NotText)?);
-            }
-            Event::Eof if depth == 0 => return Ok(()),
-            Event::Eof => return Err(NotText),
-            _ => {}
+/// Copies the parts with values, within the limits. Styles are left out: no value needs them, and
+/// the library would expand them.
+fn unpack(bytes: &[u8]) -> Result<Unpacked, SheetError> {
+    let mut packed = ZipArchive::new(Cursor::new(bytes)).map_err(|_| NotText)?;
+    let mut copy = ZipWriter::new(Cursor::new(Vec::new()));
+    let stored = SimpleFileOptions::default().compression_method(CompressionMethod::Stored);
+    let mut total = 0;
+    for index in 0..packed.len() {
+        let file = packed.by_index(index).map_err(|_| NotText)?;
+        let path = String::from_utf8_lossy(file.name_raw()).replace('\\', "/");
+        let path = path.to_ascii_lowercase();
+        let is_index = INDEX_PARTS.contains(&path.as_str());
+        let is_sheet = path.contains("sheet") && path.ends_with(".xml");
+        let is_needed = is_index || is_sheet || path == "xl/sharedstrings.xml";
+        if !is_needed || path.ends_with("styles.xml") {
+            continue;
         }
-    }
-}
-
-fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
-    let mut all = tag.attributes().map_while(Result::ok);
-    let found = all.find(|it| it.key.local_name().into_inner() == name)?;
-    let value = found.normalized_value(XmlVersion::Implicit1_0);
-    Some(value.ok()?.into_owned())
-}
-
-/// Returns the index of the column in a reference such as `AB12`.
-fn column(reference: &str) -> Option<usize> {
-    let letters = reference.bytes().take_while(u8::is_ascii_uppercase).take(4);
-    let number: usize = letters.fold(0, |sum, it| sum * 26 + usize::from(it - b'A') + 1);
-    number.checked_sub(1)
-}
-
-/// Returns the text of a cell of the given type.
-fn shown(kind: Option<&str>, value: String, strings: &[String]) -> Option<String> {
-    let text = match kind {
-        _ if value.is_empty() => value,
-        Some("s") => strings.get(value.trim().parse::<usize>().ok()?)?.clone(),
-        Some("b") => (value == "1").to_string(),
-        // Google Sheets saves 1001 as 1001.0.
-        None | Some("n") if value.contains(['.', 'E', 'e']) => {
-            value.parse::<f64>().map_or(value, |it| it.to_string())
+        let (mut part, left) = (Vec::new(), MAX_UNPACKED_BYTES - total);
+        let read = file.take(left as u64 + 1).read_to_end(&mut part);
+        total += read.map_err(|_| NotText)?;
+        within(total, MAX_UNPACKED_BYTES, "unpacked bytes")?;
+        if is_index {
+            within(part.len(), MAX_INDEX_BYTES, "bytes in its list of sheets")?;
+            within(count_sheets(&part), MAX_SHEETS, "sheets")?;
         }
-        _ => value,
-    };
-    Some(text.replace("_x000D_", " ").replace("_x005F_", "_"))
+        copy.start_file(path, stored).map_err(|_| NotText)?;
+        copy.write_all(&part).map_err(|_| NotText)?;
+    }
+    Ok(Unpacked {
+        archive: copy.finish().map_err(|_| NotText)?,
+        bytes_left: 2 * MAX_UNPACKED_BYTES,
+    })
+}
+
+fn count_sheets(xml: &[u8]) -> usize {
+    let tags = xml.split(|it| matches!(it, b'<' | b':'));
+    let after_name = tags.filter_map(|it| it.strip_prefix(b"sheet")?.first());
+    after_name.filter(|it| !it.is_ascii_alphanumeric()).count()
+}
+
+/// Returns the rows that are not blank. Text is counted, because many cells can share one string.
+fn rows_of(
+    book: &mut Xlsx<Unpacked>,
+    sheet: &str,
+    text_bytes: &mut usize,
+) -> Result<Vec<Row>, SheetError> {
+    let mut cells = book.worksheet_cells_reader(sheet).map_err(|_| NotText)?;
+    let (mut rows, mut row) = (Vec::new(), Row::new(0));
+    while let Some(cell) = cells.next_cell().map_err(|_| NotText)? {
+        let (index, column) = cell.get_position();
+        let (number, column) = (index as usize + 1, column as usize);
+        if number != row.number {
+            let last = std::mem::replace(&mut row, Row::new(number));
+            rows.extend(Some(last).filter(|it| !it.cells.is_empty()));
+            within(rows.len().saturating_sub(TOP_ROWS), MAX_ROWS, "rows")?;
+        }
+        if column < row.width {
+            return Err(NotText);
+        }
+        let text = Data::from(cell.get_value().clone()).to_string();
+        *text_bytes += text.len();
+        within(*text_bytes, MAX_BYTES, "bytes of text")?;
+        row.width = column;
+        row.push(&text.replace('\r', " "))?;
+    }
+    rows.extend(Some(row).filter(|it| !it.cells.is_empty()));
+    let width = rows.iter().map(|it| it.cells.len()).max().unwrap_or(0);
+    Ok(rows.into_iter().map(|row| Row { width, ..row }).collect())
 }
 
 fn within(count: usize, most: usize, what: &'static str) -> Result<(), SheetError> {
@@ -215,23 +143,28 @@ fn within(count: usize, most: usize, what: &'static str) -> Result<(), SheetErro
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-
     use super::*;
 
     fn check(strings: &str, rows: &str, expected: Result<&str, SheetError>) {
-        let sheets = r#"<w><sheet state="hidden" r:id="h"/><sheet r:id="a"/></w>"#;
-        let links = r#"<r><Relationship Id="a" Target="/xl/a.xml"/>
-            <Relationship Id="s" Type="x/sharedStrings" Target="s.xml"/></r>"#;
-        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        let root = r#"<Relationships><Relationship Type="x/relationships/officeDocument"
+            Target="xl/workbook.xml"/></Relationships>"#;
+        let sheets = r#"<workbook><sheet name="h" state="hidden" r:id="h"/>
+            <sheet name="a" r:id="a"/></workbook>"#;
+        let links = r#"<Relationships><Relationship Id="h" Type="x/worksheet" Target="h.xml"/>
+            <Relationship Id="a" Type="x/worksheet" Target="/xl/worksheets/A.xml"/>
+            </Relationships>"#;
+        let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
         for (name, xml) in [
+            ("_rels/.rels", root),
             ("xl/workbook.xml", sheets),
             ("xl/_rels/workbook.xml.rels", links),
-            ("xl/s.xml", strings),
-            ("xl/a.xml", rows),
+            ("xl/sharedStrings.xml", &format!("<sst>{strings}</sst>")),
+            (
+                "xl/worksheets/A.xml",
+                &format!("<worksheet><sheetData>{rows}</sheetData>"),
+            ),
         ] {
-            zip.start_file(name, zip::write::SimpleFileOptions::default())
-                .unwrap();
+            zip.start_file(name, SimpleFileOptions::default()).unwrap();
             zip.write_all(xml.as_bytes()).unwrap();
         }
         let found = read(zip.finish().unwrap().get_ref(), |_| true).map(|(rows, _)| {
@@ -246,7 +179,7 @@ mod tests {
     #[test]
     fn every_type_of_cell_is_read() {
         check(
-            "<si><r><t>B&#228;r </t></r><r><t>&amp; Co</t></r><rPh><t>x</t></rPh></si>",
+            "<si><r><t xml:space='preserve'>B&#228;r </t></r><r><t>&amp; Co</t></r><rPh><t>x</t></rPh></si>",
             r#"<row r="2"><c t="s"><v>0</v></c><c r="C2"><f>1+1</f><v>1.001E3</v></c></row>
             <x:row><x:c t="inlineStr"><is><t>007</t></is></x:c><c t="b"><v>1</v></c></x:row>
             <row r="1048576"><c><v>1</v></c><c r="XFD1048576"/></row>"#,
@@ -275,6 +208,6 @@ mod tests {
             Err(TooMuch(200, "columns")),
         );
         check("", cell, Err(NotText));
-        check("", "<row>", Err(NotText));
+        check("", "<row><c><v>1", Err(NotText));
     }
 }

@@ -250,7 +250,7 @@ impl State {
         !is_deleted && (manages(who, owner) || contests.iter().any(|it| self.is_staff(who, *it)))
     }
 
-    /// Decides anew whether a contest may use another owner's problem.
+    /// Decides again whether a contest may use another owner's problem.
     pub(super) fn set_loan(&mut self, contest: usize, problem: usize, is_lent: bool) {
         for listing in &mut self.contests[contest].listings {
             if listing.problem == problem && listing.right != Right::Controls {
