@@ -3,6 +3,8 @@
 //! Invariant: every response with a status of 400 or above has the body
 //! `{code, message, requestId}`, wherever the error originated.
 
+mod fields;
+
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -36,6 +38,7 @@ pub struct ApiError {
     status: StatusCode,
     code: &'static str,
     message: String,
+    field: Option<Box<str>>,
     retry_after: Option<Duration>,
     request_id: String,
 }
@@ -48,6 +51,7 @@ impl ApiError {
             status: http_status(code.status()),
             code: code.name(),
             message: message.into(),
+            field: None,
             retry_after: None,
             request_id: String::new(),
         }
@@ -60,6 +64,7 @@ impl ApiError {
             status: http_status(INVALID_PACKAGE_STATUS),
             code,
             message,
+            field: None,
             retry_after: None,
             request_id: String::new(),
         }
@@ -105,6 +110,7 @@ impl ApiError {
         let body = ErrorBody {
             code: self.code,
             message: &self.message,
+            field: self.field(),
             request_id: &self.request_id,
         };
         serde_json::to_vec(&body).unwrap_or_default()
@@ -128,6 +134,9 @@ pub(crate) struct ErrorBody<'a> {
     code: &'a str,
     /// A human-readable message.
     message: &'a str,
+    /// The invalid field: a JSON pointer into the body, or the name of a parameter or header.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    field: Option<&'a str>,
     /// Identifies the request in the server's log.
     request_id: &'a str,
 }
@@ -184,6 +193,14 @@ impl From<&Refusal> for ApiError {
             status: http_status(refusal.status()),
             code: refusal.code(),
             message: refusal.to_string(),
+            field: match refusal {
+                Refusal::Never(error) => error
+                    .at
+                    .as_deref()
+                    .filter(|it| !it.is_empty())
+                    .map(Into::into),
+                _ => None,
+            },
             retry_after: refusal.retry_after(),
             request_id: String::new(),
         }

@@ -1,9 +1,11 @@
 //! `/api/openapi.json`: generated from the handlers' annotations, with common responses and headers
 //! added here. `deploy/api-check` validates it against a running server.
 
+mod rules;
+
 use std::sync::LazyLock;
 
-use actix_web::{HttpResponse, Responder};
+use actix_web::{HttpRequest, HttpResponse, Responder};
 use serde_json::{Value, json};
 use utoipa::OpenApi;
 
@@ -34,6 +36,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         submissions::read,
         submissions::source,
         submissions::cancel,
+        submissions::verdicts,
         evidence::testcase,
         evidence::input,
         evidence::answer,
@@ -147,6 +150,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         retention::read,
         retention::dry_run,
         retention::confirm,
+        retention::read_tenant_retention,
         retention::set,
         system::read,
         members::drain,
@@ -172,11 +176,13 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         signing_in::whoami,
         admin::list_tenants,
         admin::add_tenant,
+        admin::read_tenant,
         admin::set_tenant,
         admin::remove_tenant,
         admin::adopt,
         admin::list_users,
         admin::add_user,
+        admin::read_user,
         admin::set_user,
         admin::remove_user,
         admin::set_password,
@@ -195,9 +201,25 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
 )]
 struct Document;
 
+static WHOLE: LazyLock<Value> = LazyLock::new(whole);
+
+/// Returns the description of a request's route, or null.
+pub(crate) fn operation_of(request: &HttpRequest) -> &'static Value {
+    let method = request.method().as_str().to_lowercase();
+    &WHOLE["paths"][request.match_pattern().unwrap_or_default()][method]
+}
+
+/// Follows the reference of a schema, if it is one.
+pub(crate) fn resolved(schema: &Value) -> &Value {
+    let target = schema["$ref"]
+        .as_str()
+        .and_then(|it| WHOLE.pointer(it.strip_prefix('#')?));
+    target.unwrap_or(schema)
+}
+
 /// The document as JSON.
 pub(crate) async fn document() -> impl Responder {
-    static TEXT: LazyLock<String> = LazyLock::new(|| whole().to_string());
+    static TEXT: LazyLock<String> = LazyLock::new(|| WHOLE.to_string());
     HttpResponse::Ok()
         .content_type("application/json")
         .body(TEXT.as_str())
@@ -219,7 +241,7 @@ const STATUSES: [(&str, &str); 18] = [
     ("404", "not found, or not visible to the caller"),
     ("408", "timed out reading the request"),
     ("409", "the request conflicts with the current state"),
-    ("412", "the version in `If-Match` is no longer in use"),
+    ("412", "the resource no longer has the ETag in `If-Match`"),
     ("413", "the body or its content is too large"),
     ("415", "the content type is not supported"),
     ("422", "validation failed; do not retry unchanged"),
@@ -276,8 +298,11 @@ pub fn whole() -> Value {
     // accounts.
     document["security"] = json!([{"key": []}, {"password": []}, {"session": []}, {}]);
     for (path, item) in members(&mut document["paths"]) {
+        rules::describe(path, item);
         members(item).for_each(|(_, operation)| complete(path, operation));
     }
+    rules::add_error_codes(&mut document);
+    rules::add_webhooks(&mut document);
     plain_tuples(&mut document);
     document
 }

@@ -1,9 +1,11 @@
 //! Every route of the API. `tests/program/access/routes.rs` parses this list, and fails if it has
 //! no access rule for a route.
 
-use actix_web::http::Method;
-use actix_web::{FromRequest, Handler, Responder, Route, web};
+mod table;
 
+use actix_web::web;
+
+pub(crate) use self::table::Routes;
 use super::error::{ApiError, Code};
 use super::{health, metrics, openapi};
 use crate::v1::access::{admin, signing_in, users};
@@ -57,6 +59,7 @@ fn of_judging(all: &mut Routes) {
     all.add("GET /api/v1/submissions/{id}", submissions::read);
     all.add("GET /api/v1/submissions/{id}/source", submissions::source);
     all.add("POST /api/v1/submissions/{id}/cancel", submissions::cancel);
+    all.add("GET /api/v1/verdicts", submissions::verdicts);
     all.add("POST /api/v1/runs", runs::create);
     all.add("POST /api/v1/runs/batch", batches::create_runs);
     all.add("GET /api/v1/runs/batch", batches::read_runs);
@@ -262,6 +265,10 @@ fn of_user_data(all: &mut Routes) {
     all.add("POST /api/v1/admin/retention/dry-run", retention::dry_run);
     all.add("POST /api/v1/admin/retention/confirm", retention::confirm);
     all.add(
+        "GET /api/v1/admin/tenants/{name}/retention",
+        retention::read_tenant_retention,
+    );
+    all.add(
         "PATCH /api/v1/admin/tenants/{name}/retention",
         retention::set,
     );
@@ -351,6 +358,7 @@ fn of_access(all: &mut Routes) {
     all.add("GET /api/v1/whoami", signing_in::whoami);
     all.add("GET /api/v1/admin/tenants", admin::list_tenants);
     all.add("POST /api/v1/admin/tenants", admin::add_tenant);
+    all.add("GET /api/v1/admin/tenants/{name}", admin::read_tenant);
     all.add("PATCH /api/v1/admin/tenants/{name}", admin::set_tenant);
     all.add("DELETE /api/v1/admin/tenants/{name}", admin::remove_tenant);
     all.add("POST /api/v1/admin/tenants/{name}/adopt", admin::adopt);
@@ -359,6 +367,7 @@ fn of_access(all: &mut Routes) {
     all.add("DELETE /api/v1/admin/feeds/{brokerUser}", feeds::remove);
     all.add("GET /api/v1/admin/users", admin::list_users);
     all.add("POST /api/v1/admin/users", admin::add_user);
+    all.add("GET /api/v1/admin/users/{tenant}/{name}", admin::read_user);
     all.add("PATCH /api/v1/admin/users/{tenant}/{name}", admin::set_user);
     all.add(
         "DELETE /api/v1/admin/users/{tenant}/{name}",
@@ -381,40 +390,6 @@ fn of_access(all: &mut Routes) {
     all.add("GET /api/v1/admin/keys", admin::list_keys);
     all.add("POST /api/v1/admin/keys", admin::add_key);
     all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);
-}
-
-/// Routes grouped by path, in matching order.
-#[derive(Default)]
-pub(super) struct Routes(Vec<(&'static str, Vec<Route>)>);
-
-impl Routes {
-    /// Registers the routes. GET routes also handle `HEAD`.
-    pub(super) fn mount(self, app: &mut web::ServiceConfig) {
-        for (path, routes) in self.0 {
-            app.service(
-                routes
-                    .into_iter()
-                    .fold(web::resource(path), |at, one| at.route(one)),
-            );
-        }
-    }
-
-    pub(super) fn add<F, Args>(&mut self, line: &'static str, handler: F)
-    where
-        F: Handler<Args>,
-        Args: FromRequest + 'static,
-        F::Output: Responder + 'static,
-    {
-        let (method, path) = line.split_once(' ').expect("the lines above have both");
-        let method: Method = method.parse().expect("the lines above name methods");
-        let head = (method == Method::GET && path != "/ws").then_some(Method::HEAD);
-        let routes = [method].into_iter().chain(head);
-        let routes = routes.map(|method| web::method(method).to(handler.clone()));
-        match self.0.iter_mut().find(|(known, _)| *known == path) {
-            Some((_, known)) => known.extend(routes),
-            None => self.0.push((path, routes.collect())),
-        }
-    }
 }
 
 async fn nothing_here() -> Result<actix_web::HttpResponse, ApiError> {

@@ -47,6 +47,8 @@ codes! {
     VersionNotFound: "version_not_found", 404, "The problem has no such version";
     MethodNotAllowed: "method_not_allowed", 405, "The resource does not support the method";
     RequestTimeout: "request_timeout", 408, "The request arrived too slowly";
+    AlreadyExecuted: "already_executed", 409,
+        "The request with this key was executed, but its response is unavailable";
     AlreadyJudged: "already_judged", 409, "The submission already has a verdict";
     Conflict: "conflict", 409, "The request conflicts with the current state";
     IdConflict: "id_conflict", 409, "The id belongs to another submission";
@@ -56,6 +58,7 @@ codes! {
     ProblemNotUploaded: "problem_not_uploaded", 409, "The problem is in a configured directory";
     Expired: "expired", 410, "The message has expired";
     ContestChanged: "contest_changed", 412, "The contest has changed since it was read";
+    PreconditionFailed: "precondition_failed", 412, "The resource lacks the ETag in If-Match";
     ProblemChanged: "problem_changed", 412, "The problem has changed since it was read";
     BodyTooLarge: "body_too_large", 413, "The body is too large";
     PackageTooLarge: "package_too_large", 413, "The package is too large";

@@ -102,16 +102,38 @@ pub fn parse_batch<T>(
     })
 }
 
+/// Returns the path, such as `files[0].name`, at which a short document lacks the shape of `T`.
+#[must_use]
+pub fn path_of_error<T: DeserializeOwned>(text: &[u8]) -> Option<String> {
+    let mut parser = serde_json::Deserializer::from_slice(text);
+    let error = serde_path_to_error::deserialize::<_, T>(&mut parser).err()?;
+    Some(error.path().to_string())
+}
+
 /// [`serde_json::from_value`] with short errors. An error of serde quotes a misplaced string in
 /// full and escaped, which takes up to six times its size.
 ///
 /// # Errors
 /// When the value does not have the shape of `T`.
 pub fn from_value<T: DeserializeOwned>(value: Value) -> Result<T, serde_json::Error> {
+    from_value_with_path(value).map_err(|it| it.1)
+}
+
+/// Like [`from_value`].
+///
+/// # Errors
+/// The path of the wrong field, and the reason.
+pub fn from_value_with_path<T: DeserializeOwned>(
+    value: Value,
+) -> Result<T, (String, serde_json::Error)> {
+    let read = |value: Value| {
+        serde_path_to_error::deserialize::<_, T>(value)
+            .map_err(|error| (error.path().to_string(), error.into_inner()))
+    };
     if has_long_string(&value) {
-        serde_json::from_value::<T>(with_short_strings(&value))?;
+        read(with_short_strings(&value))?;
     }
-    serde_json::from_value(value)
+    read(value)
 }
 
 fn has_long_string(value: &Value) -> bool {

@@ -26,6 +26,7 @@ pub mod ids;
 pub mod invisible;
 pub mod json;
 pub mod judgements;
+pub mod metadata;
 pub mod networks;
 pub mod outputs;
 pub mod packages;

@@ -151,6 +151,9 @@ pub struct Extras {
     /// In a cluster, the token that it took from a rate limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub charge: Option<Box<Charge>>,
+    /// The sender's own data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<crate::metadata::Metadata>,
 }
 
 /// A token that one gateway took from a client's bucket, and that the others take too.

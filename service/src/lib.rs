@@ -20,6 +20,7 @@ mod parts;
 pub mod problems;
 mod refusal;
 pub mod renewed;
+pub mod requests;
 pub mod runs;
 pub mod submissions;
 pub mod tls;

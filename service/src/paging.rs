@@ -54,6 +54,11 @@ impl PageQuery {
         self
     }
 
+    /// Whether the request asks for no page.
+    pub fn is_whole(&self) -> bool {
+        self.limit.is_none() && self.cursor.is_none()
+    }
+
     /// Checks the parameters for the list with this name.
     ///
     /// # Errors
@@ -74,6 +79,15 @@ impl PageQuery {
 }
 
 impl<K: Serialize> Pager<K> {
+    /// Like [`PageQuery::or_limit`], for a size that may exceed [`MAX_LIMIT`].
+    #[must_use]
+    pub fn or_size(mut self, usual: usize) -> Self {
+        if self.limit == usize::MAX {
+            self.limit = usual;
+        }
+        self
+    }
+
     /// Cuts the page from items that begin behind [`Pager::after`]. It reads one more item than
     /// the page has.
     pub fn take<T>(&self, items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Page<T> {
@@ -118,6 +132,14 @@ impl<K: Serialize> Pager<K> {
     /// Returns the cursor that continues behind this key.
     pub fn cursor(&self, key: &K) -> String {
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(&(self.list, key)).unwrap_or_default())
+    }
+}
+
+impl Pager<usize> {
+    /// Cuts the page from a short list whose items keep their positions.
+    pub fn by_position<T>(&self, items: impl IntoIterator<Item = T>) -> Page<T> {
+        self.sorted(items.into_iter().enumerate(), |it| it.0)
+            .map(|it| it.1)
     }
 }
 

@@ -19,6 +19,7 @@ use crate::identities::parts::IdentityParts;
 use crate::jury::parts::JuryParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
+use crate::requests::parts::RequestParts;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::parts::WebhookParts;
@@ -67,6 +68,7 @@ pub struct Service {
     pub(crate) jury: JuryParts,
     pub(crate) operations: OperationsParts,
     pub(crate) problems: ProblemParts,
+    pub(crate) requests: RequestParts,
     pub(crate) runs: RunParts,
     pub(crate) submissions: SubmissionParts,
     pub(crate) webhooks: WebhookParts,
@@ -84,6 +86,7 @@ impl Service {
             jury: JuryParts::new(&parts),
             operations: OperationsParts::new(&parts),
             problems: ProblemParts::new(&parts, service),
+            requests: RequestParts::new(&parts),
             runs: RunParts::new(&parts),
             submissions: SubmissionParts::new(&parts),
             webhooks: WebhookParts::new(&parts),

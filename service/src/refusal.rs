@@ -42,6 +42,8 @@ pub enum Refusal {
     Conflict(String),
     #[error("the contest was changed since you read it; read it again")]
     Changed,
+    #[error("the resource does not have the ETag in If-Match; read it again")]
+    PreconditionFailed,
     #[error("other changes came first, and this one was not applied; retry the request")]
     Contended,
     #[error("invalid submission id: expected a UUID")]
@@ -96,6 +98,7 @@ impl Refusal {
             Self::NoSuch(_) => Code::NotFound,
             Self::Conflict(_) => Code::Conflict,
             Self::Changed => Code::ContestChanged,
+            Self::PreconditionFailed => Code::PreconditionFailed,
             Self::Contended => Code::Busy,
             Self::InvalidId => Code::InvalidId,
             Self::NoSubmission => Code::SubmissionNotFound,
@@ -194,6 +197,7 @@ impl From<RecordError> for Refusal {
         match error {
             RecordError::UpgradeUnfinished { .. } => Self::UpgradeUnfinished(error.to_string()),
             RecordError::Conflict => Self::Contended,
+            RecordError::Prevented => Self::PreconditionFailed,
             RecordError::DiskFull => Self::DiskFull,
             RecordError::Behind => Self::Behind,
             RecordError::CutOff => {

@@ -181,10 +181,10 @@ impl Service {
         let definition = self.runs.catalogue.get(language.id.as_str());
         let takes_options = definition.is_some_and(|it| it.takes_options());
         if !snippet.compiler_options.is_empty() && !takes_options {
-            return Err(Refusal::invalid(format!(
-                "{} takes no compiler options",
-                language.id
-            )));
+            return Err(
+                Refusal::invalid(format!("{} takes no compiler options", language.id))
+                    .at("/compilerOptions"),
+            );
         }
         if unbuffered {
             let option = definition.and_then(|it| it.run.unbuffered.clone());
@@ -192,9 +192,9 @@ impl Service {
             snippet.runtime_options.push(option.ok_or_else(refusal)?);
         }
         if entry_point.as_ref().is_some_and(|it| it.len() > 255) {
-            return Err(Refusal::invalid(
-                "the entry point must be at most 255 bytes",
-            ));
+            return Err(
+                Refusal::invalid("the entry point must be at most 255 bytes").at("/entryPoint"),
+            );
         }
         if let Some(source) = source {
             let name = unused_name(language.file_name, &snippet.files);

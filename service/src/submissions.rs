@@ -9,5 +9,6 @@ pub(crate) mod reading;
 pub(crate) mod samples;
 pub(crate) mod submitting;
 pub(crate) mod turns;
+pub mod verdicts;
 pub mod views;
 pub(crate) mod watching;

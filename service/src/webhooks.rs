@@ -26,18 +26,20 @@ use judging::records::Aggregate;
 use judging::webhooks::{Form, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use store::records::without_hook;
 use utoipa::ToSchema;
 
 use self::guard::Guard;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::ConfiguredKeys;
-pub(crate) use self::sealing::KEY_FILE;
 pub use self::sealing::KeySource;
+pub(crate) use self::sealing::{KEY_FILE, Key as SealingKey};
 use super::access::{Secret, random_bytes};
 use super::commands::retrying;
 use super::operations::audit::{self, Subject};
 use super::views::times;
 use super::{Caller, Refusal, Role, RunState, Scope, Service};
+use crate::paging::{Page, PageQuery};
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
 const MOST: usize = 16;
@@ -117,7 +119,7 @@ pub struct WebhookView {
 }
 
 /// The record of a tenant's webhook.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct TenantWebhook {
     id: String,
     webhook: Webhook,
@@ -156,7 +158,11 @@ fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
 }
 
 impl Service {
-    pub fn webhooks(&self, caller: &Caller) -> Result<Vec<WebhookView>, Refusal> {
+    pub fn webhooks(
+        &self,
+        caller: &Caller,
+        page: &PageQuery,
+    ) -> Result<Page<WebhookView>, Refusal> {
         let all = self.registered(managed_tenant(caller, Scope::Admin)?)?;
         let view = |one: TenantWebhook| {
             Ok(WebhookView {
@@ -165,7 +171,9 @@ impl Service {
                 ..one.view(None)
             })
         };
-        all.into_iter().map(view).collect()
+        page.open("webhooks")?
+            .sorted(all, |it| it.id.clone())
+            .try_map(view)
     }
 
     /// Registers a webhook for all future submissions and runs of the caller's tenant.
@@ -201,6 +209,7 @@ impl Service {
                 "webhook.add",
                 &one.id,
             );
+            tx.set_response(|| Some(one.clone().view(Some(secret.clone()))));
             Ok(tx.commit().await?)
         })
         .await?;
@@ -256,7 +265,9 @@ impl Service {
 
     /// Checks that a request's webhook can be used.
     pub fn check_webhook(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
-        self.validate_webhook(caller, asked.clone()).map(drop)
+        self.validate_webhook(caller, asked.clone())
+            .map(drop)
+            .map_err(|it| it.at("/webhook"))
     }
 
     pub(super) fn webhook_of_request(
@@ -267,6 +278,7 @@ impl Service {
         asked
             .map(|asked| self.validate_webhook(caller, *asked).map(Box::new))
             .transpose()
+            .map_err(|it| it.at("/webhook"))
     }
 
     /// Starts following the log for deliveries. The log is not followed until the first webhook
@@ -282,7 +294,7 @@ impl Service {
             if records.get(&key)?.is_none() {
                 tx.set(&key, &self.webhooks.log.last_seq().saturating_sub(MARGIN));
             }
-            Ok(tx.commit().await?)
+            Ok(without_hook(tx.commit()).await?)
         }))
         .await
     }
@@ -302,14 +314,21 @@ impl Service {
         if asked.fields.len() > 32 || !asked.fields.iter().all(is_name) || asked.events.len() > 3 {
             return Err(Refusal::invalid(
                 "a webhook must list each event only once, and at most 32 top-level fields",
-            ));
+            )
+            .at(if asked.events.len() > 3 {
+                "/events"
+            } else {
+                "/fields"
+            }));
         }
         let keys = &self.webhooks.settings.keys;
         if !asked.is_callback {
             keys.current()?;
         }
         Ok(Webhook {
-            url: self.check_receiver(&asked.url)?,
+            url: self
+                .check_receiver(&asked.url)
+                .map_err(|it| it.at("/url"))?,
             events: if asked.events.is_empty() {
                 vec![Stage::Finished]
             } else {

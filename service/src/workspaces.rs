@@ -22,6 +22,7 @@ use workspaces::state::{Head, Workspace, contender};
 
 use self::views::{JobView, WorkspaceView};
 use super::{Caller, Refusal, Role, Scope, Service};
+use crate::paging::{Page, PageQuery};
 
 /// The maximum number of ended workspaces in a list.
 const LISTED: usize = 100;
@@ -100,22 +101,22 @@ impl Service {
     }
 
     /// Lists the active workspaces and then the most recent ended ones, each newest first.
-    pub fn workspaces(&self, caller: &Caller) -> Result<Vec<WorkspaceView>, Refusal> {
-        Ok(self
-            .listed(caller, |it| Some(it.id))?
-            .into_iter()
-            .filter_map(|id| self.workspace(caller, id).ok())
-            .collect())
+    pub fn workspaces(
+        &self,
+        caller: &Caller,
+        page: &PageQuery,
+    ) -> Result<Page<WorkspaceView>, Refusal> {
+        self.listed(
+            caller,
+            ("workspaces", page),
+            |it| Some(it.id),
+            |id| self.workspace(caller, id),
+        )
     }
 
-    pub fn jobs(&self, caller: &Caller) -> Result<Vec<JobView>, Refusal> {
-        let ids = self.listed(caller, |it| {
-            it.job.filter(|job| contender(*job, 0) == it.id)
-        })?;
-        Ok(ids
-            .into_iter()
-            .filter_map(|id| self.job(caller, id).ok())
-            .collect())
+    pub fn jobs(&self, caller: &Caller, page: &PageQuery) -> Result<Page<JobView>, Refusal> {
+        let id = |it: &Head| it.job.filter(|job| contender(*job, 0) == it.id);
+        self.listed(caller, ("jobs", page), id, |id| self.job(caller, id))
     }
 
     pub fn job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
@@ -161,6 +162,7 @@ impl Service {
                 "only a running workspace that is not part of a race can be extended".to_owned(),
             ));
         }
+        self.claim_key().await?;
         self.directory()
             .order(&head, HostOrder::Extend(id, by))
             .await?;
@@ -203,13 +205,15 @@ impl Service {
             .collect()
     }
 
-    fn listed(
+    fn listed<T>(
         &self,
         caller: &Caller,
+        (list, page): (&'static str, &PageQuery),
         id: impl Fn(&Head) -> Option<Uuid>,
-    ) -> Result<Vec<Uuid>, Refusal> {
+        view: impl Fn(Uuid) -> Result<T, Refusal>,
+    ) -> Result<Page<T>, Refusal> {
         caller.needs(Scope::Read)?;
-        let mut all = self.directory().select(|it| {
+        let all = self.directory().select(|it| {
             caller.sees_workspace(&it.head).then(|| {
                 Some((
                     it.status.has_ended(),
@@ -218,9 +222,12 @@ impl Service {
                 ))
             })?
         });
-        all.sort_unstable();
-        all.truncate(all.partition_point(|it| !it.0) + LISTED);
-        Ok(all.into_iter().map(|it| it.2).collect())
+        let usual = all.iter().filter(|it| !it.0).count() + LISTED;
+        let page = page.open(list)?.or_size(usual).sorted(all, |it| *it);
+        Ok(Page {
+            items: page.items.iter().filter_map(|it| view(it.2).ok()).collect(),
+            next_cursor: page.next_cursor,
+        })
     }
 
     pub(crate) fn workspace_view(&self, workspace: Workspace) -> WorkspaceView {

@@ -370,6 +370,7 @@ fn draft(
         entry_point: args.entry_point.clone(),
         entry: None,
         samples_only: false,
+        metadata: None,
         priority: None,
     }))
 }

@@ -126,6 +126,9 @@ pub fn content_of(submission: &Submission) -> ContentHash {
     if submission.extras.samples_only {
         field(b"samples only");
     }
+    if let Some(metadata) = &submission.extras.metadata {
+        field(&metadata.to_json());
+    }
     ContentHash(*hasher.finalize().as_bytes())
 }
 
@@ -162,7 +165,7 @@ pub(crate) fn submission_to(
 /// Stores extras as JSON in a final, unnamed file. This keeps the row layout unchanged, so a
 /// gateway that does not know extras can still import a snapshot.
 fn extras_to(extras: &Extras) -> Option<(String, Body)> {
-    let json = || serde_json::to_vec(extras).expect("they have no map");
+    let json = || serde_json::to_vec(extras).expect("their keys are strings");
     (!extras.is_empty()).then(|| (String::new(), Body::Inline(json())))
 }
 

@@ -99,6 +99,7 @@ mod team_history;
 mod tests;
 mod unlogged;
 mod users;
+mod verdict_log;
 mod verdict_metrics;
 mod views;
 mod writer;
@@ -127,6 +128,7 @@ pub use recovery::{Losses, Report, Revoke, StoppedStore};
 pub use requests::{Aside, Cleanup, Deferral, Deletion, Folded, KeptRow, Position, Replicated};
 pub use tally::Tally;
 pub use users::Listed;
+pub use verdict_log::LoggedVerdict;
 pub use views::{
     ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,
     VerdictSummary,

@@ -6,6 +6,7 @@
 //! effect.
 
 mod growth;
+mod hooks;
 mod legacy;
 mod scanning;
 #[cfg(test)]
@@ -25,6 +26,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+pub use self::hooks::{CommitHook, with_hook, without_hook};
 pub use self::scanning::Order;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
@@ -94,6 +96,9 @@ pub enum RecordError {
     /// Another commit came first, and nothing was written.
     #[error("another change came first")]
     Conflict,
+    /// A [`CommitHook`] has prevented the commit.
+    #[error("a condition of the request does not hold")]
+    Prevented,
     /// This replica may lack an acknowledged change.
     #[error("this gateway has not caught up with the stream")]
     Behind,

@@ -104,8 +104,15 @@ impl Reception {
             return Ok(None);
         };
         let known = self.known(&submission.tenant, key)?;
-        let receipt = |known| repeated(known, content_of(submission), submission.id);
-        known.map(receipt).transpose()
+        let Some(known) = known else { return Ok(None) };
+        let mut content = content_of(submission);
+        if known.content != content && submission.extras.metadata.is_some() {
+            // An older version may have accepted the first attempt, and dropped its metadata.
+            let mut plain = submission.clone();
+            plain.extras.metadata = None;
+            content = content_of(&plain);
+        }
+        repeated(known, content, submission.id).map(Some)
     }
 
     async fn append(

@@ -7,7 +7,7 @@
 use judging::amendments::{HEAD, OPEN, members_prefix};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{
-    DELIVERY, IMPORT, PACKAGE, REJUDGING, RUN_FILE, RecordSet, WITHDRAWN, WORKSPACE,
+    DELIVERY, IMPORT, PACKAGE, REJUDGING, REQUEST, RUN_FILE, RecordSet, WITHDRAWN, WORKSPACE,
 };
 use serde::Deserialize;
 use store::{Store, StoreError};
@@ -86,7 +86,7 @@ impl RecordScan {
         let days = self.store.clock().now().0 / DAY_MS - written / DAY_MS - 1;
         Ok(match &*set.kind {
             _ if days < 1 => false,
-            RUN_FILE => true,
+            REQUEST | RUN_FILE => true,
             IMPORT => days >= IMPORT_DAYS,
             WORKSPACE => set.value.is_empty(),
             WITHDRAWN => self.is_gone(&set.key)?,

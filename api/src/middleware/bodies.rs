@@ -71,8 +71,13 @@ impl<T: DeserializeOwned> FromRequest for Json<T> {
                 return Err(ApiError::wrong_media_type());
             }
             let body = read(&request, payload, SMALL_BODY).await?;
-            let value = serde_json::from_slice(&body.bytes).map_err(JsonPayloadError::Deserialize);
-            value.map(Self).map_err(|error| ApiError::from(&error))
+            serde_json::from_slice(&body.bytes)
+                .map(Self)
+                .map_err(|error| {
+                    let path = json::path_of_error::<T>(&body.bytes).filter(|_| error.is_data());
+                    ApiError::from(&JsonPayloadError::Deserialize(error))
+                        .at_path(&path.unwrap_or_default())
+                })
         })
     }
 }

@@ -104,6 +104,7 @@ fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
         guard::REQUEST_ID,
         rate_limits::LEFT,
         rate_limits::POLICY,
+        super::writes::REPLAYED,
     ])
     .max_age(3600)
 }

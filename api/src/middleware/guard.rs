@@ -157,7 +157,7 @@ fn normalise_error<B: MessageBody + 'static>(
                 .to_lowercase(),
         ),
     };
-    let error = name_full_disk(error, response.request());
+    let error = name_full_disk(error, response.request()).with_field(response.request());
     if status.is_server_error() {
         let (code, path) = (error.code(), response.request().path());
         tracing::warn!(request_id = id.as_str(), code, path, "request failed");

@@ -3,7 +3,7 @@
 
 use actix_web::dev::Payload;
 use actix_web::http::header::{AUTHORIZATION, COOKIE, HeaderMap, HeaderName, UPGRADE};
-use actix_web::{FromRequest, HttpRequest, web};
+use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::LocalBoxFuture;
@@ -35,11 +35,27 @@ impl FromRequest for Authenticated {
     }
 }
 
+/// Authenticates a request in a middleware, so that its handler does not do that again.
+pub(super) async fn identify_early(
+    request: &HttpRequest,
+) -> Result<(&System, Caller, Grant), ApiError> {
+    let system = request.app_data::<web::Data<System>>();
+    let system = system.ok_or_else(|| ApiError::internal("identify", &"no system"))?;
+    let (caller, grant) = identify(system, request).await?;
+    request
+        .extensions_mut()
+        .insert((caller.clone(), grant.clone()));
+    Ok((system.get_ref(), caller, grant))
+}
+
 /// Authenticates a request. Returns the caller and how it was authenticated.
 pub(crate) async fn identify(
     system: &System,
     request: &HttpRequest,
 ) -> Result<(Caller, Grant), ApiError> {
+    if let Some(known) = request.extensions_mut().remove::<(Caller, Grant)>() {
+        return Ok(known);
+    }
     let (access, headers) = (system.service().access(), request.headers());
     let only_reads = request.method().is_safe();
     if !DIAGNOSES.contains(&request.path()) {
@@ -95,7 +111,7 @@ pub(crate) fn counted(
     identified
 }
 
-fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {
+pub(super) fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {
     if let Some(value) = headers.get(AUTHORIZATION) {
         return value
             .to_str()

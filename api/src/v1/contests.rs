@@ -24,6 +24,7 @@ use gavel_service::contests::ContestProblems;
 use gavel_service::contests::scoreboards::Range;
 use gavel_service::contests::standings::{StandingsView, public};
 use gavel_service::contests::views::{ContestList, ContestView};
+use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -71,6 +72,11 @@ pub(crate) struct ViewQuery {
     #[serde(default = "public")]
     #[param(inline)]
     view: View,
+    /// The maximum number of items.
+    #[param(minimum = 1)]
+    limit: Option<usize>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// Lists the problems of a contest with their titles, limits and numbers of solvers.
@@ -83,10 +89,14 @@ pub(crate) async fn problems(
     id: web::Path<String>,
     query: web::Query<ViewQuery>,
 ) -> Result<web::Json<ContestProblems>, ApiError> {
+    let page = PageQuery {
+        limit: query.limit,
+        cursor: query.cursor.clone(),
+    };
     let id = ContestId(id.into_inner());
     Ok(web::Json(
         service
-            .once_arrived(|| service.contest_problems(&caller, &id, query.view))
+            .once_arrived(|| service.contest_problems(&caller, &id, query.view, &page))
             .await?,
     ))
 }

@@ -91,7 +91,7 @@ struct InputBody {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct Wait {
-    /// Seconds to wait for the run to finish.
+    /// Seconds to wait for the result.
     #[param(minimum = 0, maximum = 300)]
     wait: Option<f64>,
 }

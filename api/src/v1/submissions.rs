@@ -10,12 +10,17 @@ pub(crate) mod create;
 pub(crate) mod intake;
 pub(crate) mod languages;
 
+use gavel_server::system::System;
+use gavel_service::submissions::verdicts::VerdictPage;
+use std::time::Duration;
+
 use actix_web::web;
+use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::lists::{Sources, SubmissionPage};
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
 use gavel_service::views::Seen;
-use gavel_service::{Service, submission_id};
-use judging::ids::{ContestId, LanguageId, ProblemId, TeamId, TenantId, UserId};
+use gavel_service::{Caller, Service, submission_id};
+use judging::ids::{ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
 use serde::Deserialize;
 use store::{Filter, Phase};
@@ -23,6 +28,7 @@ use utoipa::IntoParams;
 
 use crate::error::{ApiError, Code};
 use crate::middleware::identity::Authenticated;
+use crate::v1::runs::Wait;
 
 /// The list filters. An unknown filter is rejected, because ignoring it would match everything.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -63,6 +69,8 @@ pub(crate) struct ListQuery {
     #[serde(rename = "_")]
     #[param(ignore)]
     _unique: Option<String>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// Lists submissions, newest first.
@@ -85,6 +93,7 @@ pub(crate) async fn list(
         samples_only,
         before,
         limit,
+        cursor,
         _unique: _,
     } = query.into_inner();
     let filter = Filter {
@@ -106,7 +115,9 @@ pub(crate) async fn list(
         ..Filter::default()
     };
     Ok(web::Json(
-        service.list(&caller, filter, before, limit).await?,
+        service
+            .list(&caller, filter, before, &PageQuery { limit, cursor })
+            .await?,
     ))
 }
 
@@ -121,20 +132,47 @@ pub(crate) struct ReadQuery {
 
 /// Returns a submission: its verdict and runs, or its progress.
 #[utoipa::path(get, path = "/api/v1/submissions/{id}", operation_id = "read_submission", tag = "submissions",
-    params(("id" = String, Path, description = "a submission's id"), ReadQuery),
+    params(("id" = String, Path, description = "a submission's id"), Wait, ReadQuery),
     responses((status = 200, body = SubmissionView), (status = 404, body = crate::error::ErrorBody),
         (status = 503, body = crate::error::ErrorBody)))]
 pub(crate) async fn read(
-    service: web::Data<Service>,
+    system: web::Data<System>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
     query: web::Query<ReadQuery>,
+    wait: web::Query<Wait>,
 ) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
-    let id = submission_id(&id)?;
+    let (service, id) = (system.service(), submission_id(&id)?);
     if let Some(offset) = query.min_offset {
         service.read_up_to(offset).await?;
     }
+    await_verdict(&system, &caller, id, wait.time()?).await;
     Ok(web::Json(service.read(&caller, id).await?))
+}
+
+/// Waits for a verdict, but not while the server is stopping. Returns whether there is one.
+async fn await_verdict(system: &System, caller: &Caller, id: SubmissionId, wait: Duration) -> bool {
+    if wait.is_zero() {
+        return false;
+    }
+    let judged = tokio::time::timeout(wait, system.service().await_verdict(caller, id));
+    tokio::select! {
+        judged = judged => matches!(judged, Ok(Ok(()))),
+        () = system.stopping() => false,
+    }
+}
+
+/// Lists the verdicts and rejudges of your tenant, oldest first, to catch up after an outage.
+#[utoipa::path(get, path = "/api/v1/verdicts", operation_id = "list_verdicts", tag = "submissions", params(PageQuery),
+    responses((status = 200, body = VerdictPage)))]
+pub(crate) async fn verdicts(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
+) -> Result<web::Json<VerdictPage>, ApiError> {
+    Ok(web::Json(
+        system.service().verdict_page(&caller, &page).await?,
+    ))
 }
 
 /// Returns the source files of a submission.

@@ -3,6 +3,7 @@
 
 use actix_web::HttpRequest;
 use judging::drafts::{prefers_strict, unknown_field_warnings};
+use judging::metadata::INVALID_METADATA;
 
 use crate::error::{ApiError, Code};
 
@@ -11,7 +12,12 @@ pub(crate) fn warnings(request: &HttpRequest, unknown: &[String]) -> Result<Vec<
     let warnings = unknown_field_warnings(unknown);
     let preferences = request.headers().get_all("prefer");
     if !warnings.is_empty() && prefers_strict(preferences.filter_map(|it| it.to_str().ok())) {
-        return Err(ApiError::new(Code::InvalidRequest, warnings.join("; ")));
+        let field = if unknown[0] == INVALID_METADATA {
+            "/metadata"
+        } else {
+            &unknown[0]
+        };
+        return Err(ApiError::new(Code::InvalidRequest, warnings.join("; ")).at(field));
     }
     Ok(warnings)
 }

@@ -5,6 +5,7 @@ pub(crate) mod feeds;
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
 use gavel_service::access::Secret;
+use gavel_service::paging::PageQuery;
 use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
 use gavel_service::webhooks::{WebhookRequest, WebhookView};
 use serde::Serialize;
@@ -17,6 +18,9 @@ use crate::middleware::identity::Authenticated;
 #[derive(Serialize, ToSchema)]
 pub(crate) struct WebhookList {
     webhooks: Vec<WebhookView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -28,16 +32,22 @@ pub(crate) struct WebhookSecret {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct DeadLetters {
     dead_letters: Vec<DeadLetter>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Lists the webhooks.
-#[utoipa::path(get, path = "/api/v1/webhooks", operation_id = "list_webhooks", tag = "webhooks", responses((status = 200, body = WebhookList)))]
+#[utoipa::path(get, path = "/api/v1/webhooks", operation_id = "list_webhooks", tag = "webhooks", params(PageQuery), responses((status = 200, body = WebhookList)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<WebhookList>, ApiError> {
+    let page = service.webhooks(&caller, &page)?;
     Ok(web::Json(WebhookList {
-        webhooks: service.webhooks(&caller)?,
+        webhooks: page.items,
+        next_cursor: page.next_cursor,
     }))
 }
 
@@ -87,13 +97,16 @@ pub(crate) async fn secret(
 }
 
 /// Lists the events that could not be delivered, oldest first.
-#[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", responses((status = 200, body = DeadLetters)))]
+#[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", params(PageQuery), responses((status = 200, body = DeadLetters)))]
 pub(crate) async fn dead_letters(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<DeadLetters>, ApiError> {
+    let page = service.dead_letters(&caller, &page)?;
     Ok(web::Json(DeadLetters {
-        dead_letters: service.dead_letters(&caller)?,
+        dead_letters: page.items,
+        next_cursor: page.next_cursor,
     }))
 }
 

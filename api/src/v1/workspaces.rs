@@ -10,6 +10,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_config::units::parse_span;
 use gavel_service::Service;
+use gavel_service::paging::PageQuery;
 use gavel_service::workspaces::making::WorkspaceRequest;
 use gavel_service::workspaces::views::WorkspaceView;
 use serde::de::DeserializeOwned;
@@ -82,6 +83,9 @@ pub(crate) struct ChangedFiles {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct WorkspaceList {
     pub workspaces: Vec<WorkspaceView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -91,6 +95,9 @@ pub(crate) struct Profiles {
     contenders: Vec<String>,
     /// The default contenders, with `alternative` in place of one whose tool is missing.
     suggested: Vec<String>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -108,7 +115,7 @@ pub(crate) struct AppStatus {
     message: Option<String>,
 }
 
-pub(crate) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiError> {
+pub(crate) fn duration(given: Option<Lifetime>, field: &str) -> Result<Option<Duration>, ApiError> {
     let read = match given {
         None => return Ok(None),
         Some(Lifetime::Seconds(seconds)) => Duration::try_from_secs_f64(seconds).ok(),
@@ -121,6 +128,7 @@ pub(crate) fn duration(given: Option<Lifetime>) -> Result<Option<Duration>, ApiE
             Code::InvalidRequest,
             "a duration must be at least one second, such as 90, \"10m\", \"2d\"",
         )
+        .at(field)
     })
 }
 
@@ -136,8 +144,9 @@ pub(crate) async fn body<T: DeserializeOwned>(
         _ if bodies::is_of_type(request, "application/json") => body.json()?,
         _ => return Err(ApiError::wrong_media_type()),
     };
-    let value = judging::json::from_value(json)
-        .map_err(|error| ApiError::from(&JsonPayloadError::Deserialize(error)))?;
+    let value = judging::json::from_value_with_path(json).map_err(|(path, error)| {
+        ApiError::from(&JsonPayloadError::Deserialize(error)).at_path(&path)
+    })?;
     Ok((value, reservation))
 }
 
@@ -155,6 +164,7 @@ fn encoded(files: Vec<WorkspaceFile>) -> Result<Vec<(String, String)>, ApiError>
                     Code::InvalidRequest,
                     "each file must have either content or contentBase64",
                 )
+                .at("/files")
             })?,
         ))
     };
@@ -179,7 +189,7 @@ pub(crate) async fn create(
         files,
         repository: new.repository_url,
         git_ref: new.git_ref,
-        ttl: duration(new.ttl)?,
+        ttl: duration(new.ttl, "/ttl")?,
         shared_input: new.shared_input == Some(true),
     };
     let asked = WorkspaceRequest {
@@ -195,28 +205,35 @@ pub(crate) async fn create(
 }
 
 /// Lists the active workspaces and the last hundred that have ended.
-#[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", responses((status = 200, body = WorkspaceList)))]
+#[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", params(PageQuery), responses((status = 200, body = WorkspaceList)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<WorkspaceList>, ApiError> {
+    let page = service.workspaces(&caller, &page)?;
     Ok(web::Json(WorkspaceList {
-        workspaces: service.workspaces(&caller)?,
+        workspaces: page.items,
+        next_cursor: page.next_cursor,
     }))
 }
 
 /// Lists the workspace profiles available to the caller.
-#[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", responses((status = 200, body = Profiles)))]
+#[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", params(PageQuery), responses((status = 200, body = Profiles)))]
 pub(crate) async fn profiles(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
-) -> web::Json<Profiles> {
+    page: web::Query<PageQuery>,
+) -> Result<web::Json<Profiles>, ApiError> {
     let (profiles, contenders) = service.profiles(&caller);
-    web::Json(Profiles {
-        suggested: gavel_service::workspaces::suggested_contenders(&profiles, &contenders),
-        profiles,
+    let suggested = gavel_service::workspaces::suggested_contenders(&profiles, &contenders);
+    let page = page.open::<usize>("profiles")?.by_position(profiles);
+    Ok(web::Json(Profiles {
+        profiles: page.items,
         contenders,
-    })
+        suggested,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Returns a workspace.
@@ -291,7 +308,7 @@ pub(crate) async fn extend(
     let (Extension { ttl }, _) = body(&request, payload, 1024).await?;
     Ok(web::Json(
         service
-            .extend_workspace(&caller, *id, duration(ttl)?)
+            .extend_workspace(&caller, *id, duration(ttl, "/ttl")?)
             .await?,
     ))
 }

@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use judging::amendments::Amendment;
 use judging::events::Event;
-use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, RecordSet, SCORING};
+use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, REQUEST, RecordSet, SCORING};
 use store::event_log::EventLog;
 use store::records::{RecordError, RecordLog, Records};
 
@@ -25,7 +25,8 @@ const KEY: &str = "ev.record";
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The kinds that a gateway can ignore without giving a wrong answer. One that ignores the records
 /// of packages compares lists instead, and reads scoring rules from the packages.
-const OPTIONAL_KINDS: [&str; 4] = [AUDIT, CLUSTER, PACKAGE, SCORING];
+/// One that ignores requests ignores their idempotency keys too.
+const OPTIONAL_KINDS: [&str; 5] = [AUDIT, CLUSTER, PACKAGE, REQUEST, SCORING];
 
 /// The record log of a cluster, backed by the stream.
 #[derive(Clone)]

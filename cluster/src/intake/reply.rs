@@ -70,7 +70,8 @@ impl Outcome {
         if submission.extras.samples_only {
             body["samplesOnly"] = json!(true);
         }
-        drop_nulls(&mut body, &["contest", "team"]);
+        body["metadata"] = json!(submission.extras.metadata);
+        drop_nulls(&mut body, &["contest", "team", "metadata"]);
         Self::new(JUDGED, submission, report.judgement, body)
     }
 
@@ -146,6 +147,9 @@ pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) 
         Work::Submission(submission) => {
             body["problem"] = json!(submission.problem);
             body["language"] = json!(submission.language);
+            if let Some(metadata) = &submission.metadata {
+                body["metadata"] = json!(metadata);
+            }
             ACCEPTED
         }
         Work::Run(run) => {

@@ -238,7 +238,9 @@ impl Envelope {
     pub fn repeats(&self, other: &Self) -> bool {
         self.names() == other.names()
             && self.submission.extras.samples_only == other.submission.extras.samples_only
-            && self.files.len() == other.files.len()
+            // An older gateway drops metadata.
+&& self.submission.extras.metadata.as_ref().zip(other.submission.extras.metadata.as_ref()).is_none_or(|(one, other)| one == other)
+&& self.files.len() == other.files.len()
             && self.files.iter().zip(&other.files).all(File::are_same)
     }
 

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::{DraftError, FileDraft, Source};
 use crate::codes::Code;
 use crate::ids::{ContestId, ProblemId, TeamId};
+use crate::metadata::{INVALID_METADATA, Metadata};
 use crate::submissions::Priority;
 
 /// How many unknown fields are named, and with how many characters each.
@@ -21,7 +22,10 @@ const MOST_UNREAD: (usize, usize) = (16, 80);
 #[must_use]
 pub fn unknown_field_warnings(unknown: &[String]) -> Vec<String> {
     let (fields, characters) = MOST_UNREAD;
-    let warn = |field: &String| format!("the field {field:.characters$} is unknown or duplicated");
+    let warn = |field: &String| match field.as_str() {
+        INVALID_METADATA => field.clone(),
+        _ => format!("the field {field:.characters$} is unknown or duplicated"),
+    };
     unknown.iter().take(fields).map(warn).collect()
 }
 
@@ -52,6 +56,8 @@ pub struct Body {
     pub priority: Option<Priority>,
     /// Whether to judge the samples only. It then has no contest and no team.
     pub samples_only: bool,
+    /// The sender's own data.
+    pub metadata: Option<Metadata>,
 }
 
 /// How empty or very long names are handled. The released interfaces differ in this, and therefore
@@ -73,7 +79,7 @@ pub struct Fields {
     /// The JSON pointer to this object in the body.
     at: String,
     names: Names,
-    /// The unread fields of the objects in `files`.
+    /// The unread fields of the objects in `files`, and [`INVALID_METADATA`] if it applies.
     unread_below: Vec<String>,
 }
 
@@ -112,6 +118,7 @@ impl Fields {
         }
         Ok(Body {
             entry,
+            metadata: self.metadata(),
             samples_only,
             priority: self.priority()?,
             problem: ProblemId(self.needed(&["problem", "problemId", "problem_id"])?),
@@ -211,6 +218,14 @@ impl Fields {
                 Err(self.invalid(missing, "contest and team must be given together"))
             }
         }
+    }
+
+    fn metadata(&mut self) -> Option<Metadata> {
+        let metadata = Metadata::new(self.take("metadata").filter(|it| !it.is_null())?);
+        if metadata.is_none() {
+            self.unread_below.push(INVALID_METADATA.to_owned());
+        }
+        metadata
     }
 
     fn priority(&mut self) -> Result<Option<Priority>, DraftError> {

@@ -94,6 +94,8 @@ kinds! {
     ERASURE = "erasure" [];
     /// An import job, or its cancellation.
     IMPORT = "import" [Quiet, Expiring];
+    /// A used idempotency key, or a part of the response to its request.
+    REQUEST = "request" [Quiet, Expiring];
 }
 
 impl Property {

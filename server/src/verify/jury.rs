@@ -171,6 +171,7 @@ pub fn draft(
         source: drafts::Source::Files(files),
         entry: None,
         samples_only: false,
+        metadata: None,
         priority: Some(Priority::Low),
     })
 }

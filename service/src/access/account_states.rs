@@ -38,6 +38,22 @@ pub(crate) struct EnabledAccount {
 }
 
 impl Access {
+    /// Returns an account that the caller manages.
+    pub fn read_user(&self, caller: &Caller, login: &str) -> Result<UserView, Refusal> {
+        self.view(self.managed_account(caller, login)?, None)
+    }
+
+    /// Returns what the entity tag of an account covers. A sign-in does not change it.
+    pub(crate) fn editable_state(
+        &self,
+        caller: &Caller,
+        login: &str,
+    ) -> Result<serde_json::Value, Refusal> {
+        let it = self.managed_account(caller, login)?;
+        let teams = self.participations(&it.id);
+        Ok(serde_json::json!([it.id, it.rights, it.disabled, teams]))
+    }
+
     /// Changes an account's rights. A new team replaces the one that the account's view shows, even
     /// if that is a participation.
     pub async fn set_user(
@@ -67,6 +83,7 @@ impl Access {
             tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
             let subject = Subject::Tenant(&account.tenant);
             audit::add(&mut tx, caller, subject, "user.set", &account.describe());
+            tx.set_response(|| self.view(account.clone(), None).ok());
             tx.commit().await?;
             self.view(account, None)
         })
@@ -85,7 +102,7 @@ impl Access {
             Grant::Session(key, _) => account_of(key),
             _ => return Err(caller.may_not("change a password without signing in with it")),
         };
-        check_password(Some(&new))?;
+        check_password(Some(&new)).map_err(|it| it.at("/newPassword"))?;
         let account = self.account(key)?.ok_or(Refusal::NoSuch("account"))?;
         // No login has this name, so changes cannot lock the account out.
         let (name, stored) = (format!(":{key}"), Some(account.password.clone()));
@@ -137,6 +154,7 @@ impl Access {
             let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
             account.password.clone_from(&hash);
             write_password(&mut tx, caller, &account)?;
+            tx.set_response(|| self.view(account.clone(), generated.clone()).ok());
             tx.commit().await?;
             self.view(account, generated.clone())
         })
@@ -178,14 +196,16 @@ impl Access {
                 tx.delete(&key);
                 audit::add(&mut tx, caller, subject, "user.enable", &account.name);
             }
-            tx.commit().await?;
-            self.view(
+            let view = self.view(
                 Account {
                     disabled,
                     ..account
                 },
                 None,
-            )
+            )?;
+            tx.set_response(|| Some(&view));
+            tx.commit().await?;
+            Ok(view)
         })
         .await
     }

@@ -8,7 +8,7 @@ use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::Transaction;
+use store::records::{Order, Transaction};
 use utoipa::ToSchema;
 
 use super::aggregates::{credentials, validity_of};
@@ -18,6 +18,7 @@ use super::secrets::{Hash, Secret, random};
 use super::{Access, Site};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -158,7 +159,9 @@ impl NewRights {
             Role::Public | Role::Service => Err(Refusal::invalid(
                 "an account's role must be user, team, balloon, judge, admin or operator; create an API key for a service",
             )),
-            Role::Team if new.team.is_none() => Err(Refusal::invalid("the role team needs a team")),
+            Role::Team if new.team.is_none() => {
+                Err(Refusal::invalid("the role team needs a team").at("/team"))
+            }
             _ => Ok(new),
         }
     }
@@ -211,10 +214,22 @@ impl Access {
     }
 
     /// Lists the accounts of the tenants that the caller manages.
-    pub fn users(&self, caller: &Caller) -> Result<Vec<UserView>, Refusal> {
+    pub fn users(&self, caller: &Caller, page: &PageQuery) -> Result<Page<UserView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.accounts_of(|tenant| caller.is_of(tenant))?;
-        all.into_iter().map(|it| self.view(it, None)).collect()
+        let pager = page.open::<String>("users")?;
+        let all = self
+            .records
+            .scan(&ACCOUNTS.all(), pager.after.as_deref(), Order::Ascending);
+        let own = all.filter(|it| {
+            it.as_ref()
+                .ok()
+                .is_none_or(|(_, it)| caller.is_of(&it.tenant))
+        });
+        let page = pager.try_take(own, |it| it.0.clone())?;
+        page.try_map(|(key, created)| {
+            let current = self.records.consistently(|| self.account(&key))?;
+            self.view(current.unwrap_or(created), None)
+        })
     }
 
     /// Creates an account.
@@ -235,6 +250,7 @@ impl Access {
                 "user.add",
                 &account.describe(),
             );
+            tx.set_response(|| self.view(account.clone(), generated.clone()).ok());
             tx.commit().await?;
             self.view(account, generated.clone())
         })

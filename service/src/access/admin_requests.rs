@@ -10,6 +10,7 @@ use super::keys::NewKey;
 use super::retention::RetentionRequest;
 use super::tenants::TenantView;
 use super::{Access, Secret};
+use crate::paging::PageQuery;
 use crate::{Caller, Refusal, Service};
 
 /// An admin request. Accounts are identified by their login names.
@@ -69,7 +70,7 @@ impl Access {
         let by = &Caller::command("admin");
         Ok(match request {
             AdminRequest::Init(name, password) => json!(self.init(name, password).await?),
-            AdminRequest::Tenants => json!(self.tenants(by)?),
+            AdminRequest::Tenants => json!(self.tenants(by, &PageQuery::default())?.items),
             AdminRequest::AddTenant(new) => json!(self.add_tenant(by, new).await?),
             AdminRequest::SetTenant(new) => json!(self.set_tenant(by, new).await?),
             AdminRequest::RemoveTenant(name) => json!(self.remove_tenant(by, &name).await?),
@@ -79,7 +80,7 @@ impl Access {
             }
             AdminRequest::Adopt(name) => json!(self.adopt(by, &name).await?),
             AdminRequest::Retention(request) => self.administer_retention(by, request).await?,
-            AdminRequest::Users => json!(self.users(by)?),
+            AdminRequest::Users => json!(self.users(by, &PageQuery::default())?.items),
             AdminRequest::CheckUser(new) => json!(self.check_user(by, new)?.key()),
             AdminRequest::AddUser(new) => json!(self.add_user(by, new).await?),
             AdminRequest::SetUser(login, new) => json!(self.set_user(by, &login, new).await?),
@@ -92,10 +93,10 @@ impl Access {
             }
             // Only a running server knows its contest files.
             AdminRequest::UnknownTeams(_) => Value::Null,
-            AdminRequest::Keys => json!(self.keys(by)?),
+            AdminRequest::Keys => json!(self.keys(by, &PageQuery::default())?.items),
             AdminRequest::AddKey(new) => json!(self.add_key(by, new).await?),
             AdminRequest::RevokeKey(id) => json!(self.revoke_key(by, &id).await?),
-            AdminRequest::Feeds => json!(self.feeds(by)?),
+            AdminRequest::Feeds => json!(self.feeds(by, &PageQuery::default())?.items),
             AdminRequest::AddFeed(new) => json!(self.add_feed(by, new).await?),
             AdminRequest::RemoveFeed(user) => json!(self.remove_feed(by, &user).await?),
         })

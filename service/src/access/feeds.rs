@@ -10,11 +10,13 @@ use cluster::outbound::{FEEDS, Feed};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
+use store::records::Order;
 use utoipa::ToSchema;
 
 use super::Access;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::paging::{Page, PageQuery};
 use crate::{Caller, Refusal, Role, Scope};
 
 /// The maximum number of feeds. Each reads the whole event log.
@@ -69,12 +71,19 @@ enum FeedState {
 
 impl Access {
     /// Lists the feeds of the tenants that the caller manages.
-    pub fn feeds(&self, caller: &Caller) -> Result<Vec<FeedView>, Refusal> {
+    pub fn feeds(&self, caller: &Caller, page: &PageQuery) -> Result<Page<FeedView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.records.all(&FEEDS.all())?.into_iter();
-        all.filter(|(_, feed)| caller.is_of(&feed.tenant))
-            .map(|(user, feed)| self.feed_view(user, feed))
-            .collect()
+        let pager = page.open::<String>("feeds")?;
+        let all = self
+            .records
+            .scan(&FEEDS.all(), pager.after.as_deref(), Order::Ascending);
+        let own = all.filter(|it| {
+            it.as_ref()
+                .ok()
+                .is_none_or(|(_, it)| caller.is_of(&it.tenant))
+        });
+        let page = pager.try_take(own, |it| it.0.clone())?;
+        page.try_map(|(user, feed)| self.feed_view(user, feed))
     }
 
     /// Creates a feed, and waits briefly until its queue exists.

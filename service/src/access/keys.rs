@@ -16,6 +16,7 @@ use super::secrets::{Hash, Secret, random};
 use super::{Access, after};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
@@ -166,26 +167,31 @@ impl NewKey {
             (
                 self.user.is_none() || self.name.is_none() && self.role.is_none(),
                 "a user's key has that user's name and role: omit the name and the role",
+                "/user",
             ),
             (
                 self.user.is_some() || role >= Role::Service,
                 "a key without a user must have the role service, admin or operator",
+                "/role",
             ),
             (
                 self.scopes.as_ref().is_none_or(are_its),
                 "a key needs at least one scope, and can only have scopes of its role",
+                "/scopes",
             ),
             (
                 self.token.as_ref().is_none_or(is_token),
                 "the token must be 20 to 1024 printable ASCII characters without spaces",
+                "/token",
             ),
             (
                 self.limits.burst != Some(0) && self.limits.per_second.is_none_or(is_rate),
                 "the burst and the rate must be more than zero",
+                "/limits",
             ),
         ];
-        match rules.into_iter().find(|(holds, _)| !holds) {
-            Some((_, rule)) => Err(Refusal::invalid(rule)),
+        match rules.into_iter().find(|(holds, ..)| !holds) {
+            Some((_, rule, field)) => Err(Refusal::invalid(rule).at(field)),
             None => self.name.as_deref().map_or(Ok(()), check_name),
         }
     }
@@ -193,12 +199,14 @@ impl NewKey {
 
 impl Access {
     /// Lists the keys of the tenants that the caller manages, oldest first.
-    pub fn keys(&self, caller: &Caller) -> Result<Vec<KeyView>, Refusal> {
+    pub fn keys(&self, caller: &Caller, page: &PageQuery) -> Result<Page<KeyView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let mut all = self.records.all(&API_KEYS.all())?;
-        all.retain(|(_, key)| caller.is_of(&key.tenant));
-        all.sort_by_key(|(_, key)| key.created_at);
-        Ok(all.into_iter().map(|(_, key)| key.view(None)).collect())
+        let all = self.records.all(&API_KEYS.all())?.into_iter();
+        let own = all.map(|it| it.1).filter(|key| caller.is_of(&key.tenant));
+        let page = page
+            .open("keys")?
+            .sorted(own, |key| (key.created_at, key.id.clone()));
+        Ok(page.map(|key| key.view(None)))
     }
 
     /// Creates a key.
@@ -257,8 +265,10 @@ impl Access {
             "key.add",
             &key.describe(),
         );
+        let view = key.view(new.token.is_none().then_some(made));
+        tx.set_response(|| Some(&view));
         tx.commit().await?;
-        Ok(key.view(new.token.is_none().then_some(made)))
+        Ok(view)
     }
 
     /// Revokes a key and closes the WebSockets that were opened with it.

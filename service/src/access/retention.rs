@@ -195,6 +195,17 @@ impl Access {
         })
     }
 
+    /// Returns the own periods of a tenant that the caller manages.
+    pub fn read_periods(&self, caller: &Caller, tenant: &str) -> Result<RetentionPeriods, Refusal> {
+        caller.needs(Scope::Admin)?;
+        if !caller.is_of(tenant) {
+            return Err(Refusal::NoSuch("tenant"));
+        }
+        self.check_has_periods(caller, tenant)?;
+        let own = self.policy()?.tenants.into_iter().find(|it| it.0 == tenant);
+        Ok(own.map(|it| RetentionPeriods::of(it.1)).unwrap_or_default())
+    }
+
     /// Changes the periods of a tenant.
     pub async fn set_retention(
         &self,

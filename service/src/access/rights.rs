@@ -153,6 +153,14 @@ impl Caller {
         }
     }
 
+    /// Whether the caller is the user of a submission of its tenant.
+    pub(crate) fn is_author_of(&self, submission: &Submission) -> bool {
+        self.user == submission.user
+            && self
+                .holder
+                .is_meant(submission.extras.incarnations.user, submission.received_at)
+    }
+
     /// Returns how much of a submission the caller may see, or `None` if its existence must be
     /// hidden.
     pub(crate) fn visibility(
@@ -184,13 +192,10 @@ impl Caller {
                 .is_some_and(|until| submission.received_at < until),
         };
         let contest = contest.filter(|contest| self.watches(contest));
-        let is_author = self.user == submission.user
-            && self
-                .holder
-                .is_meant(submission.extras.incarnations.user, submission.received_at);
         // The teams of a deleted contest are gone, and others may have their ids.
         let entry = contest.zip(submission.team.as_ref());
-        let is_own = is_author || entry.is_some_and(|(contest, team)| self.is_team(contest, team));
+        let is_own = self.is_author_of(submission)
+            || entry.is_some_and(|(contest, team)| self.is_team(contest, team));
         match self.rights.role {
             Role::Operator => Some(Audience::Jury),
             Role::Public => submission

@@ -4,7 +4,7 @@ use judging::ids::Timestamp;
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::Transaction;
+use store::records::{Order, Transaction};
 use utoipa::ToSchema;
 
 use super::aggregates::credentials;
@@ -12,6 +12,7 @@ use super::records::{PRODUCERS, SITE_STATE, TENANTS};
 use super::{Access, Site};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
@@ -48,17 +49,24 @@ impl TenantView {
 
 impl Access {
     /// Lists the tenants that the caller manages.
-    pub fn tenants(&self, caller: &Caller) -> Result<Vec<TenantView>, Refusal> {
+    pub fn tenants(&self, caller: &Caller, page: &PageQuery) -> Result<Page<TenantView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.records.all(&TENANTS.all())?.into_iter();
-        all.filter(|(name, it)| !it.removed && caller.is_of(name))
-            .map(|(name, _)| {
-                Ok(TenantView {
-                    broker_users: self.producers_of(&name)?,
-                    name,
-                })
+        let pager = page.open::<String>("tenants")?;
+        let all = self
+            .records
+            .scan(&TENANTS.all(), pager.after.as_deref(), Order::Ascending);
+        let own = all.filter(|it| {
+            it.as_ref()
+                .ok()
+                .is_none_or(|(name, it)| !it.removed && caller.is_of(name))
+        });
+        let page = pager.try_take(own, |it| it.0.clone())?;
+        page.try_map(|(name, _)| {
+            Ok(TenantView {
+                broker_users: self.producers_of(&name)?,
+                name,
             })
-            .collect()
+        })
     }
 
     /// Creates a tenant.
@@ -96,10 +104,20 @@ impl Access {
                 "tenant.add",
                 &new.describe(),
             );
+            tx.set_response(|| Some(&new));
             Ok(tx.commit().await?)
         })
         .await?;
         Ok(new)
+    }
+
+    /// Returns a tenant that the caller manages.
+    pub fn read_tenant(&self, caller: &Caller, name: &str) -> Result<TenantView, Refusal> {
+        let name = self.managed(caller, Some(name), Role::Admin)?;
+        Ok(TenantView {
+            broker_users: self.producers_of(&name)?,
+            name,
+        })
     }
 
     /// Replaces a tenant's broker users.
@@ -121,6 +139,7 @@ impl Access {
                 "tenant.set",
                 &new.describe(),
             );
+            tx.set_response(|| Some(&new));
             Ok(tx.commit().await?)
         })
         .await?;
@@ -150,8 +169,12 @@ impl Access {
     ) -> Result<(), Refusal> {
         let name = self.managed(caller, Some(name), Role::Admin)?;
         if name == OPERATOR
-            || self.users(caller)?.iter().any(|user| user.tenant == name)
-            || self.keys(caller)?.iter().any(|key| key.tenant == name)
+            || !self.accounts_of(|it| it == name)?.is_empty()
+            || self
+                .keys(caller, &PageQuery::default())?
+                .items
+                .iter()
+                .any(|key| key.tenant == name)
         {
             return Err(Refusal::Conflict(format!(
                 "tenant {name} has accounts or keys; remove them first"
@@ -269,9 +292,10 @@ impl Access {
     fn check_producers(&self, new: &TenantView) -> Result<(), Refusal> {
         for user in &new.broker_users {
             if !(1..=255).contains(&user.len()) {
-                return Err(Refusal::invalid(
-                    "a broker user name must be 1 to 255 bytes",
-                ));
+                return Err(
+                    Refusal::invalid("a broker user name must be 1 to 255 bytes")
+                        .at("/brokerUsers"),
+                );
             }
             let owner = self.records.get(&PRODUCERS.key([&user]))?;
             if let Some(other) = owner.filter(|owner| *owner != new.name) {

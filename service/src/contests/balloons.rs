@@ -14,6 +14,7 @@ use super::aggregates::Part;
 use super::records::DELIVERED_BALLOONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -27,6 +28,9 @@ pub(super) struct Delivery {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct Balloons {
     pub balloons: Vec<Balloon>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A balloon for a solved problem.
@@ -53,7 +57,12 @@ pub struct Balloon {
 
 impl Service {
     /// Lists the balloons of a contest.
-    pub async fn balloons(&self, caller: &Caller, id: &ContestId) -> Result<Balloons, Refusal> {
+    pub async fn balloons(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        page: &PageQuery,
+    ) -> Result<Balloons, Refusal> {
         self.may_deliver(caller, id, Scope::Read)?;
         let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
@@ -63,8 +72,15 @@ impl Service {
             balloon.delivered_at = delivery.map(|it| times::iso(it.at));
             balloon.delivered_by = delivery.map(|it| it.by.clone());
         }
-        balloons.sort_by_key(|it| (it.delivered_at.is_some(), it.minute));
-        Ok(Balloons { balloons })
+        let page = page.open("balloons")?.sorted(balloons, |it| {
+            // Ties are in the order of the ranks, but that can change between two pages.
+            let tie = (!page.is_whole()).then(|| (it.team.clone(), it.problem.clone()));
+            (it.delivered_at.is_some(), it.minute, tie)
+        });
+        Ok(Balloons {
+            balloons: page.items,
+            next_cursor: page.next_cursor,
+        })
     }
 
     /// Marks a balloon as delivered, or as not delivered.

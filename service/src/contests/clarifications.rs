@@ -332,14 +332,15 @@ async fn commit_new(
 ) -> Result<ClarificationView, Refusal> {
     let id = ordered_id();
     tx.set(&MESSAGES.key([&contest.id, &id]), &first);
-    tx.commit().await?;
     let new = Clarification {
         id,
         first,
         answer: None,
     };
-    new.view(caller, contest)
-        .ok_or(Refusal::NoSuch("clarification"))
+    let view = new.view(caller, contest);
+    tx.set_response(|| view.as_ref());
+    tx.commit().await?;
+    view.ok_or(Refusal::NoSuch("clarification"))
 }
 
 fn new_question(

@@ -47,6 +47,7 @@ impl Service {
                 .begin_creation(caller, caller.tenant.owner(), &body)
                 .await?;
             let contest = self.write_new(&mut tx, caller, blank(&tenant), body.clone())?;
+            tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
             tx.commit().await?;
             Ok(self.created_view(caller, &contest, &body))
         })
@@ -84,6 +85,7 @@ impl Service {
             copy.teams.members.retain(|_| tenant == owner);
             (copy.tenant, copy.file) = (tenant, None);
             let contest = self.write_new(&mut tx, caller, copy, whole)?;
+            tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
             tx.commit().await?;
             Ok(self.created_view(caller, &contest, &body))
         })

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use judging::ids::ContestId;
 use judging::records::Aggregate;
+use store::records::without_hook;
 
 use super::aggregates::Part;
 use crate::commands::retrying;
@@ -56,7 +57,7 @@ impl Service {
             for step in steps {
                 tx.write_all(step);
             }
-            tx.commit().await?;
+            without_hook(tx.commit()).await?;
             // This marks the file as stored.
             registry.file_writes(id)?;
             Ok(())

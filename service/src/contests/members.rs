@@ -12,12 +12,16 @@ use super::aggregates::Part;
 use crate::commands::retrying;
 use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
+use crate::paging::PageQuery;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The accounts that play for a team.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct TeamMembers {
     pub members: Vec<TeamMember>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// An account that plays for a team.
@@ -44,6 +48,7 @@ impl Service {
         &self,
         caller: &Caller,
         (id, team): (&ContestId, &TeamId),
+        page: &PageQuery,
     ) -> Result<TeamMembers, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
         contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
@@ -54,8 +59,10 @@ impl Service {
         let members = all
             .into_iter()
             .map(|(name, tenant_wide)| TeamMember { name, tenant_wide });
+        let page = page.open("members")?.sorted(members, |it| it.name.clone());
         Ok(TeamMembers {
-            members: members.collect(),
+            members: page.items,
+            next_cursor: page.next_cursor,
         })
     }
 

@@ -8,6 +8,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::full_scores::FullScores;
+use crate::paging::PageQuery;
 use crate::problems::title;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -16,6 +17,9 @@ use crate::{Caller, Refusal, Service};
 #[derive(Serialize, ToSchema)]
 pub struct ContestProblems {
     problems: Vec<ProblemSummary>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A problem of a contest. The figures count the ranked teams on one view of the scoreboard.
@@ -54,6 +58,7 @@ impl Service {
         caller: &Caller,
         id: &ContestId,
         view: View,
+        page: &PageQuery,
     ) -> Result<ContestProblems, Refusal> {
         self.watched(caller, id, view)?;
         let table = self
@@ -100,8 +105,13 @@ impl Service {
             }
         };
         let listed = contest.problems.iter().enumerate().filter(|_| is_shown);
+        let page = page
+            .open::<usize>("contest-problems")?
+            .by_position(listed)
+            .map(summary);
         Ok(ContestProblems {
-            problems: listed.map(summary).collect(),
+            problems: page.items,
+            next_cursor: page.next_cursor,
         })
     }
 }

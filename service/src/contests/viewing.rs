@@ -84,7 +84,7 @@ impl Service {
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
     }
 
-    pub(super) fn contest_view(&self, caller: &Caller, contest: &Contest) -> ContestView {
+    pub(crate) fn contest_view(&self, caller: &Caller, contest: &Contest) -> ContestView {
         let (settings, schedule, now) = (&contest.settings, &contest.schedule, times::now());
         let (is_staff, own) = (caller.is_staff_of(contest), caller.team_in(contest));
         let problems = match caller.sees_problems(contest) {

@@ -17,7 +17,7 @@ use judging::identities::{Binding, Holder, PROBLEM_HOLDERS};
 use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::Aggregate;
 use store::Filter;
-use store::records::{RecordError, Records};
+use store::records::{RecordError, Records, without_hook};
 
 use super::listing::{Attempt, last_attempts};
 use super::report::{DIFFERENCES, IdentityDifference};
@@ -65,7 +65,7 @@ impl Service {
         if are_bound(&self.identities.records)? {
             self.identities
                 .migrated
-                .get_or_try_init(|| Box::pin(self.migrate()))
+                .get_or_try_init(|| without_hook(Box::pin(self.migrate())))
                 .await?;
         }
         Ok(())

@@ -10,6 +10,7 @@ use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
 
 use super::views::rejudgings::{GenerationView, Generations};
+use crate::paging::PageQuery;
 use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
 use crate::views::{Seen, times};
@@ -111,17 +112,22 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
+        page: &PageQuery,
     ) -> Result<Generations, Refusal> {
         caller.needs(Scope::Read)?;
         let (found, visibility) = self.find(caller, id)?;
-        let mut judgements = Vec::new();
+        let (pager, mut judgements) = (page.open::<usize>("judgements")?, Vec::new());
         if !matches!(found.state, State::Judged(_)) || found.submission.is_snippet() {
-            return Ok(Generations { judgements });
+            return Ok(Generations {
+                judgements,
+                next_cursor: None,
+            });
         }
         let library = self.jury.library.clone();
         self.blocking(move |store| {
             let amendments = store.amendments(id)?;
-            for count in 0..=amendments.len() {
+            let page = pager.by_position(0..=amendments.len());
+            for count in page.items {
                 let current = Current::of(id, &amendments[..count]);
                 let Some(summary) = store.summary_of(&current)? else {
                     continue;
@@ -143,7 +149,10 @@ impl Service {
                         .map_or_else(GenerationView::default, for_staff)
                 });
             }
-            Ok(Generations { judgements })
+            Ok(Generations {
+                judgements,
+                next_cursor: page.next_cursor,
+            })
         })
         .await
     }

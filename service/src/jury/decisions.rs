@@ -7,6 +7,8 @@ mod of_contests;
 mod of_results;
 mod of_submissions;
 
+use std::cmp::Reverse;
+
 use contests::decisions::Signature;
 use judging::ids::{ContentHash, ContestId, SubmissionId};
 
@@ -14,6 +16,7 @@ use super::amending::checked_reason;
 use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decisions, UndoBody};
 use crate::commands::retrying;
 use crate::operations::audit::ordered_id;
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service, submission_id};
 
@@ -73,9 +76,13 @@ impl Service {
         caller: &Caller,
         contest: Option<&ContestId>,
         submission: Option<&str>,
+        page: &PageQuery,
     ) -> Result<Decisions, Refusal> {
         self.may_amend(caller, Scope::Read)?;
-        let mut decisions = match (contest, submission) {
+        let pager = page
+            .open::<Reverse<(String, String)>>("decisions")?
+            .or_size(LISTED);
+        let decisions = match (contest, submission) {
             (Some(id), None) => {
                 let contest = self.staffed(caller, id, Scope::Read)?;
                 let mut all = self.decisions_about_contest(id).await?;
@@ -97,9 +104,11 @@ impl Service {
             }
             _ => return Err(Refusal::invalid("give either contest or submission")),
         };
-        decisions.sort_by(|one, other| (&other.at, &other.id).cmp(&(&one.at, &one.id)));
-        decisions.truncate(LISTED);
-        Ok(Decisions { decisions })
+        let page = pager.sorted(decisions, |it| Reverse((it.at.clone(), it.id.clone())));
+        Ok(Decisions {
+            decisions: page.items,
+            next_cursor: page.next_cursor,
+        })
     }
 }
 
@@ -138,7 +147,7 @@ fn check_fields(body: &DecisionBody) -> Result<(), Refusal> {
         if is_given != needed.contains(&field) {
             let (kind, verb) = (body.kind.name(), if is_given { "has no" } else { "needs" });
             let sentence = format!("a decision of the type {kind} {verb} {field}");
-            return Err(Refusal::invalid(sentence));
+            return Err(Refusal::invalid(sentence).at(format!("/{field}")));
         }
     }
     Ok(())

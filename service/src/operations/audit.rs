@@ -8,10 +8,11 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{AUDIT, RecordType};
 use serde::{Deserialize, Serialize};
-use store::records::{RecordError, Records, Transaction};
+use store::records::{RecordError, Records, Transaction, without_hook};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::access::random;
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -51,6 +52,8 @@ pub struct AuditQuery {
     /// The size of a page. The default is 100.
     #[param(minimum = 1, maximum = 1000)]
     limit: Option<usize>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// One page of an audit log, newest first.
@@ -60,6 +63,9 @@ pub struct AuditPage {
     /// Pass this as `before` to get the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// One action of staff.
@@ -127,7 +133,7 @@ async fn write(
 ) -> Result<(), Refusal> {
     let mut transaction = records.begin([]).await?;
     add(&mut transaction, caller, subject, action, detail);
-    Ok(transaction.commit().await?)
+    Ok(without_hook(transaction.commit()).await?)
 }
 
 /// Like [`write()`], for an action that must work even while the entry cannot be stored, for
@@ -222,8 +228,14 @@ impl Service {
             return Err(Refusal::invalid(sentence));
         }
         let prefix = AUDIT_ENTRIES.below([&subject.name()]).text;
+        let page = PageQuery {
+            limit: query.limit,
+            cursor: query.cursor.clone(),
+        };
+        let pager = page.open::<String>("audit")?;
+        let before = pager.after.clone().or(query.before);
         // Ids start with a hexadecimal digit.
-        let end = [&prefix, query.before.as_deref().unwrap_or("~")].concat();
+        let end = [&prefix, before.as_deref().unwrap_or("~")].concat();
         let start = self
             .operations
             .records
@@ -246,6 +258,11 @@ impl Service {
         });
         let entries: Vec<_> = entries.collect();
         let next = older.next().and(entries.last()).map(|it| it.id.clone());
-        Ok(AuditPage { entries, next })
+        let next_cursor = next.as_ref().map(|it| pager.cursor(it));
+        Ok(AuditPage {
+            entries,
+            next,
+            next_cursor,
+        })
     }
 }

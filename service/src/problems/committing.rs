@@ -68,6 +68,11 @@ impl Service {
             let view = self.write_held(&mut tx, caller, &held, visibility)?;
             self.claim_quota(&mut tx, std::slice::from_ref(&held))
                 .await?;
+            tx.set_response(|| {
+                let mut view = view.clone();
+                view.id = self.id_for(caller, id);
+                Some(view)
+            });
             tx.commit().await?;
             Ok(view)
         })

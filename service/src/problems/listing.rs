@@ -13,6 +13,7 @@ use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -37,6 +38,8 @@ pub struct ProblemQuery {
     limit: Option<usize>,
     /// The value of `next` from the previous page.
     after: Option<String>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// A list of problems.
@@ -50,6 +53,9 @@ pub struct ProblemList {
     next: Option<String>,
     /// Invalid or lost packages, which cannot be used for judging.
     broken: Vec<BrokenView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A problem.
@@ -143,11 +149,17 @@ impl Service {
                 "limit must be between 1 and {MAX_PAGE}"
             )));
         }
+        let page = PageQuery {
+            limit: query.limit,
+            cursor: query.cursor.clone(),
+        };
+        let pager = page.open::<String>("problems")?;
+        let after = pager.after.as_ref().or(query.after.as_ref());
         let (packages, unavailable) = self.problems.library.all();
         let (broken, mut found) = (self.broken_views(caller, query, unavailable)?, Vec::new());
         for package in packages {
             let id = self.id_for(caller, &package.id);
-            if query.after.as_ref().is_none_or(|after| id > *after)
+            if after.is_none_or(|after| id > *after)
                 && query
                     .owner
                     .as_ref()
@@ -158,12 +170,17 @@ impl Service {
             }
         }
         found.sort_unstable_by(|one, other| one.0.cmp(&other.0));
-        let mut visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
-        let page = visible.by_ref().take(query.limit.unwrap_or(usize::MAX));
-        let problems: Vec<_> = page.map(|(_, it)| self.problem_view(caller, it)).collect();
+        let visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
+        let page = pager.take(visible, |it| it.0.clone());
+        let page = page.map(|(_, it)| self.problem_view(caller, it));
         Ok(ProblemList {
-            next: visible.next().and(problems.last()).map(|it| it.id.clone()),
-            problems,
+            next: page
+                .next_cursor
+                .as_ref()
+                .and(page.items.last())
+                .map(|it| it.id.clone()),
+            next_cursor: page.next_cursor,
+            problems: page.items,
             broken,
         })
     }

@@ -5,17 +5,18 @@ use std::io::{BufWriter, Seek};
 use std::sync::Arc;
 
 use actors::problems::{VersionRecord, VersionState};
-use judging::ids::{ContentHash, ProblemId};
+use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::packages;
 use judging::records::Aggregate;
 use serde::Serialize;
 use store::records::Transaction;
 use utoipa::ToSchema;
 
+use super::ProblemError;
 use super::sources::broken;
 use super::uploading::blocking;
-use super::{Expected, ProblemError};
 use crate::commands::retrying;
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -25,6 +26,9 @@ use crate::{Caller, Refusal, Scope, Service};
 pub struct VersionList {
     /// Newest first.
     versions: Vec<VersionView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A version of a problem package.
@@ -50,6 +54,7 @@ impl Service {
         &self,
         caller: &Caller,
         name: &ProblemId,
+        page: &PageQuery,
     ) -> Result<VersionList, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
         let library = self.problems.library.clone();
@@ -58,23 +63,34 @@ impl Service {
             Vec::from_iter(
                 all.versions(&id)
                     .into_iter()
-                    .map(|it| (it, all.mark(&id, it))),
+                    .map(|it| (it, all.mark(&id, it).map(|mark| mark.at))),
             )
         });
-        let uploaded = marks
-            .into_iter()
-            .enumerate()
-            .map(move |(index, (hash, mark))| {
-                let summary = library.summary(&id, hash).unwrap_or_default();
-                VersionView {
-                    hash: hash.to_string(),
-                    active: index == 0,
-                    source: "upload",
-                    uploaded_at: mark.map(|it| times::iso(it.at)),
-                    name: summary.name,
-                    testcases: summary.testcases,
-                }
-            });
+        let pager = page.open::<(Option<ContentHash>, Option<Timestamp>)>("versions")?;
+        // The time finds the place if the version of the cursor has been deleted.
+        let start = pager.after.map_or(0, |(hash, at)| {
+            match marks.iter().position(|it| Some(it.0) == hash && it.1 == at) {
+                Some(index) => index + 1,
+                None => marks.partition_point(|it| it.1 >= at),
+            }
+        });
+        let uploaded = marks.into_iter().enumerate().skip(start).map(Some);
+        let page = pager.take(uploaded.chain(configured.as_ref().map(|_| None)), |it| {
+            it.map_or((None, None), |(_, (hash, at))| (Some(hash), at))
+        });
+        let (next_cursor, uploaded) = (page.next_cursor, page.items.into_iter().flatten());
+        let configured = configured.filter(|_| next_cursor.is_none());
+        let uploaded = uploaded.map(move |(index, (hash, at))| {
+            let summary = library.summary(&id, hash).unwrap_or_default();
+            VersionView {
+                hash: hash.to_string(),
+                active: index == 0,
+                source: "upload",
+                uploaded_at: at.map(times::iso),
+                name: summary.name,
+                testcases: summary.testcases,
+            }
+        });
         let configured = configured.map(|active| VersionView {
             hash: active.hash.to_string(),
             active: true,
@@ -84,7 +100,10 @@ impl Service {
             testcases: active.testcases.len(),
         });
         let versions = blocking(move || Ok(uploaded.chain(configured).collect())).await?;
-        Ok(VersionList { versions })
+        Ok(VersionList {
+            versions,
+            next_cursor,
+        })
     }
 
     /// Packs a version, or the one in use, as a zip archive. Returns the problem's name without its
@@ -130,7 +149,6 @@ impl Service {
         name: &ProblemId,
         only: Option<ContentHash>,
         force: bool,
-        expected: Expected,
     ) -> Result<(), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
         self.prepare_identities().await?;
@@ -143,7 +161,6 @@ impl Service {
                 .await?;
             let library = &self.problems.library;
             library.in_use(&id).ok_or(Refusal::NoProblem)?;
-            self.check_expected(&id, expected)?;
             let versions = library.marks(|it| it.versions(&id)).into_iter();
             let (gone, kept): (Vec<_>, Vec<_>) =
                 versions.partition(|it| only.is_none_or(|only| only == *it));

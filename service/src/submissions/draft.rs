@@ -169,6 +169,7 @@ impl Draft {
             extras: Extras {
                 dialect: language.dialect,
                 samples_only: body.samples_only,
+                metadata: body.metadata,
                 ..Extras::default()
             },
         }

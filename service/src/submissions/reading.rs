@@ -17,6 +17,7 @@ use super::views::achieved;
 use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
 use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use crate::access::rights::{Visibility, feedback};
+use crate::paging::PageQuery;
 use crate::views::{Seen, sees, times};
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -148,8 +149,8 @@ impl Service {
         &self,
         caller: &Caller,
         mut filter: Filter,
-        mut before: Option<u64>,
-        limit: Option<usize>,
+        before: Option<u64>,
+        page: &PageQuery,
     ) -> Result<SubmissionPage, Refusal> {
         caller.needs(Scope::Read)?;
         caller.narrow(&mut filter)?;
@@ -163,12 +164,14 @@ impl Service {
                 _ => filter.user = filter.user.or_else(|| Some(caller.user.clone())),
             }
         }
-        let limit = limit.unwrap_or(USUAL_PAGE);
+        let limit = page.limit.unwrap_or(USUAL_PAGE);
         if !(1..=PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!(
                 "limit must be between 1 and {PAGE}"
             )));
         }
+        let pager = page.open::<u64>("submissions")?;
+        let mut before = pager.after.or(before);
         if let Some(named) = &mut filter.language
             && let Some(language) = self.submissions.catalogue.get(named.as_str())
         {
@@ -193,8 +196,7 @@ impl Service {
             for (found, visibility) in seen.filter(|(_, visibility)| visibility.may_filter(&filter))
             {
                 if submissions.len() == limit {
-                    let next = Some(last.to_string());
-                    return Ok(SubmissionPage { submissions, next });
+                    return Ok(SubmissionPage::new(submissions, &pager, Some(last)));
                 }
                 last = found.seq;
                 let library = self.submissions.library.clone();
@@ -204,8 +206,7 @@ impl Service {
             before = page.next;
             // The store's cursor would reveal hidden submissions, so only operators receive it.
             if before.is_none() || caller.is_operator() && !submissions.is_empty() {
-                let next = before.map(|place| place.to_string());
-                return Ok(SubmissionPage { submissions, next });
+                return Ok(SubmissionPage::new(submissions, &pager, before));
             }
             scanned += page.scanned;
             if scanned >= MAX_SCANNED {
@@ -216,8 +217,7 @@ impl Service {
                          filter such as contest, problem or user"
                     )));
                 }
-                let next = Some(last.to_string());
-                return Ok(SubmissionPage { submissions, next });
+                return Ok(SubmissionPage::new(submissions, &pager, Some(last)));
             }
         }
     }
@@ -263,6 +263,10 @@ impl Service {
         }
         if visibility.frozen {
             found.state = State::Queued;
+        }
+        // Teammates are owners too, but did not send it.
+        if visibility.audience < Audience::Staff && !caller.is_author_of(&found.submission) {
+            found.submission.extras.metadata = None;
         }
         Some((found, visibility))
     }

@@ -6,6 +6,7 @@ use cluster::messages::Envelope;
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{LanguageId, ProblemId, SubmissionId};
+use judging::metadata::Metadata;
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 
@@ -16,6 +17,7 @@ pub struct AcceptedSubmission {
     pub problem: ProblemId,
     pub language: LanguageId,
     pub receipt: Receipt,
+    pub metadata: Option<Metadata>,
 }
 
 impl Service {
@@ -35,6 +37,7 @@ impl Service {
             submission.problem_name().into(),
             submission.language.clone(),
         );
+        let metadata = submission.extras.metadata.clone();
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
             // A submission accepted before the contest ended can still be repeated afterwards.
@@ -48,6 +51,7 @@ impl Service {
             problem,
             language,
             receipt,
+            metadata,
         })
     }
 

@@ -31,6 +31,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("cancelled", Public),
     ("cancelled.at", Public),
     ("user", Owner),
+    ("metadata", Owner),
     ("entryPoint", Owner),
     ("priority", Owner),
     ("queue", Owner),
@@ -176,7 +177,8 @@ fn cut(value: &mut Value, at: &str, audience: Audience) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| cut(item, at, audience)),
         Value::Object(fields) => fields.retain(|name, value| {
-            if value.is_object() || value.is_array() {
+            // The sender chooses the keys of `metadata`.
+            if (value.is_object() || value.is_array()) && name != "metadata" {
                 cut(value, &format!("{at}{name}."), audience);
             }
             sees(audience, at, name)

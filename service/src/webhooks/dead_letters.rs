@@ -10,6 +10,7 @@ use super::managed_tenant;
 use super::records::{DEAD_LETTERS, TENANT_WEBHOOKS, webhooks_of};
 use super::sending::Letter;
 use crate::commands::retrying;
+use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -58,8 +59,13 @@ impl Service {
     }
 
     /// Lists the dead letters of the caller's tenant, oldest first.
-    pub fn dead_letters(&self, caller: &Caller) -> Result<Vec<DeadLetter>, Refusal> {
-        self.dead_of(managed_tenant(caller, Scope::Read)?)
+    pub fn dead_letters(
+        &self,
+        caller: &Caller,
+        page: &PageQuery,
+    ) -> Result<Page<DeadLetter>, Refusal> {
+        let all = self.dead_of(managed_tenant(caller, Scope::Read)?)?;
+        Ok(page.open("dead-letters")?.sorted(all, |it| it.id))
     }
 
     /// Makes one more attempt to deliver a dead letter.

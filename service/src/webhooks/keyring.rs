@@ -116,6 +116,14 @@ impl Service {
         }
     }
 
+    /// Returns the keys of this server, with the current one first. It may have none.
+    pub(crate) fn sealing_keys(&self) -> Result<Vec<Key>, Refusal> {
+        if !self.webhooks.settings.keys.exist() {
+            return Ok(Vec::new());
+        }
+        Ok(self.keyring()?.keys)
+    }
+
     pub(super) fn keyring(&self) -> Result<Keyring, Refusal> {
         let history = self.webhooks.records.get(&KEY_HISTORY.key([]))?;
         let keys = self.webhooks.settings.keys.all()?;

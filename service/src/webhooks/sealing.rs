@@ -37,7 +37,7 @@ pub(super) struct ConfiguredKeys {
 
 /// A key from which the cipher and the tenants' default secrets derive.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Key(pub(super) [u8; 32]);
+pub(crate) struct Key(pub(super) [u8; 32]);
 
 impl ConfiguredKeys {
     pub(super) fn new(source: KeySource) -> Self {
@@ -48,6 +48,10 @@ impl ConfiguredKeys {
             source,
             of_file: Mutex::default(),
         }
+    }
+
+    pub(super) fn exist(&self) -> bool {
+        !matches!(self.source, KeySource::Nowhere)
     }
 
     pub(super) fn are_of_cluster(&self) -> bool {
@@ -93,6 +97,14 @@ impl ConfiguredKeys {
 }
 
 impl Key {
+    /// Serves only for a purpose that contains a secret.
+    pub(crate) const PUBLIC: Self = Self([0; 32]);
+
+    /// Derives the key of another feature.
+    pub(crate) fn for_purpose(&self, purpose: &str) -> Self {
+        Self(self.derived(&format!("purpose {purpose}")))
+    }
+
     /// Identifies the key without revealing it.
     pub(super) fn fingerprint(&self) -> String {
         STANDARD.encode(&self.derived("fingerprint")[..9])
@@ -103,7 +115,7 @@ impl Key {
         self.derived(&format!("tenant {tenant}")).to_vec()
     }
 
-    pub(super) fn seal(&self, secret: &[u8]) -> String {
+    pub(crate) fn seal(&self, secret: &[u8]) -> String {
         let (nonce, mut bytes) = (random_bytes(), secret.to_vec());
         let sealed = self.cipher().seal_in_place_append_tag(
             Nonce::assume_unique_for_key(nonce),
@@ -115,7 +127,7 @@ impl Key {
     }
 
     /// Decrypts a secret. Returns `None` if it was encrypted with another key.
-    pub(super) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
+    pub(crate) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
         let mut bytes = from_base64(sealed).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut()?;
         let opened =

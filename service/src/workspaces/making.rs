@@ -256,12 +256,12 @@ fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
 pub(super) fn check_files(files: &[(String, String)]) -> Result<(), Refusal> {
     let bytes: usize = files.iter().map(|it| it.1.len() / 4 * 3).sum();
     if files.len() > MOST_FILES || bytes as u64 > MOST_FILE_BYTES {
-        return Err(Refusal::invalid(
-            "a request can have at most 1000 files totalling 10 MiB",
-        ));
+        return Err(
+            Refusal::invalid("a request can have at most 1000 files totalling 10 MiB").at("/files"),
+        );
     }
     if BTreeSet::from_iter(files.iter().map(|it| &it.0)).len() != files.len() {
-        return Err(Refusal::invalid("a file path is listed twice"));
+        return Err(Refusal::invalid("a file path is listed twice").at("/files"));
     }
     Ok(files.iter().try_for_each(|it| check_path(&it.0))?)
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
-use super::{RecordError, Records, legacy};
+use super::{RecordError, Records, hooks, legacy};
 
 /// The changes of one command. Dropping it discards them.
 ///
@@ -21,6 +21,7 @@ pub struct Transaction {
     conditions: BTreeMap<Aggregate, Condition>,
     steps: Vec<Step>,
     turns: Vec<OwnedMutexGuard<()>>,
+    response: Option<String>,
 }
 
 /// What one call has added to a transaction.
@@ -44,6 +45,7 @@ impl Records {
             conditions: BTreeMap::new(),
             steps: Vec::new(),
             turns: Vec::new(),
+            response: None,
         };
         // A fixed order prevents deadlocks.
         let aggregates = BTreeSet::from_iter(aggregates);
@@ -54,6 +56,14 @@ impl Records {
             transaction.claim(aggregate)?;
         }
         Ok(transaction)
+    }
+
+    /// Commits only what the hook of this task adds, for a request that changes no record.
+    ///
+    /// # Errors
+    /// As [`Transaction::commit`].
+    pub async fn commit_hook(&self) -> Result<(), RecordError> {
+        self.begin([]).await?.commit_with_hook().await
     }
 }
 
@@ -99,6 +109,20 @@ impl Transaction {
         }
     }
 
+    /// Gives the body of the request's response to the hook. A retry gets it if this server stops
+    /// between the commit and the response.
+    pub fn set_response<T: Serialize>(&mut self, view: impl FnOnce() -> Option<T>) {
+        if hooks::current().is_some_and(|it| it.wants_response()) {
+            self.response = view().and_then(|it| serde_json::to_string(&it).ok());
+        }
+    }
+
+    /// Whether the transaction changes an aggregate.
+    #[must_use]
+    pub fn changes(&self, aggregate: &Aggregate) -> bool {
+        self.conditions.get(aggregate).is_some_and(|it| it.changes)
+    }
+
     /// Applies all changes or none, and returns when they are durable on this server.
     ///
     /// # Errors
@@ -108,16 +132,30 @@ impl Transaction {
         if self.steps.is_empty() {
             return Ok(());
         }
-        let (commit, kinds) = self.build()?;
-        self.records.check_room(&commit.writes)?;
-        if !self.records.log.takes_commits(kinds).await? {
-            return legacy::write(&self.records, self.steps).await;
+        self.commit_with_hook().await
+    }
+
+    async fn commit_with_hook(mut self) -> Result<(), RecordError> {
+        let (hook, response) = (hooks::current(), self.response.take());
+        if let Some(hook) = &hook {
+            hook.prepare(&mut self, response)?;
         }
-        if self.records.log.commit(commit).await? {
+        if self.steps.is_empty() {
             return Ok(());
         }
-        metrics::counter!("gavel_commit_conflicts_total").increment(1);
-        Err(RecordError::Conflict)
+        let (commit, kinds) = self.build()?;
+        let id = commit.id;
+        self.records.check_room(&commit.writes)?;
+        if !self.records.log.takes_commits(kinds).await? {
+            legacy::write(&self.records, self.steps).await?;
+        } else if !self.records.log.commit(commit).await? {
+            metrics::counter!("gavel_commit_conflicts_total").increment(1);
+            return Err(RecordError::Conflict);
+        }
+        if let Some(hook) = hook {
+            hook.committed(id);
+        }
+        Ok(())
     }
 
     fn condition(&mut self, aggregate: Aggregate) -> Result<&mut Condition, RecordError> {

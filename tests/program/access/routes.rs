@@ -24,6 +24,7 @@ GET /api/v1/submissions/batch                        200  200  200  200  200  20
 GET /api/v1/submissions/{id}                         404  200  200  200  200  200  404  200  200
 GET /api/v1/submissions/{id}/source                  404  403  200  200  200  200  404  200  200
 POST /api/v1/submissions/{id}/cancel                 404  403  403  200  200  200  404  403  200
+GET /api/v1/verdicts                                 401  403  403  403  200  200  200  200  200
 POST /api/v1/runs                                    401  202  202  202  202  202  202  403  202
 POST /api/v1/runs/batch                              401  202  202  202  202  202  202  403  202
 GET /api/v1/runs/batch                               200  200  200  200  200  200  200  200  200
@@ -114,6 +115,7 @@ POST /api/v1/users/{user}/erase                      401  403  403  403  403  20
 GET /api/v1/admin/retention                          401  403  403  403  403  200  200  403  200
 POST /api/v1/admin/retention/dry-run                 401  403  403  403  403  403  403  403  200
 POST /api/v1/admin/retention/confirm                 401  403  403  403  403  403  403  403  200
+GET /api/v1/admin/tenants/{name}/retention           401  403  403  403  403  200  404  403  200
 PATCH /api/v1/admin/tenants/{name}/retention         401  403  403  403  403  403  403  403  200
 GET /api/v1/problems                                 200  200  200  200  200  200  200  200  200
 POST /api/v1/problems                                401  403  403  403  403  415  415  403  415
@@ -159,6 +161,7 @@ POST /api/v1/password                                401  400  400  400  403  40
 GET /api/v1/whoami                                   200  200  200  200  200  200  200  200  200
 GET /api/v1/admin/tenants                            401  403  403  403  403  200  200  403  200
 POST /api/v1/admin/tenants                           401  403  403  403  403  403  403  403  201
+GET /api/v1/admin/tenants/{name}                     401  403  403  403  403  200  404  403  200
 PATCH /api/v1/admin/tenants/{name}                   401  403  403  403  403  403  403  403  200
 DELETE /api/v1/admin/tenants/{name}                  401  403  403  403  403  403  403  403  409
 POST /api/v1/admin/tenants/{name}/adopt              401  403  403  403  403  403  403  403  204
@@ -167,6 +170,7 @@ POST /api/v1/admin/feeds                             401  403  403  403  403  40
 DELETE /api/v1/admin/feeds/{brokerUser}              401  403  403  403  403  403  403  403  404
 GET /api/v1/admin/users                              401  403  403  403  403  200  200  403  200
 POST /api/v1/admin/users                             401  403  403  403  403  201  404  403  201
+GET /api/v1/admin/users/{tenant}/{name}              401  403  403  403  403  200  404  403  200
 PATCH /api/v1/admin/users/{tenant}/{name}            401  403  403  403  403  200  404  403  200
 DELETE /api/v1/admin/users/{tenant}/{name}           401  403  403  403  403  204  404  403  204
 POST /api/v1/admin/users/{tenant}/{name}/password    401  403  403  403  403  200  404  403  200

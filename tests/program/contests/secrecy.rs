@@ -29,6 +29,7 @@ GET /api/v1/submissions/batch ?ids={id}
 GET /api/v1/submissions/{id}
 GET /api/v1/submissions/{id}/source
 POST /api/v1/submissions/{id}/cancel
+GET /api/v1/verdicts
 POST /api/v1/runs
 POST /api/v1/runs/batch
 GET /api/v1/runs/batch ?ids={id}
@@ -119,6 +120,7 @@ POST /api/v1/users/{user}/erase
 GET /api/v1/admin/retention
 POST /api/v1/admin/retention/dry-run
 POST /api/v1/admin/retention/confirm
+GET /api/v1/admin/tenants/{name}/retention
 PATCH /api/v1/admin/tenants/{name}/retention
 GET /api/v1/problems
 POST /api/v1/problems
@@ -164,6 +166,7 @@ POST /api/v1/password
 GET /api/v1/whoami
 GET /api/v1/admin/tenants
 POST /api/v1/admin/tenants
+GET /api/v1/admin/tenants/{name}
 PATCH /api/v1/admin/tenants/{name}
 DELETE /api/v1/admin/tenants/{name}
 POST /api/v1/admin/tenants/{name}/adopt
@@ -172,6 +175,7 @@ POST /api/v1/admin/feeds
 DELETE /api/v1/admin/feeds/{brokerUser}
 GET /api/v1/admin/users
 POST /api/v1/admin/users
+GET /api/v1/admin/users/{tenant}/{name}
 PATCH /api/v1/admin/users/{tenant}/{name}
 DELETE /api/v1/admin/users/{tenant}/{name}
 POST /api/v1/admin/users/{tenant}/{name}/password

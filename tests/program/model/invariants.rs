@@ -7,6 +7,7 @@
 
 use actors::scoreboard::View;
 use gavel_service::contests::scoreboards::Range;
+use gavel_service::paging::PageQuery;
 use gavel_service::{Refusal, Scope, TestcaseFile};
 use judging::ids::ContestId;
 use serde_json::{Map, Value, json};
@@ -183,8 +184,12 @@ impl World {
                 "the problems of {index} for {who}"
             );
             let overview = self.must(async {
-                self.service()
-                    .contest_problems(&caller, &contest.id, View::Public)
+                self.service().contest_problems(
+                    &caller,
+                    &contest.id,
+                    View::Public,
+                    &PageQuery::default(),
+                )
             });
             for line in items(&overview["problems"]) {
                 assert_eq!(
@@ -230,11 +235,11 @@ impl World {
             ),
             (
                 "rejudgings",
-                self.must(service.rejudgings(&caller, Some(id))),
+                self.must(service.rejudgings(&caller, Some(id), &PageQuery::default())),
             ),
             (
                 "decisions",
-                self.must(service.decisions(&caller, Some(id), None)),
+                self.must(service.decisions(&caller, Some(id), None, &PageQuery::default())),
             ),
         ] {
             assert_eq!(list[field], json!([]), "a new contest has {field}");
@@ -279,11 +284,12 @@ impl World {
     }
 
     fn check_list(&self, who: usize, filter: &Filter, is_wanted: impl Fn(&Submission) -> bool) {
-        let page =
-            self.must(
-                self.service()
-                    .list(&self.caller(who), filter.clone(), None, Some(200)),
-            );
+        let page = self.must(self.service().list(
+            &self.caller(who),
+            filter.clone(),
+            None,
+            &PageQuery::default().or_limit(200),
+        ));
         let listed = items(&page["submissions"])
             .iter()
             .rev()

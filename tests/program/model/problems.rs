@@ -1,5 +1,6 @@
 //! Operations on problems.
 
+use gavel_service::paging::PageQuery;
 use gavel_service::problems::{Expected, Source};
 use judging::definitions::Edit;
 use judging::ids::ContentHash;
@@ -171,7 +172,10 @@ impl World {
 
     fn versions(&self, problem: usize) -> Vec<ContentHash> {
         let id = self.state.problems[problem].long_id();
-        let list = self.must(self.service().versions(&self.operator(), &id));
+        let list = self.must(
+            self.service()
+                .versions(&self.operator(), &id, &PageQuery::default()),
+        );
         items(&list["versions"])
             .iter()
             .map(|it| text(&it["hash"]).parse().unwrap())
@@ -218,9 +222,7 @@ impl World {
     ) -> Option<Value> {
         let known = &self.state.problems[problem];
         let (caller, id) = (self.caller(admin_of(known.owner)), known.long_id());
-        let call = self
-            .service()
-            .delete_problem(&caller, &id, only, force, Expected::Anything);
+        let call = self.service().delete_problem(&caller, &id, only, force);
         self.attempt(what, &format!("{problem}: {only:?}"), call)
     }
 }

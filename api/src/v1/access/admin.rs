@@ -11,6 +11,7 @@ use gavel_service::access::accounts::{NewRights, NewUser, UserView};
 use gavel_service::access::keys::{KeyView, NewKey};
 use gavel_service::access::tenants::TenantView;
 use gavel_service::access::{Access, Secret};
+use gavel_service::paging::PageQuery;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -24,18 +25,27 @@ type ApiResult = Result<HttpResponse, ApiError>;
 #[derive(Serialize, ToSchema)]
 struct Tenants {
     tenants: Vec<TenantView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Accounts, sorted by name.
 #[derive(Serialize, ToSchema)]
 struct Users {
     users: Vec<UserView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// API keys, oldest first.
 #[derive(Serialize, ToSchema)]
 struct Keys {
     keys: Vec<KeyView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// The RabbitMQ users whose messages belong to a tenant.
@@ -54,16 +64,18 @@ pub(crate) struct NewPassword {
 }
 
 /// Lists the tenants that the caller manages.
-#[utoipa::path(get, path = "/api/v1/admin/tenants", tag = "admin",
+#[utoipa::path(get, path = "/api/v1/admin/tenants", tag = "admin", params(PageQuery),
     responses((status = 200, body = Tenants)))]
 pub(crate) async fn list_tenants(
     access: web::Data<Access>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let response = Tenants {
-        tenants: access.tenants(&caller)?,
-    };
-    Ok(HttpResponse::Ok().json(response))
+    let page = access.tenants(&caller, &page)?;
+    Ok(HttpResponse::Ok().json(Tenants {
+        tenants: page.items,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Creates a tenant.
@@ -76,6 +88,17 @@ pub(crate) async fn add_tenant(
 ) -> ApiResult {
     let response = access.add_tenant(&caller, body.0).await?;
     Ok(HttpResponse::Created().json(response))
+}
+
+/// Returns a tenant.
+#[utoipa::path(get, path = "/api/v1/admin/tenants/{name}", tag = "admin", params(("name" = String, Path)),
+    responses((status = 200, body = TenantView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn read_tenant(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+) -> Result<web::Json<TenantView>, ApiError> {
+    Ok(web::Json(access.read_tenant(&caller, &path)?))
 }
 
 /// Replaces the RabbitMQ users of a tenant.
@@ -144,16 +167,18 @@ pub(crate) async fn adopt(
 }
 
 /// Lists accounts.
-#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin",
+#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin", params(PageQuery),
     responses((status = 200, body = Users)))]
 pub(crate) async fn list_users(
     access: web::Data<Access>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let response = Users {
-        users: access.users(&caller)?,
-    };
-    Ok(HttpResponse::Ok().json(response))
+    let page = access.users(&caller, &page)?;
+    Ok(HttpResponse::Ok().json(Users {
+        users: page.items,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Creates an account.
@@ -166,6 +191,17 @@ pub(crate) async fn add_user(
 ) -> ApiResult {
     let response = access.add_user(&caller, body.0).await?;
     Ok(HttpResponse::Created().json(response))
+}
+
+/// Returns an account.
+#[utoipa::path(get, path = "/api/v1/admin/users/{tenant}/{name}", tag = "admin", params(("tenant" = String, Path), ("name" = String, Path)),
+    responses((status = 200, body = UserView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn read_user(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(String, String)>,
+) -> Result<web::Json<UserView>, ApiError> {
+    Ok(web::Json(access.read_user(&caller, &login(&path))?))
 }
 
 /// Changes the permissions of an account.
@@ -233,16 +269,18 @@ pub(crate) async fn enable_user(
 }
 
 /// Lists API keys, without their tokens.
-#[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin",
+#[utoipa::path(get, path = "/api/v1/admin/keys", tag = "admin", params(PageQuery),
     responses((status = 200, body = Keys)))]
 pub(crate) async fn list_keys(
     access: web::Data<Access>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let response = Keys {
-        keys: access.keys(&caller)?,
-    };
-    Ok(HttpResponse::Ok().json(response))
+    let page = access.keys(&caller, &page)?;
+    Ok(HttpResponse::Ok().json(Keys {
+        keys: page.items,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Creates an API key.

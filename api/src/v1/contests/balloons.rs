@@ -3,6 +3,7 @@
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
 use gavel_service::contests::Balloons;
+use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
 
 use super::contest_editing::ApiResult;
@@ -11,14 +12,15 @@ use crate::middleware::identity::Authenticated;
 
 /// Lists a balloon for each solved problem that the public scoreboard shows.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/balloons", operation_id = "list_balloons", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id")),
+    params(("id" = String, Path, description = "a contest's id"), PageQuery),
     responses((status = 200, body = Balloons), (status = 404, body = ErrorBody)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<ContestId>,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.balloons(&caller, &id).await?))
+    Ok(HttpResponse::Ok().json(service.balloons(&caller, &id, &page).await?))
 }
 
 /// Marks a balloon as delivered.

@@ -3,6 +3,7 @@
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
 use gavel_service::contests::{MemberChange, TeamMembers};
+use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
 
 use super::contest_editing::ApiResult;
@@ -11,14 +12,17 @@ use crate::middleware::identity::Authenticated;
 
 /// Lists the accounts that play for a team.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/teams/{team}/members", operation_id = "list_team_members", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), PageQuery),
     responses((status = 200, body = TeamMembers), (status = 404, body = ErrorBody)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     path: web::Path<(ContestId, TeamId)>,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let members = service.team_members(&caller, (&path.0, &path.1)).await?;
+    let members = service
+        .team_members(&caller, (&path.0, &path.1), &page)
+        .await?;
     Ok(HttpResponse::Ok().json(members))
 }
 

@@ -7,6 +7,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::jury::views::decisions::{DecisionBody, DecisionView, Decisions, UndoBody};
+use gavel_service::paging::PageQuery;
 use gavel_service::{Scope, Service};
 use judging::ids::ContestId;
 use serde::Deserialize;
@@ -27,6 +28,11 @@ pub(crate) struct DecisionsQuery {
     contest: Option<ContestId>,
     /// Those about this submission.
     submission: Option<String>,
+    /// The maximum number of items. The server may lower it.
+    #[param(minimum = 1)]
+    limit: Option<usize>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// Overrides a verdict, ignores a submission, adds penalty time or pauses the judging of a problem.
@@ -53,7 +59,16 @@ pub(crate) async fn list(
     Authenticated(caller): Authenticated,
     query: web::Query<DecisionsQuery>,
 ) -> ApiResult {
-    let found = service.decisions(&caller, query.contest.as_ref(), query.submission.as_deref());
+    let page = PageQuery {
+        limit: query.limit,
+        cursor: query.cursor.clone(),
+    };
+    let found = service.decisions(
+        &caller,
+        query.contest.as_ref(),
+        query.submission.as_deref(),
+        &page,
+    );
     Ok(HttpResponse::Ok().json(found.await?))
 }
 

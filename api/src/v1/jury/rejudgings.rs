@@ -10,6 +10,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::jury::views::rejudgings::{
     Generations, RejudgingPreview, RejudgingSelection, RejudgingView, Rejudgings,
 };
+use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::shapes::SubmissionView;
 use gavel_service::{Scope, Service, submission_id};
 use judging::ids::{ContestId, JudgementId};
@@ -28,6 +29,11 @@ pub(crate) struct RejudgingsQuery {
     /// Only those that can change this contest.
     #[param(value_type = Option<String>)]
     contest: Option<ContestId>,
+    /// The maximum number of items. The server may lower it.
+    #[param(minimum = 1)]
+    limit: Option<usize>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// Judges submissions again. Nothing changes until the rejudging is applied.
@@ -56,7 +62,15 @@ pub(crate) async fn list(
     Authenticated(caller): Authenticated,
     query: web::Query<RejudgingsQuery>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.rejudgings(&caller, query.contest.as_ref()).await?))
+    let page = PageQuery {
+        limit: query.limit,
+        cursor: query.cursor.clone(),
+    };
+    Ok(HttpResponse::Ok().json(
+        service
+            .rejudgings(&caller, query.contest.as_ref(), &page)
+            .await?,
+    ))
 }
 
 /// Returns a rejudging with its progress.
@@ -146,14 +160,19 @@ pub(crate) async fn discard(
 
 /// Lists the generations of a submission, oldest first.
 #[utoipa::path(get, path = "/api/v1/submissions/{id}/judgements", operation_id = "list_judgements", tag = "submissions",
-    params(("id" = String, Path, description = "a submission's id")),
+    params(("id" = String, Path, description = "a submission's id"), PageQuery),
     responses((status = 200, body = Generations), (status = 404, body = ErrorBody)))]
 pub(crate) async fn generations(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.generations(&caller, submission_id(&id)?).await?))
+    Ok(HttpResponse::Ok().json(
+        service
+            .generations(&caller, submission_id(&id)?, &page)
+            .await?,
+    ))
 }
 
 /// Returns a submission as it was in one generation.

@@ -18,6 +18,17 @@ pub(crate) async fn read(
     Ok(web::Json(access.retention(&caller)?))
 }
 
+/// Returns a tenant's own retention periods.
+#[utoipa::path(get, path = "/api/v1/admin/tenants/{name}/retention", tag = "admin", params(("name" = String, Path)),
+    responses((status = 200, body = RetentionPeriods), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn read_tenant_retention(
+    access: web::Data<Access>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<String>,
+) -> Result<web::Json<RetentionPeriods>, ApiError> {
+    Ok(web::Json(access.read_periods(&caller, &path)?))
+}
+
 /// Changes the retention periods of a tenant.
 #[utoipa::path(patch, path = "/api/v1/admin/tenants/{name}/retention", operation_id = "set_retention", tag = "admin",
     request_body = RetentionPeriods, params(("name" = String, Path)),

@@ -48,14 +48,7 @@ pub(crate) async fn edit(
 ) -> Edited {
     let (fields, _reservation) =
         read_json::<Box<ProblemBody>>(&system, &caller, &request, body).await?;
-    apply(
-        &system,
-        &caller,
-        &request,
-        id.into_inner(),
-        Edit::Fields(fields),
-    )
-    .await
+    apply(&system, &caller, id.into_inner(), Edit::Fields(fields)).await
 }
 
 /// Adds a testcase after the last one of its kind or group.
@@ -74,7 +67,6 @@ pub(crate) async fn add_testcase(
     apply(
         &system,
         &caller,
-        &request,
         id.into_inner(),
         Edit::AddTestcase(testcase),
     )
@@ -113,7 +105,6 @@ pub(crate) async fn edit_testcase(
     apply(
         &system,
         &caller,
-        &request,
         id,
         Edit::ReplaceTestcase(number, testcase),
     )
@@ -128,25 +119,18 @@ pub(crate) async fn edit_testcase(
 pub(crate) async fn delete_testcase(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
-    request: HttpRequest,
     path: web::Path<(String, usize)>,
 ) -> Edited {
     let (id, number) = path.into_inner();
-    apply(&system, &caller, &request, id, Edit::RemoveTestcase(number)).await
+    apply(&system, &caller, id, Edit::RemoveTestcase(number)).await
 }
 
-async fn apply(
-    system: &System,
-    caller: &Caller,
-    request: &HttpRequest,
-    id: String,
-    edit: Edit,
-) -> Edited {
+async fn apply(system: &System, caller: &Caller, id: String, edit: Edit) -> Edited {
     let began = Instant::now();
     loop {
         let (problem, edit) = (ProblemId(id.clone()), edit.clone());
         let source = Source::Edit { problem, edit };
-        let pending = stage_and_try(system, caller, source, expected(request)).await?;
+        let pending = stage_and_try(system, caller, source, Expected::Anything).await?;
         match system.service().store_version(caller, pending).await {
             Err(Refusal::Problem(ProblemError::Outdated))
                 if began.elapsed() < CONTENTION_TIMEOUT => {}
@@ -158,7 +142,7 @@ async fn apply(
     }
 }
 
-/// Reads `If-Match`. A proxy that compresses may have marked the tag as weak.
+/// Reads the `If-Match` of an upload. A proxy that compresses may have marked the tag as weak.
 pub(super) fn expected(request: &HttpRequest) -> Expected {
     match request
         .headers()

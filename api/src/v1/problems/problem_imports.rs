@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::Caller;
+use gavel_service::paging::PageQuery;
 use gavel_service::problems::{
     Expected, ForeignProblem, ImportList, ImportView, Source, StartedImport, UploadedView,
 };
@@ -66,13 +67,16 @@ enum Stage {
 }
 
 /// Lists the jobs that build the tests of uploaded problems.
-#[utoipa::path(get, path = "/api/v1/problem-imports", operation_id = "list_problem_imports", tag = "problems",
+#[utoipa::path(get, path = "/api/v1/problem-imports", operation_id = "list_problem_imports", tag = "problems", params(PageQuery),
     responses((status = 200, body = ImportList)))]
 pub(crate) async fn list(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<ImportList>, ApiError> {
-    Ok(web::Json(system.service().problem_imports(&caller).await?))
+    Ok(web::Json(
+        system.service().problem_imports(&caller, &page).await?,
+    ))
 }
 
 /// Returns the progress or the result of an import job.

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use actix_multipart::MultipartError;
 use actix_web::http::StatusCode;
-use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, LOCATION};
+use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, ETAG, LOCATION};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
@@ -25,6 +25,7 @@ use judging::definitions::{self, Comparison, ProblemBody, Visibility};
 use judging::reserve::CheckedFile;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use store::records::without_hook;
 use tokio::sync::mpsc;
 use utoipa::IntoParams;
 
@@ -143,7 +144,9 @@ pub(crate) async fn upload(
                 put_in_use(&system, &caller, source, expected(&request)).await?
             }
             Contents::Foreign(problems) => {
-                return problem_imports::import(&system, &caller, &request, problems).await;
+                // Each problem has its own commit, and a retry completes an interrupted import.
+                let import = problem_imports::import(&system, &caller, &request, problems);
+                return without_hook(Box::pin(import)).await;
             }
         }
     };
@@ -158,6 +161,7 @@ pub(crate) fn stored(view: &UploadedView) -> HttpResponseBuilder {
         StatusCode::OK
     };
     let mut response = HttpResponse::build(status);
+    response.insert_header((ETAG, format!("\"{}\"", view.hash)));
     response.insert_header((LOCATION, format!("/api/v1/problems/{}", view.id)));
     response
 }

@@ -8,16 +8,16 @@ use std::io::{self, Read};
 
 use actix_web::body::SizedStream;
 use actix_web::http::header::{CACHE_CONTROL, ContentDisposition};
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpResponse, web};
 use gavel_server::system::System;
 use gavel_service::jury::views::rejudgings::OutdatedVerdicts;
+use gavel_service::paging::PageQuery;
 use gavel_service::problems::{ProblemError, ProblemUses, VersionList};
 use gavel_service::{Refusal, Service};
 use judging::ids::{ContentHash, ProblemId};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use super::editing::expected;
 use crate::cluster::pieces;
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::identity::Authenticated;
@@ -45,15 +45,16 @@ pub(crate) struct DownloadQuery {
 }
 
 /// Lists the versions of a problem, the newest first.
-#[utoipa::path(get, path = "/api/v1/problems/{id}/versions", tag = "problems", params(("id" = String, Path, description = "a problem's id")),
+#[utoipa::path(get, path = "/api/v1/problems/{id}/versions", tag = "problems", params(("id" = String, Path, description = "a problem's id"), PageQuery),
     responses((status = 200, body = VersionList), (status = 404, body = ErrorBody)))]
 pub(crate) async fn versions(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<VersionList>, ApiError> {
     let id = ProblemId(id.into_inner());
-    Ok(web::Json(service.versions(&caller, &id).await?))
+    Ok(web::Json(service.versions(&caller, &id, &page).await?))
 }
 
 /// Counts the verdicts that came from other test data than the problem has now.
@@ -115,13 +116,12 @@ pub(crate) async fn delete(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
-    request: HttpRequest,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let id = ProblemId(id.into_inner());
     system
         .service()
-        .delete_problem(&caller, &id, None, query.force, expected(&request))
+        .delete_problem(&caller, &id, None, query.force)
         .await?;
     system.problems_changed();
     Ok(HttpResponse::NoContent().finish())
@@ -137,14 +137,13 @@ pub(crate) async fn delete_version(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
     path: web::Path<(String, String)>,
-    request: HttpRequest,
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, version) = path.into_inner();
     let (id, only) = (ProblemId(id), Some(hash(&version)?));
     system
         .service()
-        .delete_problem(&caller, &id, only, query.force, expected(&request))
+        .delete_problem(&caller, &id, only, query.force)
         .await?;
     system.problems_changed();
     Ok(HttpResponse::NoContent().finish())

@@ -92,6 +92,9 @@ struct ItemError {
     status: u16,
     code: &'static str,
     message: String,
+    /// The invalid field, as a JSON pointer into the item.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    field: Option<String>,
     /// Seconds to wait before retrying, if a retry can succeed.
     #[serde(skip_serializing_if = "Option::is_none")]
     retry_after: Option<u64>,
@@ -105,6 +108,7 @@ impl From<ApiError> for Refused {
                 status,
                 code: error.code(),
                 message: error.message().to_owned(),
+                field: error.field().map(str::to_owned),
                 retry_after: error.seconds_to_wait(),
             },
         }
@@ -274,7 +278,7 @@ async fn take_all<D>(
             repeated,
             warnings,
         },
-        Err(error) => Answer::Refused(error.into()),
+        Err(error) => Answer::Refused(error.with_field(request).into()),
     }));
     Ok(HttpResponse::Accepted()
         .insert_header((OFFSET, offset))

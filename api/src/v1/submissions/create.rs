@@ -6,13 +6,17 @@ use std::time::Duration;
 use actix_web::http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
+use gavel_service::submissions::views::shapes::SubmissionView;
+use gavel_service::views::Seen;
 use gavel_service::{AcceptedSubmission, Caller, Scope};
+use judging::metadata::Metadata;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::intake::{self, CreateBody};
 use crate::error::{ApiError, Code};
 use crate::middleware::{bodies, identity, rate_limits};
+use crate::v1::runs::Wait;
 use crate::v1::unknown_fields;
 
 /// The log offset of a write. Clients pass it as `min_offset` to read their write from another
@@ -39,17 +43,37 @@ pub(crate) struct Accepted {
     /// Warnings about unknown fields in the request body.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// The sender's own data, for the sender and staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<HashMap<String, Value>>)]
+    metadata: Option<Metadata>,
+}
+
+/// The response to a submission that was judged within `wait`.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct JudgedSubmission {
+    #[serde(flatten)]
+    #[schema(value_type = SubmissionView)]
+    submission: Seen<SubmissionView>,
+    /// Whether the `Idempotency-Key` was used before.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    repeated: bool,
+    /// Warnings about unknown fields in the request body.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// Creates a submission. A `202` response means that it is stored durably and will be judged.
 #[utoipa::path(post, path = "/api/v1/submissions", tag = "submissions",
     params(
+        Wait,
         ("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields"),
         ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one submission"),
         ("X-Gavel-User" = Option<String>, Header, description = "the user on whose behalf a service submits; on a server without accounts any client may set it, and it defaults to the client's IP address"),
     ),
     request_body = CreateBody,
     responses(
+        (status = 200, body = JudgedSubmission, description = "it was judged within `wait`"),
         (status = 202, body = Accepted),
         (status = 400, body = crate::error::ErrorBody),
         (status = 409, body = crate::error::ErrorBody),
@@ -60,9 +84,11 @@ pub(crate) struct Accepted {
     ))]
 pub(crate) async fn create(
     system: web::Data<System>,
+    query: web::Query<Wait>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
+    let wait = query.time()?;
     let (caller, body) =
         authenticate_and_read(&system, &request, payload, longest(&system, &request)).await?;
     let (json, mut reservation) = body.json()?;
@@ -73,7 +99,41 @@ pub(crate) async fn create(
 
     let taken = system.service().submit(&caller, draft).await;
     rate_limits::note(&request, system.service().allowances(&caller));
-    Ok(answer(taken?, warnings))
+    if wait.is_zero() {
+        return Ok(answer(taken?, warnings));
+    }
+    drop(reservation);
+    // The allocation keeps the future of every other submission small.
+    Ok(Box::pin(answer_when_judged(
+        &system,
+        &caller,
+        (taken?, warnings),
+        wait,
+    ))
+    .await)
+}
+
+/// The submission is stored, so a failure to read its verdict must not look like a refusal.
+async fn answer_when_judged(
+    system: &System,
+    caller: &Caller,
+    (taken, warnings): (AcceptedSubmission, Vec<String>),
+    wait: Duration,
+) -> HttpResponse {
+    let id = taken.receipt.submission;
+    if super::await_verdict(system, caller, id, wait).await
+        && let Ok(submission) = system.service().read(caller, id).await
+    {
+        return HttpResponse::Ok()
+            .insert_header((LOCATION, format!("/api/v1/submissions/{id}")))
+            .insert_header((OFFSET, taken.receipt.seq))
+            .json(JudgedSubmission {
+                submission,
+                repeated: taken.receipt.repeated,
+                warnings,
+            });
+    }
+    answer(taken, warnings)
 }
 
 /// Authenticates the submitter and reads a body of at most `most` bytes.
@@ -145,6 +205,7 @@ pub(crate) fn answer(taken: AcceptedSubmission, warnings: Vec<String>) -> HttpRe
             language: taken.language.0,
             seq: receipt.seq,
             repeated: receipt.repeated,
+            metadata: taken.metadata,
             warnings,
         })
 }

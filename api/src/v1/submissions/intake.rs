@@ -39,6 +39,9 @@ pub(crate) struct CreateBody {
     samples_only: Option<bool>,
     /// A webhook to notify about this submission.
     webhook: Option<WebhookRequest>,
+    /// Your own data, which returns with the submission: at most 50 strings, integers or booleans,
+    /// and 4096 bytes of JSON.
+    metadata: Option<std::collections::HashMap<String, Value>>,
 }
 
 /// A file, such as a `.zip` or `.kpp` archive.

@@ -7,10 +7,12 @@ use actors::pool::Pools;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{AnnouncedEnvironment, AnnouncedToolchain};
 use gavel_server::system::System;
+use gavel_service::paging::PageQuery;
 use sandboxes::languages::Language;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::error::ApiError;
 use crate::middleware::identity::Authenticated;
 
 /// All languages.
@@ -21,6 +23,9 @@ pub(crate) struct Languages {
     languages: Vec<LanguageView>,
     /// The test frameworks, which only runs can have as their `language`. Sorted by id.
     test_frameworks: Vec<LanguageView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// A language.
@@ -116,34 +121,40 @@ pub(crate) struct InPoolView {
 }
 
 /// Lists the languages.
-#[utoipa::path(get, path = "/api/v1/languages", operation_id = "list_languages", tag = "languages", responses((status = 200, body = Languages)))]
+#[utoipa::path(get, path = "/api/v1/languages", operation_id = "list_languages", tag = "languages", params(PageQuery), responses((status = 200, body = Languages)))]
 pub(crate) async fn list(
     system: web::Data<System>,
     Authenticated(_counted): Authenticated,
-) -> web::Json<Languages> {
+    page: web::Query<PageQuery>,
+) -> Result<web::Json<Languages>, ApiError> {
     let table = system.gateway().map(|it| it.languages.table());
-    let views = |runs_tests: bool| {
-        let languages = system.service().catalogue().languages();
-        languages
-            .filter(|language| language.runs_tests() == runs_tests)
-            .map(|language| {
-                let announced = table.as_ref().and_then(|it| it.offered().get(&language.id));
-                let here = system.judging().map(|it| view(&it.pools, language));
-                match here {
-                    Some(here) if here.state == "on" || announced.is_none() => here,
-                    Some(here) => LanguageView {
-                        pools: here.pools,
-                        ..elsewhere(announced, language)
-                    },
-                    None => elsewhere(announced, language),
-                }
-            })
-            .collect()
-    };
-    web::Json(Languages {
-        languages: views(false),
-        test_frameworks: views(true),
-    })
+    let all = system.service().catalogue().languages();
+    let (frameworks, languages): (Vec<_>, Vec<_>) = all.partition(|it| it.runs_tests());
+    let page = page
+        .open("languages")?
+        .sorted(languages, |it| it.id.clone());
+    let [languages, test_frameworks]: [Vec<LanguageView>; 2] =
+        [page.items, frameworks].map(|all| {
+            all.into_iter()
+                .map(|language| {
+                    let announced = table.as_ref().and_then(|it| it.offered().get(&language.id));
+                    let here = system.judging().map(|it| view(&it.pools, language));
+                    match here {
+                        Some(here) if here.state == "on" || announced.is_none() => here,
+                        Some(here) => LanguageView {
+                            pools: here.pools,
+                            ..elsewhere(announced, language)
+                        },
+                        None => elsewhere(announced, language),
+                    }
+                })
+                .collect()
+        });
+    Ok(web::Json(Languages {
+        languages,
+        test_frameworks,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Describes a language by what the judgehosts have announced.

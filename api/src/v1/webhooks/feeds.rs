@@ -3,6 +3,7 @@
 use actix_web::{HttpResponse, web};
 use gavel_service::access::Access;
 use gavel_service::access::feeds::{FeedView, NewFeed};
+use gavel_service::paging::PageQuery;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -14,17 +15,24 @@ use crate::middleware::identity::Authenticated;
 #[derive(Serialize, ToSchema)]
 struct Feeds {
     feeds: Vec<FeedView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Lists the verdict feeds of the tenants that the caller manages.
-#[utoipa::path(get, path = "/api/v1/admin/feeds", operation_id = "list_feeds", tag = "admin",
+#[utoipa::path(get, path = "/api/v1/admin/feeds", operation_id = "list_feeds", tag = "admin", params(PageQuery),
     responses((status = 200, body = Feeds)))]
 pub(crate) async fn list(
     access: web::Data<Access>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let feeds = access.feeds(&caller)?;
-    Ok(HttpResponse::Ok().json(Feeds { feeds }))
+    let page = access.feeds(&caller, &page)?;
+    Ok(HttpResponse::Ok().json(Feeds {
+        feeds: page.items,
+        next_cursor: page.next_cursor,
+    }))
 }
 
 /// Creates a verdict feed: a RabbitMQ queue that gets every verdict of a tenant.

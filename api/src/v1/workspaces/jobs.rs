@@ -3,6 +3,7 @@
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::Service;
+use gavel_service::paging::PageQuery;
 use gavel_service::workspaces::making::WorkspaceRequest;
 use gavel_service::workspaces::views::JobView;
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,9 @@ pub struct OneJob {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct JobList {
     jobs: Vec<JobView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Starts a race in which several profiles build a repository.
@@ -59,7 +63,7 @@ pub(crate) async fn create(
     let wish = StartOptions {
         repository: Some(new.repository_url.trim().to_owned()),
         git_ref: new.git_ref,
-        ttl: duration(new.timeout)?,
+        ttl: duration(new.timeout, "/timeout")?,
         shared_input: new.shared_input == Some(true),
         ..StartOptions::default()
     };
@@ -83,13 +87,16 @@ pub(crate) async fn create(
 }
 
 /// Lists the latest races.
-#[utoipa::path(get, path = "/api/jobs", operation_id = "list_jobs", tag = "workspaces", responses((status = 200, body = JobList)))]
+#[utoipa::path(get, path = "/api/jobs", operation_id = "list_jobs", tag = "workspaces", params(PageQuery), responses((status = 200, body = JobList)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
+    page: web::Query<PageQuery>,
 ) -> Result<web::Json<JobList>, ApiError> {
+    let page = service.jobs(&caller, &page)?;
     Ok(web::Json(JobList {
-        jobs: service.jobs(&caller)?,
+        jobs: page.items,
+        next_cursor: page.next_cursor,
     }))
 }
 

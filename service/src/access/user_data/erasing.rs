@@ -110,6 +110,9 @@ impl Service {
     pub(super) async fn follow_up_erasure(&self, key: &str) -> Result<(), Refusal> {
         let (records, mark) = (&self.users.records, FOLLOW_UPS.key([&key]));
         let (tenant, user) = key.split_once('/').unwrap_or_default();
+        if records.get(&mark)?.is_some() {
+            self.erase_responses(tenant).await?;
+        }
         let all = [Aggregate::accounts_of(tenant), credentials(), erasures()];
         let mut tx = records.begin(all).await?;
         let Some(FollowUp {

@@ -17,7 +17,6 @@ use crate::access::aggregates::{credentials, erasures};
 use crate::access::records::TENANT_DELETIONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::problems::Expected;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -84,6 +83,7 @@ impl Service {
         let server = &Caller::command("server");
         self.discard_rejudgings_of(server, name).await?;
         self.delete_webhooks_of(name).await?;
+        self.erase_responses(name).await?;
         self.delete_contests_of(server, name).await?;
         self.erase_users_of(&self.data_owner(server, Some(name))?)
             .await?;
@@ -93,8 +93,7 @@ impl Service {
             .marks(|it| it.problems().cloned().collect());
         problems.retain(|id| self.owner_of(id) == name && self.users.library.is_uploaded(id));
         for id in &problems {
-            self.delete_problem(server, id, None, true, Expected::Anything)
-                .await?;
+            self.delete_problem(server, id, None, true).await?;
         }
         retrying(|| async {
             let mut tx = self.users.records.begin([Aggregate::site()]).await?;

@@ -11,6 +11,7 @@ use store::Store;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Person, TenantQuery};
+use crate::paging::PageQuery;
 use crate::problems::title;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -30,6 +31,8 @@ pub struct ProgressQuery {
     /// The most users on a page. The default is 50.
     #[param(minimum = 1, maximum = 200)]
     limit: Option<usize>,
+    /// The `nextCursor` of the previous page.
+    cursor: Option<String>,
 }
 
 /// The users that have tried a problem, sorted by name.
@@ -39,6 +42,9 @@ pub struct ProgressPage {
     /// Pass this as `after` to get the next page, even if this one is short. Absent on the last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A user's progress over all problems.
@@ -177,19 +183,30 @@ impl Service {
             )));
         }
         let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
+        let page = PageQuery {
+            limit: query.limit,
+            cursor: query.cursor.clone(),
+        };
+        let pager = page.open::<String>("progress")?;
+        let mut after = pager.after.clone().or(query.after).unwrap_or_default();
         let read = move |store: &Store| {
-            let (tenants, mut after) = (owner.tenants(store)?, query.after.unwrap_or_default());
+            let tenants = owner.tenants(store)?;
             let mut reader = Reader::new(store, &problems, contests, owner.unnamed.clone());
             let (mut users, mut is_visible) = (Vec::new(), false);
             loop {
                 let found = store.users(&tenants, &after, limit + 1)?;
                 if found.is_empty() {
-                    return Ok(ProgressPage { users, next: None });
+                    return Ok(ProgressPage {
+                        users,
+                        next: None,
+                        next_cursor: None,
+                    });
                 }
                 for (user, tenants) in found {
                     if is_visible && (users.len() == limit || reader.reads >= MAX_READS) {
                         return Ok(ProgressPage {
                             users,
+                            next_cursor: Some(pager.cursor(&after)),
                             next: Some(after),
                         });
                     }

@@ -101,6 +101,7 @@ impl Service {
                 entry: Some((contest.id.clone(), team)),
                 priority: None,
                 samples_only: false,
+                metadata: None,
             }),
             max_bytes: source_bytes(package.as_deref(), self.contests.usual),
             has_answers: package.is_some_and(|it| it.kind.submit_answer),

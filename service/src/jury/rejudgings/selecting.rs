@@ -171,6 +171,7 @@ impl Service {
         head.audit(&mut tx, caller, "create", &detail);
         tx.write_all(values);
         tx.set(&REJUDGINGS.key([&id]), head);
+        tx.set_response(|| Some(head.new_view(&id)));
         tx.commit().await?;
         Ok(id)
     }

@@ -1,7 +1,7 @@
 //! Reads, pauses, resumes, applies and discards rejudgings.
 
 use judging::ids::ContestId;
-use store::records::Transaction;
+use store::records::{Order, Transaction};
 
 use super::previewing::Fate;
 use super::stored::{
@@ -11,6 +11,7 @@ use crate::commands::retrying;
 use crate::contests::check_provisional;
 use crate::jury::views::rejudgings::RejudgingStatus::{Applied, Discarded, Ready};
 use crate::jury::views::rejudgings::{RejudgingStatus, RejudgingView, Rejudgings};
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -33,23 +34,37 @@ impl Service {
         &self,
         caller: &Caller,
         contest: Option<&ContestId>,
+        page: &PageQuery,
     ) -> Result<Rejudgings, Refusal> {
         self.may_amend(caller, Scope::Read)?;
         if let Some(id) = contest {
             self.staffed(caller, id, Scope::Read)?;
         }
-        let all = self.records_below(REJUDGINGS.all()).await?;
-        let wanted = all.into_iter().rev().filter(|(_, head)| {
-            contest.is_none_or(|id| head.contests.contains(id)) && self.sees_rejudging(caller, head)
+        let pager = page.open::<String>("rejudgings")?.or_size(LISTED);
+        let prefix = REJUDGINGS.all();
+        let all = self
+            .jury
+            .records
+            .scan(&prefix, pager.after.as_deref(), Order::Descending);
+        let wanted = all.filter(|it| {
+            it.as_ref().ok().is_none_or(|(_, head)| {
+                contest.is_none_or(|id| head.contests.contains(id))
+                    && self.sees_rejudging(caller, head)
+            })
         });
-        let wanted = Vec::from_iter(wanted.take(LISTED));
+        let page = pager.try_take(wanted, |it| it.0.clone())?;
+        let page = page.map(|(mut key, head)| (key.split_off(prefix.text.len()), head));
+        let (wanted, next_cursor) = (page.items, page.next_cursor);
         let rejudgings = self.with_reader(|reader| {
             let each = wanted.into_iter();
             each.map(|(id, head)| Ok(reader.load(id, head)?.into()))
                 .collect()
         });
         let rejudgings = rejudgings.await?;
-        Ok(Rejudgings { rejudgings })
+        Ok(Rejudgings {
+            rejudgings,
+            next_cursor,
+        })
     }
 
     /// Stops or continues queuing the jobs of a rejudging.

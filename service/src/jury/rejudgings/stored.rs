@@ -89,6 +89,18 @@ pub(super) struct Reader {
 }
 
 impl Head {
+    /// Returns the view of a rejudging that has just been created.
+    pub(super) fn new_view(&self, id: &str) -> RejudgingView {
+        RejudgingView::from(Rejudging {
+            id: id.to_owned(),
+            head: self.clone(),
+            status: RejudgingStatus::Running,
+            done: 0,
+            lost: 0,
+            end: None,
+        })
+    }
+
     pub(super) fn aggregate(&self) -> Aggregate {
         jury_of(self.tenant.as_deref())
     }

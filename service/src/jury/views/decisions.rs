@@ -97,6 +97,9 @@ pub struct UndoView {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct Decisions {
     pub decisions: Vec<DecisionView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 impl DecisionView {

@@ -131,6 +131,9 @@ pub struct RejudgingView {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct Rejudgings {
     pub rejudgings: Vec<RejudgingView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// What applying a rejudging changes.
@@ -245,6 +248,9 @@ impl From<&Row> for RankAndTotals {
 #[derive(Serialize, ToSchema)]
 pub struct Generations {
     pub judgements: Vec<GenerationView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// One generation of a submission.

@@ -9,6 +9,7 @@ use judging::ids::ContentHash;
 use judging::packages;
 use judging::tenants::OPERATOR;
 use serde_json::{Value, json};
+use store::records::without_hook;
 
 use super::StartedImport;
 use super::files::Description;
@@ -110,7 +111,7 @@ impl Service {
                 &"the problem was uploaded again".to_owned(),
             );
         }
-        tx.commit().await?;
+        without_hook(tx.commit()).await?;
         Ok(Recorded::New { max_bytes })
     }
 

@@ -11,6 +11,7 @@ use store::records::Transaction;
 use utoipa::ToSchema;
 
 use crate::commands::retrying;
+use crate::paging::PageQuery;
 use crate::problems::{ProblemError, UploadedView, blocking};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
@@ -105,6 +106,9 @@ pub struct ImportView {
 pub struct ImportList {
     /// The open jobs and up to 200 ended ones, newest first.
     pub imports: Vec<ImportView>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 impl JobRecord {
@@ -161,15 +165,23 @@ impl JobRecord {
 
 impl Service {
     /// Lists the jobs of the caller's tenant. Operators get those of all tenants.
-    pub async fn problem_imports(self: &Arc<Self>, caller: &Caller) -> Result<ImportList, Refusal> {
+    pub async fn problem_imports(
+        self: &Arc<Self>,
+        caller: &Caller,
+        page: &PageQuery,
+    ) -> Result<ImportList, Refusal> {
         self.may_upload(caller)?;
         let owner = (!caller.is_operator()).then(|| caller.tenant.owner());
         let all = self.job_records(owner).await?.into_iter().enumerate();
         let listed = all.filter(|(index, record)| *index < HISTORY || record.is_open());
-        let imports = listed
-            .map(|(_, record)| self.import_view(caller, record))
-            .collect();
-        Ok(ImportList { imports })
+        let page = page
+            .open("imports")?
+            .sorted(listed, |(_, it)| Reverse(it.id.clone()));
+        let page = page.map(|(_, record)| self.import_view(caller, record));
+        Ok(ImportList {
+            imports: page.items,
+            next_cursor: page.next_cursor,
+        })
     }
 
     /// Returns a job.

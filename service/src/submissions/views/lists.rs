@@ -4,6 +4,7 @@ use actors::problems::ProblemLibrary;
 use contests::Feedback;
 use judging::audiences::Audience;
 use judging::grading::Achieved;
+use judging::metadata::Metadata;
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::{State, Store, StoreError};
@@ -12,6 +13,7 @@ use utoipa::ToSchema;
 use super::achieved;
 use super::shapes::{CancelledView, Status};
 use crate::access::rights::Visibility;
+use crate::paging::Pager;
 use crate::views::{Seen, times};
 
 /// The maximum length of `testcaseVerdicts`.
@@ -24,6 +26,23 @@ pub struct SubmissionPage {
     pub submissions: Vec<Seen<SubmissionLine>>,
     /// Pass this as `before` to get the next page. Null on the last page.
     pub next: Option<String>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+impl SubmissionPage {
+    pub(crate) fn new(
+        submissions: Vec<Seen<SubmissionLine>>,
+        pager: &Pager<u64>,
+        next: Option<u64>,
+    ) -> Self {
+        Self {
+            submissions,
+            next: next.map(|it| it.to_string()),
+            next_cursor: next.map(|it| pager.cursor(&it)),
+        }
+    }
 }
 
 /// The summary of a submission in a list.
@@ -79,6 +98,10 @@ pub struct SubmissionLine {
     time_limit_ms: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     cancelled: Option<CancelledView>,
+    /// The sender's own data, for the sender and staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<HashMap<String, Value>>)]
+    metadata: Option<Metadata>,
 }
 
 /// The sources of a submission.
@@ -164,6 +187,7 @@ fn line(
         contest: contest.map(|id| id.0),
         team: team.map(|id| id.0),
         samples_only: extras.samples_only,
+        metadata: extras.metadata,
         user: user.0,
         tenant: tenant.name().map(str::to_owned),
         received_at: times::iso(received_at),

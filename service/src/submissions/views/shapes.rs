@@ -8,6 +8,7 @@ use judging::grading::Achieved;
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
+use judging::metadata::Metadata;
 use judging::outputs::{FIRST_MEASUREMENT, Kept};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
@@ -123,6 +124,10 @@ pub struct SubmissionView {
     /// Who cancelled the submission, and when. Its verdict is then `JE`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cancelled: Option<CancelledView>,
+    /// The sender's own data, for the sender and staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<HashMap<String, Value>>)]
+    metadata: Option<Metadata>,
 }
 
 /// The estimated queue position of a submission. Submissions with higher priority or from other
@@ -306,6 +311,7 @@ impl SubmissionView {
             contest: submission.contest.as_ref().map(ToString::to_string),
             team: submission.team.as_ref().map(ToString::to_string),
             samples_only: submission.extras.samples_only,
+            metadata: submission.extras.metadata.clone(),
             user: submission.user.to_string(),
             tenant: submission.tenant.name().map(str::to_owned),
             priority: submission.priority.name().to_owned(),

@@ -156,8 +156,12 @@ impl Watch {
         let audience = Some(visibility.audience).filter(|it| *it != Audience::Public)?;
         frame.encoded(audience, |frame| {
             let parts = &self.service.submissions;
-            let line =
-                lists::line_for(&parts.store, &parts.library, visibility, found.clone()).ok()?;
+            let mut found = found.clone();
+            // The whole team shares this message.
+            if audience == Audience::Owner {
+                found.submission.extras.metadata = None;
+            }
+            let line = lists::line_for(&parts.store, &parts.library, visibility, found).ok()?;
             Some(feed::envelope("submission_changed", frame.seq, times::now(), line).into())
         })
     }
