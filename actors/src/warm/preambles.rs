@@ -15,10 +15,14 @@ const FREQUENT: u32 = 8;
 const MAX_TRACKED: usize = 512;
 /// The maximum number of precompiled entries, whose files stay open.
 const MAX_READY: usize = 64;
+/// All counts are halved after this many compilations, so that past demand fades.
+const HALF_LIFE: u32 = 2048;
 
 /// The recent preambles by key. `R` is the recipe for precompiling one, and `F` is the result.
 pub(super) struct PreambleCache<R, F> {
     capacity_bytes: u64,
+    /// Compilations since the counts were halved.
+    age: u32,
     tracked: HashMap<String, Tracked<R>>,
     ready: HashMap<String, Ready<F>>,
 }
@@ -33,6 +37,8 @@ struct Tracked<R> {
 struct Ready<F> {
     files: Arc<F>,
     bytes: u64,
+    /// The compilations that have used or lacked it.
+    demand: u32,
     used: Instant,
 }
 
@@ -41,14 +47,13 @@ pub(super) struct Candidate<R> {
     pub(super) key: String,
     pub(super) recipe: R,
     pub(super) is_frequent: bool,
-    /// How much can be stored without evicting another preamble.
-    pub(super) free_bytes: u64,
 }
 
 impl<R: Clone, F> PreambleCache<R, F> {
     pub(super) fn new(capacity_bytes: u64) -> Self {
         Self {
             capacity_bytes,
+            age: 0,
             tracked: HashMap::new(),
             ready: HashMap::new(),
         }
@@ -63,6 +68,7 @@ impl<R: Clone, F> PreambleCache<R, F> {
         now: Instant,
     ) -> Option<(&'k str, Arc<F>)> {
         let own = *keys.first()?;
+        self.grow_older();
         if !self.ready.contains_key(own) {
             let new = || Tracked {
                 recipe: Some(recipe()),
@@ -74,48 +80,71 @@ impl<R: Clone, F> PreambleCache<R, F> {
                 (entry.misses, entry.seen) = (entry.misses.saturating_add(1), now);
             }
             if self.tracked.len() > MAX_TRACKED {
-                remove_oldest(&mut self.tracked, |it| it.seen);
+                remove_least(&mut self.tracked, |it| it.seen);
             }
         }
         keys.iter()
             .find_map(|key| Some((*key, Arc::clone(&self.ready.get(*key)?.files))))
     }
 
-    /// Records a successful use. Damaged files have none, so they expire.
-    pub(super) fn used(&mut self, key: &str, now: Instant) {
-        if let Some(entry) = self.ready.get_mut(key) {
-            entry.used = now;
+    fn grow_older(&mut self) {
+        self.age = (self.age + 1) % HALF_LIFE;
+        if self.age == 0 {
+            self.tracked.values_mut().for_each(|it| it.misses /= 2);
+            self.ready.values_mut().for_each(|it| it.demand /= 2);
         }
     }
 
-    /// Returns the recurring preamble with the most misses.
+    /// Records a successful use. Damaged files have none, so they expire.
+    pub(super) fn used(&mut self, key: &str, now: Instant) {
+        if let Some(entry) = self.ready.get_mut(key) {
+            (entry.demand, entry.used) = (entry.demand + 1, now);
+        }
+    }
+
+    /// Returns the recurring preamble with the most misses. In a full cache, it must be in much
+    /// higher demand than the one that it evicts, or they would evict each other before paying off.
     pub(super) fn candidate(&self) -> Option<Candidate<R>> {
         let all = self.tracked.iter();
         let recurring = all.filter(|(_, it)| it.recipe.is_some() && it.misses >= RECURRING);
         let (key, entry) = recurring.max_by_key(|(_, it)| it.misses)?;
         let (count, bytes) = self.size();
+        let largest = self.ready.values().map(|it| it.bytes).max().unwrap_or(0);
+        let is_full = count == MAX_READY || largest > self.capacity_bytes - bytes;
+        if is_full
+            && self
+                .ready
+                .values()
+                .all(|it| entry.misses <= 2 * it.demand + RECURRING)
+        {
+            return None;
+        }
         Some(Candidate {
             key: key.clone(),
             recipe: entry.recipe.clone()?,
             is_frequent: entry.misses >= FREQUENT,
-            free_bytes: match count {
-                MAX_READY => 0,
-                _ => self.capacity_bytes - bytes,
-            },
         })
     }
 
-    /// Stores a preamble, and evicts the least recently used ones to make room.
+    /// Stores a preamble, and evicts those in least demand to make room.
     pub(super) fn insert(&mut self, key: String, files: F, bytes: u64, now: Instant) {
         let Some(room) = self.capacity_bytes.checked_sub(bytes) else {
             return self.failed(&key);
         };
         while self.ready.len() >= MAX_READY || self.size().1 > room {
-            remove_oldest(&mut self.ready, |it| it.used);
+            remove_least(&mut self.ready, |it| (it.demand, it.used));
         }
-        self.tracked.remove(&key);
+        let demand = self.tracked.remove(&key).map_or(0, |it| it.misses);
         let (files, used) = (Arc::new(files), now);
-        self.ready.insert(key, Ready { files, bytes, used });
+        self.ready.insert(
+            key,
+            Ready {
+                files,
+                bytes,
+                demand,
+                used,
+            },
+        );
     }
 
     /// Records that a preamble cannot be precompiled.
@@ -141,9 +170,9 @@ impl<R: Clone, F> PreambleCache<R, F> {
     }
 }
 
-fn remove_oldest<T>(entries: &mut HashMap<String, T>, time: impl Fn(&T) -> Instant) {
-    let oldest = entries.iter().min_by_key(|(_, entry)| time(entry));
-    if let Some(key) = oldest.map(|(key, _)| key.clone()) {
+fn remove_least<T, K: Ord>(entries: &mut HashMap<String, T>, rank: impl Fn(&T) -> K) {
+    let least = entries.iter().min_by_key(|(_, entry)| rank(entry));
+    if let Some(key) = least.map(|(key, _)| key.clone()) {
         entries.remove(&key);
     }
 }
@@ -170,7 +199,34 @@ mod tests {
     }
 
     #[test]
-    fn the_least_recently_used_preamble_is_evicted() {
+    fn hundreds_of_preambles_do_not_evict_each_other() {
+        let (mut cache, now) = (PreambleCache::new(16), Instant::now());
+        // Each round has its own 600 preambles, whose popularity follows Zipf's law.
+        for round in 0..2 {
+            let (mut built, mut hits) = (0, 0);
+            for number in 0..6000 {
+                let rank = 600_f64
+                    .powf((f64::from(number) * 0.618_034).fract())
+                    .floor();
+                let key = format!("{round} {rank}");
+                if cache
+                    .find(&[&key], || (), now + SECOND * (6000 * round + number))
+                    .is_some()
+                {
+                    cache.used(&key, now);
+                    hits += 1;
+                }
+                if let Some(next) = cache.candidate() {
+                    cache.insert(next.key, (), 1, now);
+                    built += 1;
+                }
+            }
+            assert!(built < 50 && hits > 1500, "{built} built for {hits} hits");
+        }
+    }
+
+    #[test]
+    fn the_preamble_in_least_demand_is_evicted() {
         let (mut cache, now) = (PreambleCache::new(100), Instant::now());
         cache.insert("a".to_owned(), (), 40, now);
         cache.insert("b".to_owned(), (), 40, now + SECOND);

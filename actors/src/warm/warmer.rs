@@ -95,8 +95,7 @@ impl Work {
             return Ok(());
         };
         let (preamble, pool) = &next.recipe;
-        // In a full cache, preambles could evict each other before they have paid off.
-        if next.is_frequent && next.free_bytes >= preamble.max_bytes() {
+        if next.is_frequent {
             let lease = pool.lease(Urgency::Foreground).await.map_err(|_| Yielded)?;
             let _memory = lease.memory(preamble.memory_bytes()).await;
             self.precompile(next.key, preamble, &lease).await;
