@@ -1,7 +1,6 @@
 //! Creates the [`RootPlan`] of a host for a set of languages.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::copies::Copies;
@@ -10,8 +9,9 @@ use super::ld_cache;
 use super::plan::{Bind, RootPlan, Symlink, SynthFile};
 use crate::languages::{Catalogue, Mount};
 
-/// Directories whose links may lead through `/etc/alternatives`.
-const LINKED_FROM: [&str; 3] = ["/usr/bin", "/usr/lib", "/usr/share/java"];
+/// Debian's links to the chosen versions of programs and libraries. The directory is mounted, so
+/// that a library that is installed later, such as the BLAS of NumPy, works without a restart.
+const ALTERNATIVES: &str = "/etc/alternatives";
 
 /// Toolchain files in these directories are copied instead of mounted. They are small, and each
 /// mount slows down every sandbox.
@@ -65,7 +65,10 @@ impl RootPlan {
         }
         let shown: Vec<PathBuf> = binds.keys().cloned().collect();
         drop_covered(&mut binds);
-        alternatives(host, &shown, &mut symlinks);
+        binds.extend(
+            host.resolve(ALTERNATIVES)
+                .map(|it| (ALTERNATIVES.into(), it)),
+        );
         commands(host, catalogue, &shown, &mut symlinks);
         Self {
             files: files(host, &shown, accounts)
@@ -170,43 +173,6 @@ fn drop_covered(binds: &mut BTreeMap<PathBuf, PathBuf>) {
             })
         })
     });
-}
-
-/// Adds the entries of `/etc/alternatives` that visible files link to. Each points directly to its
-/// final target.
-fn alternatives(host: &Host, shown: &[PathBuf], symlinks: &mut BTreeMap<PathBuf, PathBuf>) {
-    let directory = Path::new("/etc/alternatives");
-    let mut wanted: BTreeSet<OsString> = BTreeSet::new();
-    for from in LINKED_FROM
-        .map(PathBuf::from)
-        .into_iter()
-        .chain(library_directories(host))
-    {
-        for name in host.names(&from) {
-            if let Some(target) = host.link(from.join(name))
-                && let Ok(rest) = target.strip_prefix(directory)
-            {
-                wanted.insert(rest.as_os_str().to_owned());
-            }
-        }
-    }
-    for name in wanted {
-        let path = directory.join(name);
-        if let Some(target) = host
-            .resolve(&path)
-            .filter(|target| shown.iter().any(|above| target.starts_with(above)))
-        {
-            symlinks.insert(path, target);
-        }
-    }
-}
-
-/// Lists the multiarch directories, such as `/usr/lib/x86_64-linux-gnu`.
-fn library_directories(host: &Host) -> impl Iterator<Item = PathBuf> {
-    host.names("/usr/lib")
-        .into_iter()
-        .filter(|name| name.to_str().is_some_and(|name| name.contains("-linux-")))
-        .map(|name| Path::new("/usr/lib").join(name))
 }
 
 fn files(host: &Host, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile> {
@@ -345,6 +311,7 @@ mod tests {
             ),
         ]));
         insta::assert_snapshot!(shown, @r"
+        /etc/alternatives <- HOST/etc/alternatives
         /opt/rust/bin <- HOST/root/.rustup/toolchains/1.95.0/bin
         /opt/rust/lib <- HOST/root/.rustup/toolchains/1.95.0/lib
         /usr/bin <- HOST/usr/bin
@@ -352,9 +319,6 @@ mod tests {
         /usr/lib64 <- HOST/usr/lib64
         /usr/share <- HOST/usr/share
         /bin -> usr/bin
-        /etc/alternatives/awk -> /usr/bin/mawk
-        /etc/alternatives/java -> /usr/lib/jvm/17/bin/java
-        /etc/alternatives/libblas.so.3-x86_64-linux-gnu -> /usr/lib/x86_64-linux-gnu/blas/libblas.so.3
         /lib -> usr/lib
         /lib64 -> usr/lib64
         ");
@@ -408,6 +372,7 @@ mod tests {
             let inside = bind.inside.to_str().unwrap();
             let proper = [
                 "/usr/bin",
+                ALTERNATIVES,
                 "/usr/include",
                 "/usr/lib",
                 "/usr/share",
