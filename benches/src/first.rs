@@ -85,6 +85,7 @@ fn measure(
     };
     // Warm up, so that the toolchain has been read from disk once.
     judge(std::slice::from_ref(&trial.source))?;
+    trial.by_scripts(dir, std::slice::from_ref(&trial.source))?;
     for (concurrency, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
         let (mut baselines, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
         while !is_enough(baselines.len(), begin.elapsed(), output.divisor) {

@@ -13,6 +13,7 @@ use serde_json::json;
 
 use self::cases::{CASES, Case, Technique};
 use super::children::Server;
+use super::contestant::Contestant;
 use super::figures::{Figure, Output};
 use super::first::{is_on, millis};
 use super::http_load::{Connection, on_this_thread, post};
@@ -59,9 +60,9 @@ fn measure(dir: &Path, gavel: &Server, case: &Case, divisor: u32) -> anyhow::Res
     let trial = case.trial()?;
     let mut programs = (case.programs)(&trial.source);
     programs.truncate(programs.len().div_ceil(divisor as usize));
-    let concurrency = match case.technique {
-        Technique::Spare => 1,
-        _ => std::thread::available_parallelism()?.get(),
+    let concurrency = match case.is_submission || case.technique == Technique::Spare {
+        true => 1,
+        false => std::thread::available_parallelism()?.get(),
     };
     // Trailing empty lines make a distinct source in every language.
     let mut lines = 1..;
@@ -95,6 +96,14 @@ fn run_all(gavel: &Server, case: &Case, sources: &[String]) -> anyhow::Result<()
     let inputs = inputs.map(|(input, answer)| json!({"stdin": input, "expectedOutput": answer}));
     let inputs = Vec::from_iter(inputs);
     let run = async |source: &String| {
+        if case.is_submission {
+            let body =
+                json!({"problem": problems::SUM, "language": case.language, "source": source});
+            return Contestant::connect(gavel.address)
+                .await?
+                .submit(&body)
+                .await;
+        }
         let mut body = match &inputs[..] {
             [one] => one.clone(),
             several => json!({"inputs": several}),

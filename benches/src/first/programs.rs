@@ -185,7 +185,8 @@ func main() {
 	sort.Ints(all)
 	fmt.Println(all[0] + all[1])
 }"#,
-        compile: "go tool compile -p main -complete -pack -o main.a main.go && go tool link -s -w -o program main.a",
+        // All rounds share the cache.
+        compile: "GOCACHE=$PWD/../../go-cache CGO_ENABLED=0 go build -ldflags='-s -w' -o program main.go",
         run: "./program",
     },
     Program {

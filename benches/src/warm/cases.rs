@@ -21,6 +21,8 @@ pub(super) struct Case {
     pub(super) language: &'static str,
     pub(super) technique: Technique,
     pub(super) inputs: usize,
+    /// Whether the program is submitted to a problem, instead of being sent with its inputs.
+    pub(super) is_submission: bool,
     /// Returns the program of each round, given the language's typical program.
     pub(super) programs: fn(&str) -> Vec<String>,
 }
@@ -34,12 +36,29 @@ impl Case {
     }
 }
 
-pub(super) const CASES: [Case; 7] = [
+pub(super) const CASES: [Case; 9] = [
+    Case {
+        name: "python-submission",
+        language: "python3",
+        technique: Technique::ForkServer,
+        inputs: 10,
+        is_submission: true,
+        programs: |typical| vec![EIGHT_IMPORTS.to_owned() + typical; 10],
+    },
+    Case {
+        name: "java-submission",
+        language: "java",
+        technique: Technique::Spare,
+        inputs: 10,
+        is_submission: true,
+        programs: |typical| vec![typical.to_owned(); 5],
+    },
     Case {
         name: "python-imports",
         language: "python3",
         technique: Technique::ForkServer,
         inputs: 20,
+        is_submission: false,
         programs: |typical| vec![imports() + typical; 5],
     },
     Case {
@@ -47,6 +66,7 @@ pub(super) const CASES: [Case; 7] = [
         language: "python3",
         technique: Technique::ForkServer,
         inputs: 20,
+        is_submission: false,
         programs: |typical| vec![imports() + "import numpy as np\n" + typical; 3],
     },
     Case {
@@ -54,6 +74,7 @@ pub(super) const CASES: [Case; 7] = [
         language: "cpp",
         technique: Technique::Preamble,
         inputs: 1,
+        is_submission: false,
         programs: |_| PREAMBLES.map(cpp_program).to_vec(),
     },
     Case {
@@ -61,6 +82,7 @@ pub(super) const CASES: [Case; 7] = [
         language: "java",
         technique: Technique::Spare,
         inputs: 1,
+        is_submission: false,
         programs: |typical| vec![typical.to_owned(); 5],
     },
     Case {
@@ -68,6 +90,7 @@ pub(super) const CASES: [Case; 7] = [
         language: "kotlin",
         technique: Technique::Spare,
         inputs: 1,
+        is_submission: false,
         programs: |typical| vec![typical.to_owned(); 3],
     },
     Case {
@@ -75,6 +98,7 @@ pub(super) const CASES: [Case; 7] = [
         language: "java",
         technique: Technique::SpareUnderLoad,
         inputs: 1,
+        is_submission: false,
         programs: |typical| vec![typical.to_owned(); 10],
     },
     Case {
@@ -82,9 +106,13 @@ pub(super) const CASES: [Case; 7] = [
         language: "kotlin",
         technique: Technique::SpareUnderLoad,
         inputs: 1,
+        is_submission: false,
         programs: |typical| vec![typical.to_owned(); 3],
     },
 ];
+
+const EIGHT_IMPORTS: &str =
+    "import sys, math, re, heapq, bisect, itertools, functools, collections\n";
 
 /// Imports of 18 standard modules, as trainers put them before a generated program.
 fn imports() -> String {
