@@ -14,7 +14,7 @@ use std::time::Duration;
 use actix::prelude::*;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::future::BoxFuture;
-use sandboxes::languages::{Language, LanguageState, Toolchain, self_test};
+use sandboxes::languages::{Language, LanguageState, Preparation, Toolchain, self_test};
 use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
 use supervision::Supervision;
 
@@ -42,7 +42,7 @@ const YIELD_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl SlotLease {
     /// The toolchain of a language in this lease's pool. If its self-test has not ended, waits for
-    /// it or runs it on this slot.
+    /// it or runs it on this slot, and likewise for its essential prepared files.
     ///
     /// # Errors
     /// [`NoToolchain`] with the reason.
@@ -53,6 +53,7 @@ impl SlotLease {
         let id = || tested.language.id.clone();
         toolchains.refresh(tested);
         loop {
+            prepare_essentials(tested, self).await;
             match tested.state() {
                 ToolchainState::On { toolchain, .. } => return Ok(toolchain),
                 ToolchainState::Off { reason } => {
@@ -245,21 +246,46 @@ async fn prepare(
     lease: &SlotLease,
     interrupted: impl Future<Output = ()>,
 ) -> bool {
+    let all = async {
+        prepare_essentials(tested, lease).await;
+        if lease.pool().toolchains().lacks(tested) {
+            prepare_those(|_| true, tested, lease).await;
+        }
+    };
+    tokio::select! {
+        () = all => true,
+        () = interrupted => false,
+    }
+}
+
+/// Prepares what submissions wait for, unless another task does so meanwhile.
+async fn prepare_essentials(tested: &Tested, lease: &SlotLease) {
+    let toolchains = lease.pool().toolchains();
+    if toolchains.lacks_essentials(tested) {
+        let _guard = tested.test.lock().await;
+        if toolchains.lacks_essentials(tested) {
+            Box::pin(prepare_those(|it| it.essential, tested, lease)).await;
+        }
+    }
+}
+
+async fn prepare_those(is_chosen: fn(&Preparation) -> bool, tested: &Tested, lease: &SlotLease) {
     let pool = lease.pool();
     let most = pool.bounds().max_compile_memory_bytes;
     let _memory = lease.memory(pool.memory_of(&[most], false)).await;
     let backend = LeasedSlot(lease);
-    let making = pool.toolchains().prepare(tested, &backend, lease.slot());
+    let making = pool
+        .toolchains()
+        .prepare(tested, is_chosen, &backend, lease.slot());
     let language = &tested.language.id;
-    tokio::select! {
-        made = making => {
-            match made {
-                Ok(()) => tracing::info!(name: "routine", language, "toolchain is prepared"),
-                Err(error) => tracing::warn!(name: "routine", language, reason = in_full(&error), "failed to prepare a toolchain; using it without the missing parts"),
-            }
-            true
-        }
-        () = interrupted => false,
+    match making.await {
+        Ok(()) => tracing::info!(name: "routine", language, "toolchain is prepared"),
+        Err(error) => tracing::warn!(
+            name: "routine",
+            language,
+            reason = in_full(&error),
+            "failed to prepare a toolchain; using it without the missing parts"
+        ),
     }
 }
 

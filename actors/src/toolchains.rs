@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    Catalogue, Language, LanguageState, PrecompileError, Prepared, SelfTestCache, Toolchain,
+    Catalogue, Language, LanguageState, PrecompileError, Preparation, Prepared, SelfTestCache,
+    Toolchain,
 };
 use sandboxes::revisions::Revisions;
 use sandboxes::root::Host;
@@ -88,7 +89,7 @@ pub struct Kept {
 pub(crate) struct Tested {
     pub(crate) language: Arc<Language>,
     state: Mutex<ToolchainState>,
-    /// Held during a self-test, so that only one runs at a time.
+    /// Held during a self-test or an essential preparation, so that only one runs at a time.
     pub(crate) test: tokio::sync::Mutex<()>,
     /// The number of consecutive self-tests that hit a sandbox failure.
     broken: AtomicU32,
@@ -354,10 +355,17 @@ impl Toolchains {
         matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.lacks(&toolchain))
     }
 
-    /// Prepares the missing files in sandboxes of `wall`, and makes the language use them.
+    /// Whether a submission should wait for something that can still be prepared.
+    pub(crate) fn lacks_essentials(&self, tested: &Tested) -> bool {
+        matches!(tested.state(), ToolchainState::On { toolchain, .. } if toolchain.lacks_essentials())
+            && self.lacks(tested)
+    }
+
+    /// Prepares the chosen files in sandboxes of `backend`, and makes the language use them.
     pub(crate) async fn prepare(
         &self,
         tested: &Tested,
+        is_chosen: fn(&Preparation) -> bool,
         backend: &dyn Backend,
         slot: Slot,
     ) -> Result<(), PrecompileError> {
@@ -366,7 +374,9 @@ impl Toolchains {
         else {
             return Ok(());
         };
-        let made = prepared.make(&toolchain, backend, slot).await;
+        let made = prepared
+            .make_those(is_chosen, &toolchain, backend, slot)
+            .await;
         tested.unprepared.store(made.is_err(), Ordering::Relaxed);
         if let ToolchainState::On { toolchain, .. } = &mut *tested.state.lock() {
             *toolchain = self.shared.kept.equip(Arc::clone(toolchain));

@@ -123,7 +123,28 @@ tests_toolchains() {
   run_tests
 }
 
-tests_languages() { run_tests; }
+tests_languages() {
+  local name
+  # Debian 13 has dropped these.
+  for name in forth nim; do
+    if grep -qs '^13' /etc/debian_version && ! deploy/languages --check "$name" >/dev/null; then
+      echo "!! NOT CHECKED: $name, which this system does not package."
+      leave_out="${leave_out:-} rare_languages::$name"
+    fi
+  done
+  run_tests
+}
+
+# These two install their own toolchains.
+tests_conda-forge() {
+  has micromamba || die "micromamba is missing: https://mamba.readthedocs.io"
+  run_plain_tests deploy/test.d/as-root
+}
+
+tests_debian-13() {
+  quietly deploy/debian-13 deploy/languages c cpp python3 go java junit
+  run_plain_tests deploy/debian-13
+}
 
 tests_backends() {
   testdata/generate

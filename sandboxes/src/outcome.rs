@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use runner::protocol::NotForked;
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
@@ -136,6 +137,8 @@ pub struct Outcome {
     pub left_over_processes: u32,
     /// Whether a fork server started the program.
     pub forked: bool,
+    /// Why a fork server that was asked to start the program did not.
+    pub not_forked: Option<NotForked>,
     /// When the main process's exit was observed. All runs on a host share this clock, so it shows
     /// which of two programs ended first.
     pub ended_at: Duration,

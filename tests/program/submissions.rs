@@ -4,6 +4,7 @@ pub(crate) mod answers;
 pub(crate) mod bad_input;
 pub(crate) mod cancelling;
 pub(crate) mod communication;
+mod current;
 pub(crate) mod fork_server;
 pub(crate) mod languages;
 pub(crate) mod named_files;

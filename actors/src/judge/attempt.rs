@@ -41,6 +41,9 @@ use crate::pool::{MemoryLease, SlotLease};
 /// The minimum run time at which running testcases on further slots outweighs creating a sandbox on
 /// each.
 const WORTH_SPREADING: Duration = Duration::from_millis(20);
+/// How long a forked program stays on one slot. Its run times include the start of its parent,
+/// which each further slot would have to repeat.
+const FORKED_ALONE: Duration = Duration::from_millis(200);
 
 /// A submission, the slot to judge it on, and the options.
 pub(super) struct Attempt<'a> {
@@ -152,9 +155,12 @@ impl<'a> Attempt<'a> {
         let program = program.also_under(artifact, lower.filter(|it| *it != limits.memory_bytes));
         let program = program.among(compile::data_files(env, package, toolchain)?);
         let program = program.calling(Call::of(package));
-        let is_requested = package.fork_server || self.job.submission.extras.fork_server;
         let program = program.forking(
-            env.fork_policy.allows(is_requested),
+            env.fork_policy.allows(
+                &self.job.submission,
+                package.fork_server,
+                self.options.is_jurys,
+            ),
             package.testcases.len(),
         );
         let sources_check = match &package.static_validator {
@@ -260,6 +266,9 @@ impl<'a> Attempt<'a> {
 /// detects when judging is complete.
 async fn help(prepared: &Prepared<'_>, runs: &JudgementRuns<'_>, lease: &SlotLease) -> ! {
     let mut helpers: FuturesUnordered<LocalBoxFuture<'_, ()>> = FuturesUnordered::new();
+    if matches!(&prepared.submitted, Submitted::Program(program) if program.may_fork()) {
+        tokio::time::sleep(FORKED_ALONE).await;
+    }
     loop {
         if runs.slowest() >= WORTH_SPREADING && runs.waiting() > 2 {
             while let Some(idle) = lease.pool().try_lease_idle()

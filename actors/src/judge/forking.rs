@@ -1,8 +1,8 @@
 //! Decides which programs may be started by their language's fork server.
 
 use judging::rules::RunLimits;
-use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::Run;
+use judging::submissions::Submission;
+use sandboxes::outcome::{NotForked, Outcome};
 use serde::{Deserialize, Serialize};
 
 /// The number of runs from which starting a parent at once is cheaper than plain starts.
@@ -15,16 +15,39 @@ pub enum ForkPolicy {
     /// Nowhere.
     Never,
     /// For runs, and for the problems and contests that enable them.
-    #[default]
     Runs,
+    /// Also for all submissions outside contests.
+    #[default]
+    Practice,
     /// For all runs and submissions.
     Always,
 }
 
 impl ForkPolicy {
-    /// `is_requested` is true for a run, and if the problem or contest enables the fork server.
-    pub(super) fn allows(self, is_requested: bool) -> bool {
-        self == Self::Always || (self == Self::Runs && is_requested)
+    pub(super) fn allows_runs(self) -> bool {
+        self != Self::Never
+    }
+
+    /// A package's own solutions start as in a contest, because time limits are derived from them.
+    pub(super) fn allows(
+        self,
+        submission: &Submission,
+        problem_enables: bool,
+        is_jurys: bool,
+    ) -> bool {
+        let extras = &submission.extras;
+        // The jury's copies have no contest, and that of a rerun does not say if its original has.
+        let may_be_in_contest = submission.contest.is_some()
+            || extras.rerun_with.is_some()
+            || extras.original.as_ref().is_some_and(|it| it.in_contest);
+        match self {
+            Self::Never => false,
+            Self::Runs => problem_enables || extras.fork_server,
+            Self::Practice => {
+                problem_enables || extras.fork_server || !(may_be_in_contest || is_jurys)
+            }
+            Self::Always => true,
+        }
     }
 }
 
@@ -35,9 +58,17 @@ pub(super) fn needs_plain_start(outcome: &Outcome, limits: &RunLimits) -> bool {
 }
 
 /// Counts a run that was forked, or that was expected to be.
-pub(super) fn count_start(run: &Run, outcome: &Outcome) {
-    if outcome.forked || (run.manner.fork_server.is_some() && run.manner.is_one_of_many) {
+pub(super) fn count_start(outcome: &Outcome) {
+    if outcome.forked || outcome.not_forked.is_some() {
         let result = if outcome.forked { "forked" } else { "plain" };
         metrics::counter!("gavel_fork_server_starts_total", "result" => result).increment(1);
     }
+    let reason = match outcome.not_forked {
+        None => return,
+        Some(NotForked::Backend) => "backend",
+        Some(NotForked::Unsuitable) => "unsuitable",
+        Some(NotForked::Timeout) => "timeout",
+        Some(NotForked::Failure) => "failure",
+    };
+    metrics::counter!("gavel_fork_server_fallbacks_total", "reason" => reason).increment(1);
 }

@@ -69,6 +69,10 @@ impl Program {
         self
     }
 
+    pub(super) fn may_fork(&self) -> bool {
+        self.plan.manner.fork_server.is_some()
+    }
+
     /// Tells a driver how to report the returned value.
     pub(super) fn calling(mut self, call: Option<Call>) -> Self {
         let marker = call

@@ -88,7 +88,7 @@ pub(super) async fn judge(
     let test_report = toolchain.language().run.test_report.as_ref();
     let running = Running {
         snippet: &snippet,
-        program: program.forking(env.fork_policy.allows(true), snippet.inputs.len()),
+        program: program.forking(env.fork_policy.allows_runs(), snippet.inputs.len()),
         limits,
         lease,
         identity: sources::identity(&job.submission, &sources, &snippet),

@@ -127,6 +127,15 @@ pub(crate) fn settle(file: OwnedFd, place: RawFd) -> Result<()> {
     Ok(())
 }
 
+/// Calls `work` with `file` as [`PROGRAM`], and then restores the executable of an earlier run.
+pub(crate) fn with_program<T>(file: OwnedFd, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    // SAFETY: no pointers.
+    let kept = sys::owned(unsafe { libc::fcntl(PROGRAM, libc::F_DUPFD_CLOEXEC, PIECE) })?;
+    settle(file, PROGRAM)?;
+    let result = work();
+    settle(kept, PROGRAM).and(result)
+}
+
 /// Installs a run's standard input and output as descriptors 0 and 1.
 pub(crate) fn lay_out(stdin: RawFd, stdout: RawFd) -> Result<()> {
     connect(stdin, 0)?;

@@ -8,10 +8,10 @@
 mod parent;
 mod starting;
 
-use std::io::Result;
+use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{Measured, Output, RunRequest};
+use runner::protocol::{Measured, NotForked, Output, RunRequest};
 
 use self::parent::{Parent, require};
 use crate::ended_run::ProgramExit;
@@ -37,7 +37,12 @@ pub(crate) struct Forking {
     /// A pidfd of the running program, if it was forked.
     child: Option<OwnedFd>,
     mismatches: u32,
-    is_disabled: bool,
+    /// Whether an earlier run could have been forked.
+    has_had_candidate: bool,
+    /// Why all further runs start plainly.
+    disabled: Option<NotForked>,
+    /// Why the current run has started plainly, if it should have been forked.
+    pub(crate) not_forked: Option<NotForked>,
 }
 
 impl Forking {
@@ -89,7 +94,16 @@ fn native<'a>(jail: &'a mut Jail<'_>) -> Result<(&'a mut Group, &'a Parents, &'a
             is_alone: false,
             ..
         } => Ok((group, *parents, init)),
-        _ => Err(std::io::ErrorKind::Unsupported.into()),
+        _ => Err(ErrorKind::Unsupported.into()),
+    }
+}
+
+fn reason_of(error: &Error) -> NotForked {
+    match error.kind() {
+        // The script declines by exiting, which gives an invalid reply.
+        ErrorKind::Unsupported | ErrorKind::InvalidData => NotForked::Unsuitable,
+        ErrorKind::TimedOut => NotForked::Timeout,
+        _ => NotForked::Failure,
     }
 }
 
@@ -97,7 +111,9 @@ impl Worker<'_> {
     /// Starts the run by a fork and reduces its time limits by the parent's startup. Returns `None`
     /// if it must start plainly.
     pub(crate) fn fork(&mut self, run: &mut RunRequest, launch: &Launch) -> Step<Option<Forked>> {
-        let is_wanted = self.may_fork(run);
+        let is_candidate = run.fork_server.is_some() && run.stdout == Output::Inline;
+        let is_wanted = is_candidate && (run.is_one_of_many || self.forking.has_had_candidate);
+        self.forking.has_had_candidate |= is_candidate;
         if let Some(parent) = &self.forking.parent {
             let is_mismatch = is_wanted && !parent.suits(launch);
             self.forking.mismatches += u32::from(is_mismatch);
@@ -105,33 +121,30 @@ impl Worker<'_> {
                 self.stop_parent()?;
             }
         }
-        if !is_wanted || self.forking.mismatches > MAX_MISMATCHES {
+        if native(&mut self.jail).is_err() {
+            self.forking.disabled = Some(NotForked::Backend);
+        } else if self.forking.mismatches > MAX_MISMATCHES {
+            self.forking.disabled = Some(NotForked::Unsuitable);
+        }
+        self.forking.not_forked = self.forking.disabled.filter(|_| is_wanted);
+        if !is_wanted || self.forking.disabled.is_some() {
             return Ok(None);
         }
         self.channel.flush().step("reply to the host")?;
         self.runs_started += 1;
         self.untouched.begin();
-        if let Ok(forked) = self.try_fork(run, launch) {
-            forked.cost.deduct_from(run);
-            return Ok(Some(forked));
+        match self.try_fork(run, launch) {
+            Ok(forked) => {
+                forked.cost.deduct_from(run);
+                return Ok(Some(forked));
+            }
+            Err(error) => self.forking.disabled = Some(reason_of(&error)),
         }
-        self.forking.is_disabled = true;
+        self.forking.not_forked = self.forking.disabled;
         self.stop_parent()?;
         // Discard what the parent wrote.
         while sys::read(self.stderr.reader(), &mut [0; 4096]).is_ok_and(|count| count > 0) {}
         Ok(None)
-    }
-
-    fn may_fork(&mut self, run: &RunRequest) -> bool {
-        // In a user namespace, the worker may not start a process in its own PID namespace again.
-        let is_root = !self.shares_user && !self.gives_files;
-        run.fork_server.is_some()
-            && (run.is_one_of_many || self.runs_started > 0)
-            && run.stdout == Output::Inline
-            && is_root
-            && !self.has_program
-            && !self.forking.is_disabled
-            && native(&mut self.jail).is_ok()
     }
 
     fn try_fork(&mut self, run: &RunRequest, launch: &Launch) -> Result<Forked> {
@@ -178,7 +191,7 @@ impl Worker<'_> {
             Some(Ok(status)) => status,
             _ => {
                 // Without its parent, the program becomes a child of the worker.
-                self.forking.is_disabled = true;
+                self.forking.disabled = Some(NotForked::Failure);
                 self.drop_parent()?;
                 let reaped = sys::wait(pid, 0).step("reap the program")?;
                 reaped.ok_or_else(|| broken("reap the program"))?.1

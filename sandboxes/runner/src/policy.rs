@@ -234,7 +234,7 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_add_key)),
     eperm(call!(SYS_request_key)),
     // File handles can name inodes outside the root. Watches and locks on shared inodes are covert
-    // channels between slots. Tools that routinely lock files tolerate ENOSYS.
+    // channels between slots. `runs.rs` has the exceptions.
     eperm(call!(SYS_open_by_handle_at)),
     eperm(call!(SYS_name_to_handle_at)),
     eperm(call!(SYS_fanotify_init)),

@@ -16,7 +16,7 @@ mod measured;
 
 use bincode::{Decode, Encode};
 
-pub use self::fork_server::ForkServer;
+pub use self::fork_server::{ForkServer, NotForked};
 pub use self::measured::{Ended, Measured, Stopped};
 
 pub use crate::policy::runs::Policy;

@@ -95,7 +95,9 @@ impl Worker<'_> {
             Started::OutOfMemory => return Ok(too_large_to_start()),
             Started::NotExecuted(error) => return Err(not_executed(&error)),
         };
-        self.measure(&run, streams, pid, began)
+        let mut measured = self.measure(&run, streams, pid, began)?;
+        measured.not_forked = self.forking.not_forked;
+        Ok(measured)
     }
 
     /// Watches a started program until all of its processes have ended.
@@ -298,7 +300,7 @@ impl Worker<'_> {
                 if run.stdout == Output::Attached {
                     outputs::disown(output).step("disown the output file")?;
                 }
-                if run.policy == Policy::Judging {
+                if run.policy != Policy::Runs {
                     return Ok((stdin, OutputFile::Kept(output)));
                 }
                 let pipe = OutputPipe::new(output, run.output_bytes, self.uid)?;
@@ -320,6 +322,7 @@ fn never_started() -> Measured {
         oom_kills: 0,
         left_over: 0,
         forked: false,
+        not_forked: None,
         stdout_bytes: 0,
         stdout: Vec::new(),
         stderr: Vec::new(),

@@ -72,7 +72,7 @@ pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<Setup>> {
 fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     sys::pin(setup.cpu).step("pin to the processor")?;
     sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1).step("become a subreaper")?;
-    let proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
+    let mut proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
     let null = sys::open("/dev/null", libc::O_RDWR).step("open /dev/null")?;
     if let Isolation::Native { users, .. } = &setup.isolation {
         // Do this while the process is still dumpable, because mapping users needs its files in
@@ -80,6 +80,9 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
         users::enter(users, setup.uid, &proc)?;
     }
     sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
+    if setup.isolation.in_user_namespace() {
+        proc = users::own_processes(&mut setup.isolation).step("make a PID namespace")?;
+    }
     let (mut network, mut network_owner) = (None, None);
     let parents = match &setup.isolation {
         Isolation::Native {

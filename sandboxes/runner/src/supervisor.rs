@@ -137,6 +137,9 @@ impl<'a> Worker<'a> {
 
     /// Returns the answer to a call, or `None` if it has to wait.
     fn decide(&mut self, run: &RunRequest, call: &Call<'_>) -> Step<Option<Answer>> {
+        if run.policy == Policy::Compiling && call.number == libc::SYS_flock {
+            return Ok(Some(Answer::Success));
+        }
         let rule = SUPERVISED.iter().find(|rule| rule.call == call.number);
         let denied = Answer::Error(rule.and_then(|it| it.action.errno()).unwrap_or(libc::EPERM));
         let (

@@ -9,7 +9,7 @@ use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::process::Command;
 
-use runner::protocol::{UserMap, Users};
+use runner::protocol::{Isolation, UserMap, Users};
 
 use crate::faults::{Step, StepContext};
 use crate::sys;
@@ -26,6 +26,29 @@ pub(crate) fn enter(users: &Users, uid: Option<u32>, proc: &OwnedFd) -> Step<()>
         Users::Single => single(uid.unwrap_or(0), proc),
         Users::Subordinate(map) => subordinate(map),
     }
+}
+
+/// Continues in a child that is PID 1 of a new namespace, and returns its `/proc`. The calling
+/// process only waits for the child, which dies with it.
+///
+/// A worker starts the parent of a fork server in its own PID namespace. It may return to that only
+/// if its user namespace owns it.
+pub(crate) fn own_processes(isolation: &mut Isolation) -> Result<OwnedFd> {
+    sys::unshare(libc::CLONE_NEWPID | libc::CLONE_NEWNS)?;
+    let child = sys::fork()?;
+    if child != 0 {
+        if let Isolation::Native { root, .. } = isolation {
+            *root = Vec::new();
+            sys::return_memory();
+        }
+        let has_succeeded = matches!(sys::wait(child, 0), Ok(Some((_, 0, _))));
+        sys::exit_now(i32::from(!has_succeeded));
+    }
+    sys::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL.cast_unsigned().into())?;
+    sys::mount("none", "/", "", libc::MS_REC | libc::MS_PRIVATE, "")?;
+    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC;
+    sys::mount("proc", "/proc", "proc", flags, "")?;
+    sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY)
 }
 
 fn single(inside: u32, proc: &OwnedFd) -> Step<()> {

@@ -147,6 +147,7 @@ fn places_of(language: &Language, path: &str) -> Vec<String> {
         ("/share/nodejs/", "node_modules/"),
         (PYTHON_PACKAGES, "lib/*/site-packages/"),
         ("/bin/", "bin/"),
+        ("/lib/dotnet/", "lib/dotnet/"),
     ];
     let usual = usual
         .iter()

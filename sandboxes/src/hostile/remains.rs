@@ -267,8 +267,10 @@ fn children(pid: u32) -> Vec<u32> {
 /// The shims of this process: process id, descriptors, mounts, children. Their mounts are counted
 /// only if they have a mount namespace of their own.
 fn shims(own_mounts: bool) -> Vec<(u32, usize, usize, usize)> {
+    // Without root, the working shim is the child of a waiting one.
     let mut shims: Vec<_> = children(std::process::id())
         .into_iter()
+        .flat_map(|pid| children(pid).into_iter().chain([pid]))
         .filter(|pid| {
             fs::read_to_string(format!("/proc/{pid}/comm"))
                 .is_ok_and(|name| name.trim() == "gavel-shim")

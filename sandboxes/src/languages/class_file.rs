@@ -4,32 +4,115 @@
 //! The bytes are compiled from untrusted source code. Every read is bounds-checked, and a malformed
 //! file is treated as having no main method.
 
-/// Returns the fully qualified class name if the class has `public static void main(String[])`.
-pub(crate) fn main_class_name(bytes: &[u8]) -> Option<String> {
+use std::collections::BTreeMap;
+
+const PUBLIC: u16 = 0x0001;
+const PRIVATE: u16 = 0x0002;
+const STATIC: u16 = 0x0008;
+const ABSTRACT: u16 = 0x0400;
+/// The class file version of Java 25, whose launcher accepts more kinds of `main` (JEP 512).
+const JAVA_25: u16 = 69;
+/// How many supertypes of a class are searched for `main`.
+const MAX_SUPERTYPES: usize = 32;
+
+/// A kind of main method. Earlier ones are more likely to be meant as the entry point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Main {
+    /// `public static void main(String[])`.
+    Classic,
+    Static,
+    Instance,
+}
+
+struct Class {
+    name: String,
+    supertypes: Vec<String>,
+    is_abstract: bool,
+    main: Option<Main>,
+}
+
+/// Returns the fully qualified names of the classes that `java` can start, sorted.
+pub(super) fn main_classes<'a>(files: impl Iterator<Item = &'a [u8]>) -> Vec<(String, Main)> {
+    let classes: BTreeMap<_, _> = files
+        .filter_map(parse)
+        .map(|it| (it.name.clone(), it))
+        .collect();
+    let main_of = |class: &Class| match class.main {
+        Some(Main::Instance) | None if class.is_abstract => None,
+        None => inherited(class, &classes),
+        own => own,
+    };
+    classes
+        .values()
+        .filter_map(|it| Some((it.name.clone(), main_of(it)?)))
+        .collect()
+}
+
+/// Finds an instance method `main` in a supertype. A static one is started through its own class.
+fn inherited(class: &Class, classes: &BTreeMap<String, Class>) -> Option<Main> {
+    let mut waiting = Vec::from_iter(&class.supertypes);
+    for _ in 0..MAX_SUPERTYPES {
+        match classes.get(waiting.pop()?) {
+            Some(above) if above.main == Some(Main::Instance) => return above.main,
+            Some(above) => waiting.extend(&above.supertypes),
+            None => {}
+        }
+    }
+    None
+}
+
+fn parse(bytes: &[u8]) -> Option<Class> {
     let mut reader = Reader { bytes };
     if reader.u32()? != 0xCAFE_BABE {
         return None;
     }
-    reader.skip(4)?;
+    reader.skip(2)?;
+    let version = reader.u16()?;
     let pool = Pool::read(&mut reader)?;
-    reader.skip(2)?;
-    let this_class = reader.u16()?;
-    reader.skip(2)?;
-    let interfaces = usize::from(reader.u16()?);
-    reader.skip(interfaces * 2)?;
-    members(&mut reader, |_, _, _| ())?;
-    let mut has_main = false;
-    members(&mut reader, |flags, name, descriptor| {
-        const PUBLIC_STATIC: u16 = 0x0001 | 0x0008;
-        has_main |= flags & PUBLIC_STATIC == PUBLIC_STATIC
-            && pool.text(name) == Some(b"main")
-            && pool.text(descriptor) == Some(b"([Ljava/lang/String;)V");
-    })?;
-    if !has_main {
-        return None;
+    let name_at = |index| {
+        Some(
+            std::str::from_utf8(pool.class_name(index)?)
+                .ok()?
+                .replace('/', "."),
+        )
+    };
+    let is_abstract = reader.u16()? & ABSTRACT != 0;
+    let name = name_at(reader.u16()?)?;
+    let mut supertypes = vec![reader.u16()?];
+    for _ in 0..reader.u16()? {
+        supertypes.push(reader.u16()?);
     }
-    let name = std::str::from_utf8(pool.class_name(this_class)?).ok()?;
-    Some(name.replace('/', "."))
+    supertypes.truncate(MAX_SUPERTYPES);
+    members(&mut reader, |_, _, _| ())?;
+    let mut mains = Vec::new();
+    members(&mut reader, |flags, name, descriptor| {
+        if pool.text(name) == Some(b"main") {
+            mains.extend(
+                pool.text(descriptor)
+                    .and_then(|it| kind_of_main(flags, it, version)),
+            );
+        }
+    })?;
+    Some(Class {
+        name,
+        supertypes: supertypes.into_iter().filter_map(name_at).collect(),
+        is_abstract,
+        main: mains.into_iter().min(),
+    })
+}
+
+fn kind_of_main(flags: u16, descriptor: &[u8], version: u16) -> Option<Main> {
+    let takes_arguments = descriptor == b"([Ljava/lang/String;)V";
+    if takes_arguments && flags & (PUBLIC | STATIC) == PUBLIC | STATIC {
+        return Some(Main::Classic);
+    }
+    let is_main =
+        version >= JAVA_25 && flags & PRIVATE == 0 && (takes_arguments || descriptor == b"()V");
+    is_main.then_some(if flags & STATIC == 0 {
+        Main::Instance
+    } else {
+        Main::Static
+    })
 }
 
 /// Calls `each` with the flags, name index and descriptor index of every field or method.
@@ -147,6 +230,24 @@ mod tests {
             bytes.extend(number.to_be_bytes());
         }
         bytes
+    }
+
+    fn main_class_name(bytes: &[u8]) -> Option<String> {
+        main_classes([bytes].into_iter()).pop().map(|it| it.0)
+    }
+
+    #[test]
+    fn java_25_has_more_kinds_of_main() {
+        for (descriptor, flags, expected) in [
+            ("()V", 0, Some(Main::Instance)),
+            ("([Ljava/lang/String;)V", STATIC, Some(Main::Static)),
+            ("()V", PRIVATE, None),
+            ("()I", PUBLIC, None),
+        ] {
+            let mut bytes = class("main", descriptor, flags);
+            bytes[6..8].copy_from_slice(&JAVA_25.to_be_bytes());
+            assert_eq!(parse(&bytes).unwrap().main, expected);
+        }
     }
 
     #[test]

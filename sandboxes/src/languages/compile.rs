@@ -218,8 +218,8 @@ impl CompileReport {
     /// Prepends the language's hints for confusing compiler messages.
     fn explain(&mut self, plan: &CompilePlan) {
         for hint in &plan.language.hints {
-            if self.message.contains(&hint.says) {
-                self.message = format!("{}\n{}", hint.means, self.message);
+            if let Some(explanation) = hint.explain(&self.message, &plan.version) {
+                self.message = format!("{explanation}\n{}", self.message);
             }
         }
     }

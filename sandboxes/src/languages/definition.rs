@@ -12,6 +12,7 @@ use serde::Deserialize;
 use super::content_rule::{ContentRule, Pattern};
 use super::dialects::Dialect;
 use super::function::FunctionTemplates;
+use super::hints::Hint;
 use super::shortage::{OutOfMemory, one_or_many};
 use super::test_report::ReportRule;
 use super::warm_rules::{PreambleRule, SpareRule};
@@ -129,19 +130,9 @@ pub struct Packages {
     pub npm: Vec<String>,
     /// Where to get the toolchain if Debian does not package it.
     pub elsewhere: Option<String>,
-    /// An optional Debian package that speeds up compiling. `*` is replaced by the version that the
-    /// first required package resolves to.
+    /// Optional Debian packages that speed up compiling, separated by spaces. `*` is replaced by
+    /// the version that the first required package resolves to.
     pub faster: Option<String>,
-}
-
-/// An explanation that is added to a compiler message.
-#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
-#[serde(deny_unknown_fields)]
-pub struct Hint {
-    /// The text to look for in the compiler's message.
-    pub says: String,
-    /// The explanation.
-    pub means: String,
 }
 
 /// The host paths that a toolchain needs.
@@ -390,6 +381,13 @@ pub struct Preparation {
     /// mentions their directory, the source is compiled again without them.
     #[serde(default)]
     pub may_cause: Vec<Pattern>,
+    /// The variants that need the files. Empty means all.
+    #[serde(default)]
+    pub variants: Vec<String>,
+    /// Whether submissions wait for the files, because compiling without them takes about as long
+    /// as building them.
+    #[serde(default)]
+    pub essential: bool,
     /// The size limit of the stored files, in MiB.
     #[serde(default = "Preparation::usual_size")]
     pub most_mib: u64,

@@ -65,13 +65,8 @@ impl Language {
     /// Whether the compiler options of a run choose a dialect, as `-std=c++17` does: they set a
     /// flag that the dialects set too.
     pub(super) fn has_dialect_among(&self, options: &[String]) -> bool {
-        let flag = |argument: &String| Some(argument.split_once('=')?.0.to_owned());
         let lists = self.dialects.iter().flat_map(|it| it.lists.values());
-        let flags: Vec<String> = lists.flatten().filter_map(flag).collect();
-        options
-            .iter()
-            .filter_map(flag)
-            .any(|it| flags.contains(&it))
+        lists.flatten().any(|it| is_set_by(it, options))
     }
 
     /// Returns the index of the next dialect to try. `first` is the message of the default dialect,
@@ -81,9 +76,29 @@ impl Language {
             let all = self.dialects.iter().enumerate();
             all.filter(|(index, _)| !tried.contains(index))
         };
+        let (first, latest) = (&with_both_quotes(first), &with_both_quotes(latest));
         let known = untried().rfind(|(_, dialect)| Pattern::any(&dialect.fixes, latest));
         let guess = || untried().find(|(_, dialect)| Pattern::any(&dialect.may_fix, first));
         known.or_else(guess).map(|(index, _)| index)
+    }
+}
+
+/// Whether `argument` is `FLAG=VALUE`, and the options have that flag too.
+pub(super) fn is_set_by(argument: &str, options: &[String]) -> bool {
+    let is_given = |flag| options.iter().any(|it| it.split('=').next() == Some(flag));
+    argument
+        .split_once('=')
+        .is_some_and(|(flag, _)| is_given(flag))
+}
+
+/// Appends a copy of a message with GCC's usual quotes, if the compiler was built without them.
+fn with_both_quotes(message: &str) -> String {
+    match message.contains('‘') {
+        true => message.to_owned(),
+        false => format!(
+            "{message}\n{}",
+            message.replace(" '", " ‘").replace('\'', "’")
+        ),
     }
 }
 
@@ -127,6 +142,7 @@ mod tests {
     #[test]
     fn a_known_error_leads_straight_to_its_standard() {
         check("error: ‘gets’ was not declared in this scope", &["c++11"]);
+        check("error: 'gets' was not declared in this scope", &["c++11"]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Finds a program's entry point: the entry file before compiling, or the main class afterwards.
 //! Also finds the name that a single Java source file must have.
 
-use super::class_file;
+use super::class_file::{Main, main_classes};
 use super::content_rule::top;
 use super::definition::{EntryKind, Language};
 use super::sources::{SourceError, SourceFile, Sources};
@@ -71,12 +71,13 @@ pub(crate) fn main_class(
     sources: &[SourceFile],
     classes: &[(String, Vec<u8>)],
 ) -> Result<String, SourceError> {
-    let mut mains: Vec<String> = classes
-        .iter()
-        .filter(|(path, _)| path.ends_with(".class"))
-        .filter_map(|(_, bytes)| class_file::main_class_name(bytes))
-        .collect();
-    mains.sort();
+    let files = classes.iter().filter(|(path, _)| path.ends_with(".class"));
+    let mut found = main_classes(files.map(|(_, bytes)| bytes.as_slice()));
+    // Beside a classic `main`, another method of that name is an ordinary one.
+    if wanted.is_none() && found.iter().any(|it| it.1 == Main::Classic) {
+        found.retain(|it| it.1 == Main::Classic);
+    }
+    let mains = Vec::from_iter(found.into_iter().map(|it| it.0));
     if let Some(wanted) = wanted {
         let bare = language
             .extensions
@@ -117,6 +118,14 @@ fn is_named_after(class: &str, sources: &[SourceFile]) -> bool {
         let stem = base.split('.').next().unwrap_or_default();
         class.eq_ignore_ascii_case(stem)
     })
+}
+
+/// Whether a Java source has `main` outside any class. Its class is then named after the file.
+pub(super) fn is_compact(source: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(source);
+    top_level_words(&text)
+        .windows(2)
+        .any(|it| it == ["void", "main"])
 }
 
 /// The name of the public class (interface, enum, record) at the top level of a Java-like source.

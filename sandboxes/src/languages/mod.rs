@@ -21,6 +21,7 @@ mod entry;
 mod extending;
 mod fork_server;
 mod function;
+mod hints;
 mod malloc_wrappers;
 mod normalize;
 mod plans;
@@ -46,12 +47,13 @@ pub use catalogue::{Catalogue, CatalogueError};
 pub use compile::{CompileFailure, CompileReport, compile};
 pub use content_rule::{ContentRule, Pattern};
 pub use definition::{
-    Amount, ArtifactRule, CompileNeeds, CompileStep, EntryKind, EntryRule, Hint, HostNeeds,
-    Language, Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant, VersionRule,
+    Amount, ArtifactRule, CompileNeeds, CompileStep, EntryKind, EntryRule, HostNeeds, Language,
+    Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant, VersionRule,
 };
 pub use dialects::Dialect;
 pub use fork_server::ForkServerRule;
 pub use function::{FunctionTemplates, MARKER_VARIABLE, Prototype, TemplateError, TypeNames};
+pub use hints::Hint;
 pub use normalize::Renamed;
 pub use plans::{CompileBounds, CompilePlan, RunPlan};
 pub use preamble::{Preamble, PrecompiledPreamble};

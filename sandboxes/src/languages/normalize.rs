@@ -99,8 +99,12 @@ fn class_name(language: &Language, sources: &Sources, file: &SourceFile) -> Opti
     if !language.source.named_after_class || !is_free_to_rename {
         return None;
     }
-    let (directory, _, extension) = parts(language, &file.name);
-    let base = format!("{}.{extension}", entry::public_class(&file.content)?);
+    let (directory, stem, extension) = parts(language, &file.name);
+    let class = match entry::is_compact(&file.content) {
+        true => identifier(stem),
+        false => entry::public_class(&file.content)?,
+    };
+    let base = format!("{class}.{extension}");
     let name = format!("{}{base}", plain_directory(directory));
     // If the name is unusable, let the compiler report the problem.
     (base.len() <= NAME_MAX && (name == file.name || !is_taken(sources, &name))).then_some(name)

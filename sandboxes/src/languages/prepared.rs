@@ -22,7 +22,7 @@ use crate::sandbox::{
 /// The mount point of the precompiled files in the sandbox.
 pub(super) const INSIDE: &str = "/opt/prepared";
 /// The maximum number of files in one entry. No definition produces this many.
-const MOST_FILES: u32 = 256;
+const MOST_FILES: u32 = 1024;
 
 /// The directory of precompiled files for the toolchains of one pool.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ impl Prepared {
     /// Returns a copy of the toolchain that uses all of its precompiled files that exist so far.
     #[must_use]
     pub fn equip(&self, toolchain: &Toolchain) -> Toolchain {
-        let all = toolchain.language().prepare.iter();
+        let all = toolchain.preparations();
         let found = |thing: &Preparation| {
             let home = self.found(toolchain, thing)?;
             let directory = format!("{INSIDE}/{}", home.file_name()?.to_str()?);
@@ -98,7 +98,7 @@ impl Prepared {
     /// Whether any of the toolchain's precompiled files still have to be built.
     #[must_use]
     pub fn lacks(&self, toolchain: &Toolchain) -> bool {
-        let mut all = toolchain.language().prepare.iter();
+        let mut all = toolchain.preparations();
         all.any(|thing| self.found(toolchain, thing).is_none())
     }
 
@@ -112,8 +112,23 @@ impl Prepared {
         backend: &dyn Backend,
         slot: Slot,
     ) -> Result<(), PrecompileError> {
+        self.make_those(|_| true, toolchain, backend, slot).await
+    }
+
+    /// Like [`Self::make`], for the chosen entries.
+    ///
+    /// # Errors
+    /// Returns the first failure.
+    pub async fn make_those(
+        &self,
+        is_chosen: fn(&Preparation) -> bool,
+        toolchain: &Toolchain,
+        backend: &dyn Backend,
+        slot: Slot,
+    ) -> Result<(), PrecompileError> {
         let mut result = Ok(());
-        for thing in &toolchain.language().prepare {
+        let chosen = Vec::from_iter(toolchain.preparations().filter(|it| is_chosen(it)));
+        for thing in chosen {
             let home = self.home(toolchain, thing);
             if home.is_dir() {
                 continue;
@@ -152,6 +167,21 @@ impl Prepared {
                 let _ = fs::remove_dir_all(&path);
             }
         }
+    }
+}
+
+impl Toolchain {
+    /// Returns the entries that its variant needs.
+    fn preparations(&self) -> impl Iterator<Item = &Preparation> {
+        let all = self.language().prepare.iter();
+        all.filter(|it| it.variants.is_empty() || it.variants.iter().any(|it| it == self.variant()))
+    }
+
+    /// Whether it lacks precompiled files that a submission should wait for.
+    #[must_use]
+    pub fn lacks_essentials(&self) -> bool {
+        self.preparations()
+            .any(|it| it.essential && !self.prepared.contains_key(&it.name))
     }
 }
 

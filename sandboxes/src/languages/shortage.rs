@@ -141,6 +141,7 @@ mod tests {
             oom_kills: 0,
             left_over_processes: 0,
             forked: false,
+            not_forked: None,
             ended_at: Duration::ZERO,
             stdout: Captured::of_bytes(Vec::new()),
             piped_bytes: 0,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::artifact::Artifact;
 use super::definition::{Language, Preparation};
-use super::dialects::Dialect;
+use super::dialects::{Dialect, is_set_by};
 use super::entry;
 use super::normalize::normalize;
 use super::plans::{CompileBounds, CompilePlan, RunPlan};
@@ -18,7 +18,9 @@ use super::sources::{SourceError, SourceFile, Sources};
 use super::template::Values;
 use super::variables::with_common_env;
 use crate::root::Host;
-use crate::sandbox::{BOX_DIR, Content, Executable, Limits, PlacedFile, Run, RunOptions, WORK_DIR};
+use crate::sandbox::{
+    BOX_DIR, Content, Executable, Limits, PlacedFile, Policy, Run, RunOptions, WORK_DIR,
+};
 
 /// Where compilers put the files of a [`super::definition::ArtifactRule::Files`] artifact.
 pub(crate) const OUT_DIR: &str = "/tmp/out";
@@ -26,7 +28,9 @@ pub(crate) const OUT_DIR: &str = "/tmp/out";
 pub(crate) const PROGRAM: &str = "/tmp/program";
 
 const MIB: u64 = 1024 * 1024;
-/// The CPU time limit of each precompile command.
+/// The CPU time limit of a `[[prepare]]` command, which may build a whole standard library.
+const BUILDING: Duration = Duration::from_secs(600);
+/// The CPU time limit of warming up for recent sources.
 pub(super) const PREPARING: Duration = Duration::from_secs(120);
 
 /// A language whose programs were found on this host.
@@ -192,7 +196,9 @@ impl Toolchain {
         sources.files.append(&mut sources.beside);
         let env = with_common_env(values.fill_all(&self.language.compile_needs.env));
         let steps_of = |values: &mut Values, dialect: Option<&Dialect>| -> Vec<Run> {
-            let commands = self.commands(values, dialect, &own).into_iter();
+            let commands = self
+                .commands(values, dialect, &own, &sources.options)
+                .into_iter();
             commands
                 .map(|args| compiler_run(args, &env, &limits))
                 .collect()
@@ -275,8 +281,8 @@ impl Toolchain {
     /// Returns the runs that build a precompiled entry.
     pub(crate) fn preparing(&self, made: &Preparation) -> Vec<Run> {
         let limits = Limits {
-            cpu: PREPARING,
-            wall: 2 * PREPARING,
+            cpu: BUILDING,
+            wall: 2 * BUILDING,
             file_bytes: made.most_mib * MIB,
             ..self.compile_limits(&CompileBounds::default())
         };
@@ -300,15 +306,8 @@ impl Toolchain {
         let args = values.fill_all(&self.language.version.args);
         let env = with_common_env(values.fill_all(&self.language.compile_needs.env));
         Run {
-            executable: Executable::Path(PathBuf::from(&args[0])),
-            args,
-            env,
-            stdin: None,
-            dialogue: None,
-            limits,
             keep_work: false,
-            starts_in_box: false,
-            manner: Default::default(),
+            ..compiler_run(args, &env, &limits)
         }
     }
 
@@ -378,10 +377,13 @@ impl Toolchain {
         values: &mut Values,
         dialect: Option<&Dialect>,
         own: &[String],
+        options: &[String],
     ) -> Vec<Vec<String>> {
         let usual = self.language.variants[self.variant].lists.iter();
         for (name, list) in usual.chain(dialect.iter().flat_map(|dialect| &dialect.lists)) {
-            let list = values.fill_all(list);
+            let mut list = values.fill_all(list);
+            // Compilers may refuse a long option, such as `--edition`, that is given twice.
+            list.retain(|it| !(it.starts_with("--") && is_set_by(it, options)));
             values.set_list(name, list);
         }
         let mut commands = Vec::new();
@@ -468,7 +470,10 @@ fn compiler_run(args: Vec<String>, env: &[String], limits: &Limits) -> Run {
         limits: limits.clone(),
         keep_work: true,
         starts_in_box: false,
-        manner: Default::default(),
+        manner: RunOptions {
+            policy: Policy::Compiling,
+            ..RunOptions::default()
+        },
     }
 }
 

@@ -23,6 +23,15 @@ pub(crate) fn children(of: u32) -> Vec<u32> {
         .collect()
 }
 
+/// Returns the only shim. Without root, it is the child of a process that waits for it.
+pub(crate) fn shim() -> u32 {
+    let first = children(std::process::id())[0];
+    match rustix::process::geteuid().is_root() {
+        true => first,
+        false => children(first)[0],
+    }
+}
+
 pub(crate) fn kill(pid: u32) {
     let pid = i32::try_from(pid).unwrap();
     // SAFETY: no pointers. The process was started by the backend under test.
@@ -34,7 +43,7 @@ pub(crate) fn kill(pid: u32) {
 async fn a_dead_worker_is_a_backend_error(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     sandbox.start(action(&["children-spin"])).await.unwrap();
-    let shim = children(std::process::id())[0];
+    let shim = shim();
     kill(children(shim)[0]);
     let error = sandbox.finish().await.unwrap_err();
     assert!(matches!(error, BackendError::Lost(_)), "{error}");
@@ -53,7 +62,7 @@ async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
         Exit::Code(1)
     );
     sandbox.start(action(&["children-spin"])).await.unwrap();
-    kill(children(std::process::id())[0]);
+    kill(shim());
     assert!(matches!(sandbox.finish().await, Err(BackendError::Lost(_))));
     assert!(matches!(
         sandbox.destroy().await,

@@ -8,12 +8,12 @@ use std::time::Duration;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use sandboxes::outcome::Stop;
 
-use crate::faults::{children, kill};
+use crate::faults::{children, kill, shim};
 use crate::fixture::{Fixture, TestBackend, action, one};
 
 /// Returns the idle worker, which is the shim's only child while there is no sandbox.
 fn idle_worker() -> u32 {
-    let found = children(children(std::process::id())[0]);
+    let found = children(shim());
     assert_eq!(found.len(), 1, "{found:?}");
     found[0]
 }
@@ -90,7 +90,7 @@ async fn a_dead_idle_worker_is_replaced(test_backend: Arc<TestBackend>) {
 
 /// Returns the shim's allocated memory in KiB. This does not need root.
 fn memory_of_the_shim() -> u64 {
-    let shim = children(std::process::id())[0];
+    let shim = shim();
     let status = std::fs::read_to_string(format!("/proc/{shim}/status")).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmData:"));
     let kib = line.unwrap().split_whitespace().nth(1);

@@ -52,7 +52,13 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
     let catalogue = Catalogue::load().unwrap();
     let toolchains = Toolchains::of(&*backend, *SLOT, &Host::this(), &catalogue, languages).await;
     for attack in attacks.iter().filter(|_| is_native) {
-        if let Err(reason) = toolchains.get(&attack.language) {
+        let release = std::fs::read_to_string("/etc/debian_version").unwrap_or_default();
+        if attack.language == "nim" && release.starts_with("13") {
+            eprintln!(
+                "!! NOT CHECKED: {}, because Debian 13 has no Nim",
+                attack.name
+            );
+        } else if let Err(reason) = toolchains.get(&attack.language) {
             panic!(
                 "{} is off: {reason}; deploy/languages installs it",
                 attack.language

@@ -18,6 +18,8 @@ pub(super) enum Bundled {
     Scientific,
     /// The libraries that SandboxFusion's data sets use, as defaults of Python, JavaScript and Java
     Sandboxfusion,
+    /// Current versions of C, C++, C#, Go, Java, JavaScript, Python, Rust and TypeScript
+    Current,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -30,6 +32,7 @@ struct Document {
 impl Bundled {
     pub(super) fn recipes(self) -> anyhow::Result<Vec<Recipe>> {
         parse(match self {
+            Self::Current => include_str!("recipes/current.toml"),
             Self::Scientific => include_str!("recipes/scientific.toml"),
             Self::Sandboxfusion => include_str!("recipes/sandboxfusion.toml"),
         })

@@ -103,6 +103,7 @@ impl Sandbox for Echo {
                 oom_kills: 0,
                 left_over_processes: 0,
                 forked: false,
+                not_forked: None,
                 ended_at: Duration::ZERO,
                 stdout: Captured::of_bytes(self.outputs.pop_front().unwrap()),
                 piped_bytes: 0,

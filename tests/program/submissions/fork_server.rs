@@ -1,7 +1,7 @@
 //! The Python fork server. Tests recognise the children of one parent by their common hash seed.
 
 mod isolation;
-mod results;
+pub(super) mod results;
 mod settings;
 
 use std::collections::BTreeSet;
@@ -19,7 +19,7 @@ fn server(policy: &str) -> Server {
 }
 
 /// One slot, and this value of `judging.fork_server`.
-fn options(policy: &str) -> Options {
+pub(super) fn options(policy: &str) -> Options {
     let options = Options {
         tests_languages: true,
         ..Options::default()
@@ -77,8 +77,8 @@ fn run(server: &Server, head: &str, inputs: &[&str], mut fields: Value) -> Resul
 }
 
 /// Waits for a run.
-fn finished(server: &Server, created: &Value) -> Value {
+pub(super) fn finished(server: &Server, created: &Value) -> Value {
     let path = format!("/api/v1/runs/{}?wait=5", created["id"].as_str().unwrap());
-    let mut reads = (0..36).map(|_| get(server.url(), &path).json());
+    let mut reads = (0..120).map(|_| get(server.url(), &path).json());
     reads.find(|it| it["status"] == "done").unwrap()
 }

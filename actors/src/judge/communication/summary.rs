@@ -51,6 +51,7 @@ pub(super) fn combined(exchanged: &Exchanged, settings: Communication) -> Outcom
         oom_kills: all.iter().map(|it| it.oom_kills).sum(),
         left_over_processes: all.iter().map(|it| it.left_over_processes).sum(),
         forked: false,
+        not_forked: None,
         ended_at: Duration::ZERO,
         stdout: Captured::of_bytes(stdout),
         piped_bytes: 0,

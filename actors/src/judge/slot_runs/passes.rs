@@ -16,7 +16,7 @@ use super::{REPEATED_WALL_FACTOR, SlotRuns};
 use crate::judge::errors::{AttemptError, RunError};
 use crate::judge::evidence::evidence;
 use crate::judge::feedback::Feedback;
-use crate::judge::forking::needs_plain_start;
+use crate::judge::forking::{count_start, needs_plain_start};
 use crate::judge::interaction::conditions::Conditions;
 use crate::judge::judgement_runs::Judged;
 use crate::judge::output::{compare_output, invisible_in, judge_with};
@@ -159,6 +159,7 @@ impl SlotRuns<'_> {
         turn: &Turn<'_>,
         mut outcome: Outcome,
     ) -> Result<Pass, RunError> {
+        count_start(&outcome);
         let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
         let (mut outcome, mut evidence, mut verdict) = self.verdict(turn, outcome)?;
         let first_measurement = self

@@ -145,7 +145,7 @@ impl Running<'_> {
             self.furnish(sandbox).await.map_err(AttemptError::Backend)?;
             let ended = sandbox.run(run.clone()).await;
             if let Ok(outcome) = &ended {
-                count_start(&run, outcome);
+                count_start(outcome);
             }
             match ended {
                 Ok(outcome)

@@ -4,8 +4,20 @@ const fs = require("fs");
 const path = require("path");
 
 const [compiler, from, to, entry] = process.argv.slice(1);
+const library = path.join(fs.realpathSync(compiler), "../../lib/typescript.js");
+if (!fs.existsSync(library)) {
+  // TypeScript 7 is a native program without that library.
+  const flags = "--ignoreConfig --noCheck --target es2022 --module commonjs --pretty false".split(" ");
+  const names = fs.readdirSync(from, { recursive: true }).map(String);
+  for (const name of names.filter((it) => fs.statSync(path.join(from, it)).isFile())) {
+    fs.mkdirSync(path.dirname(path.join(to, name)), { recursive: true });
+    fs.writeFileSync(path.join(to, name), fs.readFileSync(path.join(from, name)));
+  }
+  const args = [compiler, ...flags, ...names.filter((it) => it.endsWith(".ts"))];
+  process.exit(require("child_process").spawnSync(process.execPath, args, { cwd: to, stdio: [0, 2, 2] }).status ?? 1);
+}
 /** @type { typeof import("../../../../web/node_modules/typescript") } */
-const ts = require(path.join(fs.realpathSync(compiler), "../.."));
+const ts = require(library);
 const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.CommonJS, esModuleInterop: true };
 const host = { getCurrentDirectory: () => from, getCanonicalFileName: String, getNewLine: () => "\n" };
 

@@ -52,7 +52,9 @@ impl Parent {
 
     pub(super) fn receive<const N: usize>(&self, timeout: Duration) -> Result<[u8; N]> {
         let socket = self.socket.as_raw_fd();
-        require(sys::poll(&mut [sys::readable(socket)], Some(timeout))? > 0)?;
+        if sys::poll(&mut [sys::readable(socket)], Some(timeout))? == 0 {
+            return Err(ErrorKind::TimedOut.into());
+        }
         let mut packet = [0; 8];
         let length = sys::read(socket, &mut packet)?;
         <[u8; N]>::try_from(&packet[..length]).map_err(|_| ErrorKind::InvalidData.into())

@@ -133,9 +133,10 @@ impl Worker<'_> {
         own.directory = Some(root.as_raw_fd());
         own.forks_into = Some(inside.as_raw_fd());
         sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1)?;
-        descriptors::settle(theirs, descriptors::PROGRAM)?;
-        sys::setns(outside.as_raw_fd(), libc::CLONE_NEWPID)?;
-        let started = spawn::start(&own, &group.join(), &mut self.stack);
+        let started = descriptors::with_program(theirs, || {
+            sys::setns(outside.as_raw_fd(), libc::CLONE_NEWPID)?;
+            spawn::start(&own, &group.join(), &mut self.stack)
+        });
         if sys::setns(inside.as_raw_fd(), libc::CLONE_NEWPID).is_err() {
             // The next program would start outside the sandbox's PID namespace.
             sys::exit_now(1);
@@ -150,7 +151,6 @@ impl Worker<'_> {
             cost: StartupCost::default(),
             forks: 0,
         };
-        descriptors::settle(self.null.try_clone()?, descriptors::PROGRAM)?;
         descriptors::let_go(self.null)?;
         Ok(parent)
     }

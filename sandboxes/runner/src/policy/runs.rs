@@ -11,12 +11,14 @@ use super::{Action, Rule, When, given, rule};
 /// What a program may do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum Policy {
-    /// The strict policy, for submissions, compilers and validators.
+    /// The strict policy, for submissions and validators.
     #[default]
     Judging,
     /// Adds what ordinary programs expect: file locks, a private loopback interface,
     /// pseudo-terminals, a description of the machine in `/proc`, and a pipe as standard output.
     Runs,
+    /// The strict policy, except that `flock` succeeds without effect. `go build` insists on it.
+    Compiling,
 }
 
 /// The supervised calls, with the results that judged programs get. The [`LOCKS`] come first.

@@ -16,3 +16,16 @@ pub struct ForkServer {
     /// The options that the parent gets instead.
     pub options: Vec<String>,
 }
+
+/// Why a run started plainly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum NotForked {
+    /// The sandbox backend cannot keep a parent out of the programs' reach.
+    Backend,
+    /// A fork could change the result with this program, interpreter or limits.
+    Unsuitable,
+    /// The parent did not answer in time.
+    Timeout,
+    /// The parent has crashed, or a system call has failed.
+    Failure,
+}

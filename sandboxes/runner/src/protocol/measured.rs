@@ -2,6 +2,8 @@
 
 use bincode::{Decode, Encode};
 
+use super::NotForked;
+
 /// How a program ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Ended {
@@ -50,6 +52,8 @@ pub struct Measured {
     pub left_over: u32,
     /// Whether a fork server started the program.
     pub forked: bool,
+    /// Why a fork server that was asked to start the program did not.
+    pub not_forked: Option<NotForked>,
     /// Size of the standard output, at most the cap.
     pub stdout_bytes: u64,
     /// The output itself, if it is short and [`super::Output::Inline`].

@@ -33,6 +33,9 @@ process_time thread_time CPUTIME getrusage os.times psutil RLIMIT_CPU /proc/self
 gc.get_ gc.freeze __del__ atexit._ settrace setprofile addaudithook sys.monitoring
 """
 
+# The tests compare forked and plain runs on each of these.
+OLDEST_VERSION, NEWEST_VERSION = (3, 10), (3, 14)
+
 # With more memory blocks than this, looking for finalisers costs more than it saves.
 MAX_BLOCKS_TO_INSPECT = 20_000
 
@@ -86,6 +89,20 @@ def leading_imports(source: str) -> list[str]:
                     return found
                 found.append(name)
     return found
+
+
+def repair_stack_limit() -> None:
+    """Makes children look up the size of their stack. The parent has no /proc/self for that."""
+    ffi = __import__("_ctypes")
+    pointer = type("Pointer", (ffi._SimpleCData,), {"_type_": "P"})
+    flags = ffi.FUNCFLAG_CDECL | ffi.FUNCFLAG_PYTHONAPI
+    function = type("Function", (ffi.CFuncPtr,), {"_flags_": flags, "_restype_": pointer})
+    interpreter = ffi.dlopen(None)
+    thread = pointer(function(ffi.dlsym(interpreter, "PyThreadState_Get"))())
+    look_up = function(ffi.dlsym(interpreter, "_Py_InitializeRecursionLimits"))
+    # The program's own children, which may be forked from other threads, are left alone.
+    pending = [thread]
+    os.register_at_fork(after_in_child=lambda: pending and look_up(pending.pop()))
 
 
 def restore_startup() -> ImportError | None:
@@ -201,9 +218,12 @@ def enter_run(worker: _socket.socket, imported: set[str]) -> None:
 def serve() -> ImportError | None:
     """Returns only in a child."""
     require(sys.implementation.name == "cpython")
+    require(OLDEST_VERSION <= sys.version_info[:2] <= NEWEST_VERSION)
     worker = _socket.socket(fileno=3)
     worker.send(b"h")
     require(worker.recv(1))
+    if sys.version_info >= (3, 14):
+        repair_stack_limit()
     absent = restore_startup()
     handler = Exit()
     atexit.register(handler)

@@ -10,7 +10,13 @@ use crate::common::server::Server;
 const IMPORTS: &str = "\"\"\"A docstring\nin two lines.\"\"\"\n# A comment\nfrom typing import (\n  \
     List,  # )\n  Optional)\nimport random as r, threading; from collections import*";
 
-const BEHAVIOURS: [&str; 26] = [
+const BEHAVIOURS: [&str; 30] = [
+    "import functools\nsys.setrecursionlimit(10**6)\n@functools.cache\n\
+     def f(n): return n and 1 + f(n - 1)\nprint(f(20000))",
+    "a = []\nfor _ in range(30000): a = [a]\nprint(len(repr(a)))",
+    "def f(n): return n and 1 + f(n - 1)\nsys.setrecursionlimit(10**6)\n\
+     threading.stack_size(1 << 26); threading.Thread(target=lambda: print(f(30000))).start()",
+    "import ctypes; print(ctypes.CDLL(None).abs(-3), ctypes.c_void_p(1))",
     "def f(): 1 / 0\nf()",
     "def f(): f()\nf()",
     "import traceback; traceback.print_stack()",
@@ -37,14 +43,21 @@ const BEHAVIOURS: [&str; 26] = [
     "print(os.getppid(), os.getpgrp() == os.getpid() == threading.main_thread().native_id)",
     "print([l for l in open('/proc/self/status') if l[:4] in 'SigB SigI CapE Secc NoNe Umas'])\n\
      print(open('/proc/self/limits').read())",
-    "import multiprocessing as m\nwith m.Pool(2) as pool: print(pool.map(abs, [-1, -2]))",
+    "import multiprocessing as m\nwith m.get_context('fork').Pool(2) as pool: print(pool.map(abs, [-1, -2]))",
 ];
 
 #[test]
 fn forked_programs_behave_like_plain_ones() {
     let (forking, plain) = (server("runs"), server("never"));
+    check_behaviours(&forking, &plain);
+    check_random_generators(&forking);
+    check_accounting(&forking, &plain);
+}
+
+/// Compares two servers whose `python3` is the same version.
+pub(crate) fn check_behaviours(forking: &Server, plain: &Server) {
     let compare = |head, inputs: &[&str], fields: Value| {
-        let [on, off] = [&forking, &plain].map(|it| run(it, head, inputs, fields.clone()));
+        let [on, off] = [forking, plain].map(|it| run(it, head, inputs, fields.clone()));
         for ((on, off), input) in on.each.iter().zip(&off.each).zip(inputs) {
             for field in ["outcome", "exitCode", "signal", "stdout", "stderr"] {
                 assert_eq!(on[field], off[field], "{field} of {input}");
@@ -54,7 +67,7 @@ fn forked_programs_behave_like_plain_ones() {
         on
     };
     let on = compare(IMPORTS, &BEHAVIOURS, json!({"args": ["a b"]}));
-    assert_eq!((on.seeds.len(), on.stdout(10)), (1, "unclosed"));
+    assert_eq!((on.seeds.len(), on.stdout(14)), (1, "unclosed"));
     // A file shadows a library, or a module that a library imports.
     for name in ["random.py", "bisect/__init__.py"] {
         let content = "import sys\nbisect = sys.stderr.write('mine')";
@@ -74,8 +87,6 @@ fn forked_programs_behave_like_plain_ones() {
     );
     let on = compare("from time import process_time", &[""; 3], json!({}));
     assert_eq!(on.seeds.len(), 3);
-    check_random_generators(&forking);
-    check_accounting(&forking, &plain);
 }
 
 fn check_random_generators(server: &Server) {

@@ -8,7 +8,7 @@ use judging::times::format_time;
 use serde_json::{Value, json};
 
 use super::{finished, server};
-use crate::common::http::{ask, post};
+use crate::common::http::{ask, get, post};
 use crate::common::server::GAVEL;
 use crate::common::waiting::until;
 use crate::submissions::answers::judged;
@@ -38,11 +38,7 @@ fn problems_contests_and_repeated_requests_enable_it() {
         send("PATCH /api/v1/problems/p", json!({"forkServer": is_on}));
         assert_eq!(verdict(json!({})), expected);
     }
-    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
-    let [start, end] = [-1, 1].map(|hours| format_time(Timestamp(now + hours * 3_600_000)));
-    let contest = json!({"name": "C", "startTime": start, "endTime": end, "forkServer": true,
-        "problems": [{"id": "p"}], "teams": [{"id": "t", "name": "T"}]});
-    let contest = send("POST /api/v1/contests", contest);
+    let contest = send("POST /api/v1/contests", running_contest(true));
     assert_eq!(contest["forkServer"], true);
     assert_eq!(
         verdict(json!({"contest": contest["id"], "team": "t"})),
@@ -56,6 +52,53 @@ fn problems_contests_and_repeated_requests_enable_it() {
         let [_, second] = [create(), create()];
         finished(&server, &second)["stdout"] == "True\n"
     });
+}
+
+#[test]
+fn by_default_only_contests_start_plainly_even_after_a_health_check() {
+    let options = super::Options::default()
+        .with("languages.only=python3")
+        .with("pools.health_check=100ms");
+    let server = super::Server::start(options);
+    let testcases = vec![json!({"input": "1\n", "output": "True\n"}); 3];
+    let problem = json!({"id": "p", "name": "P", "timeLimitMs": 5000, "testcases": testcases});
+    assert_eq!(
+        post(server.url(), "/api/v1/problems", &problem, &[]).status,
+        201
+    );
+    let run = json!({"language": "python3", "source": IS_FORKED, "inputs": [{}, {}, {}]});
+    let mut body = json!({"problem": "p", "language": "python3", "source": IS_FORKED});
+    assert_eq!(judged(&server, &body)["verdict"], "AC");
+    // Nothing shows that the waiting sandboxes have been checked.
+    std::thread::sleep(std::time::Duration::from_millis(500));
+    let created = post(server.url(), "/api/v1/runs", &run, &[]).json();
+    assert_eq!(
+        finished(&server, &created)["results"][0]["stdout"],
+        "True\n"
+    );
+
+    body["source"] = json!(format!("{IS_FORKED}# settrace"));
+    assert_eq!(judged(&server, &body)["verdict"], "WA");
+    let metrics = get(server.url(), "/metrics").text;
+    assert!(metrics.contains(r#"reason="unsuitable""#), "{metrics}");
+
+    let contest = post(
+        server.url(),
+        "/api/v1/contests",
+        &running_contest(false),
+        &[],
+    )
+    .json();
+    (body["contest"], body["team"]) = (contest["id"].clone(), json!("t"));
+    body["source"] = json!(IS_FORKED);
+    assert_eq!(judged(&server, &body)["verdict"], "WA");
+}
+
+fn running_contest(forks: bool) -> Value {
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    let [start, end] = [-1, 1].map(|hours| format_time(Timestamp(now + hours * 3_600_000)));
+    json!({"name": "C", "startTime": start, "endTime": end, "forkServer": forks,
+        "problems": [{"id": "p"}], "teams": [{"id": "t", "name": "T"}]})
 }
 
 mod jury {

@@ -1,0 +1,73 @@
+//! Explanations of confusing compiler messages, such as those of a toolchain that is too old.
+
+use serde::Deserialize;
+
+use super::content_rule::Pattern;
+
+/// An explanation that is added to a compiler message if all of its conditions hold.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Hint {
+    /// A text that the message contains.
+    #[serde(default)]
+    pub says: String,
+    /// A pattern that the message matches.
+    pub matches: Option<Pattern>,
+    /// A version that is newer than the toolchain's, such as `[1, 21]`.
+    pub before: Option<Vec<u32>>,
+    /// The explanation.
+    pub means: String,
+}
+
+impl Hint {
+    /// Returns the explanation if it applies. `version` is the toolchain's version line.
+    pub(super) fn explain(&self, message: &str, version: &str) -> Option<String> {
+        if !message.contains(&self.says) || !self.matches.iter().all(|it| it.is_in(message)) {
+            return None;
+        }
+        let Some(needed) = &self.before else {
+            return Some(self.means.clone());
+        };
+        // The first word is a name, which may have digits.
+        let mut words = version
+            .split_once(' ')?
+            .1
+            .split(|it: char| !it.is_ascii_digit() && it != '.');
+        let number = words.find(|it| !it.is_empty())?;
+        let parts: Vec<u32> = number.split('.').map_while(|it| it.parse().ok()).collect();
+        (parts < *needed).then(|| format!("{} This judge has version {number}.", self.means))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::languages::Catalogue;
+
+    /// A language, its version line, an error, and the end of the explanation.
+    const CASES: &str = "\
+go;go version go1.19.8 linux/amd64;could not import slices (file not found);has version 1.19.8.
+go;go version go1.21.0 linux/amd64;could not import slices (file not found);
+go;go version go1.21.0 linux/amd64;cannot range over n (variable of type int);version 1.21.0.
+go;go version go1.19.8 linux/amd64;undefined: minimum;
+go_test;go version go1.19.8 linux/amd64;cannot find package \"maps\" in any of:;version 1.19.8.
+cpp;x86_64-linux-gnu-g++ (Debian 12.2.0-14) 12.2.0;3 | auto f = [&](this auto&& f) {;12.2.0.
+cpp;g++ (Debian 14.2.0-19) 14.2.0;3 | auto f = [&](this auto&& f) {;
+java;openjdk 17.0.15 2025-04-15;error: patterns in switch statements are a preview feature;17.0.15.
+python3;Python 3.11.2;    def first[T](items):;3.11.2.
+python3;Python 3.14.0;Missing parentheses in call to 'print';submitted as Python 3.";
+
+    #[test]
+    fn only_an_old_toolchain_is_named_as_the_cause() {
+        let catalogue = Catalogue::load().unwrap();
+        for case in CASES.lines() {
+            let [id, version, error, end]: [&str; 4] =
+                Vec::from_iter(case.split(';')).try_into().unwrap();
+            let hints = catalogue.get(id).unwrap().hints.iter();
+            let said = String::from_iter(hints.filter_map(|it| it.explain(error, version)));
+            assert!(
+                said.ends_with(end) && said.is_empty() == end.is_empty(),
+                "{case}: {said}"
+            );
+        }
+    }
+}

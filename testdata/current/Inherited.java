@@ -1,0 +1,7 @@
+abstract class Base {
+    void main(String[] args) {
+        System.out.println(42);
+    }
+}
+
+class Inherited extends Base {}

@@ -1,0 +1,11 @@
+// The instance method of Main is not the entry point.
+class Main {
+    void main() {}
+}
+
+class Patterns {
+    public static void main(String[] args) {
+        Object last = java.util.List.of(1, 42).getLast();
+        System.out.println(switch (last) { case Integer number -> number; default -> 0; });
+    }
+}
