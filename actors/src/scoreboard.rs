@@ -11,6 +11,7 @@ mod outcomes;
 mod table;
 #[cfg(test)]
 mod tests;
+mod watchers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +23,8 @@ use supervision::impl_supervision_handlers;
 
 pub use boards::{BoardSnapshot, Boards};
 pub use outcomes::Outcomes;
-pub use table::{Line, Table};
+pub use table::Table;
+pub use watchers::Traffic;
 
 /// Events applied per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;
@@ -39,7 +41,7 @@ pub struct ScoreboardActor {
 }
 
 impl ScoreboardActor {
-    /// Creates the actor and builds the scoreboards before returning.
+    /// Creates the actor, which builds the scoreboards in the background.
     pub fn new(boards: Arc<Boards>, log: Arc<dyn EventLog>) -> Self {
         let mut actor = Self {
             boards,
@@ -64,6 +66,7 @@ impl Actor for ScoreboardActor {
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.add_stream(follow(Arc::clone(&self.log), self.built, CHUNK));
         ctx.run_interval(TICK, |actor, _| actor.boards.keep_time());
+ctx.spawn(fut::wrap_future(Arc::clone(&self.boards).keep_updating()));
         let (boards, mut records) = (
             Arc::clone(&self.boards),
             self.boards.store().watch_records(),
@@ -84,7 +87,7 @@ impl Supervised for ScoreboardActor {
 
 impl StreamHandler<EventBatch> for ScoreboardActor {
     fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
-        self.boards.apply(&piece.events, piece.through);
+        self.boards.route(&piece.events, piece.through);
     }
 
     fn finished(&mut self, _: &mut Self::Context) {

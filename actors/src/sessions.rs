@@ -6,6 +6,7 @@
 //! all sessions. A session that does not read loses its queue and gets a resync, so its memory use
 //! is bounded.
 
+mod entrants;
 mod frame;
 mod hub;
 mod notices;
@@ -21,6 +22,7 @@ use actix::prelude::*;
 use store::event_log::{EventBatch, EventLog, follow};
 use supervision::impl_supervision_handlers;
 
+pub use entrants::Interest;
 pub use frame::{Content, Delivery, Frame, Notice};
 pub use hub::{Hub, Inbox, MAX_TOPICS, Session, SubscribeError, Topic};
 pub(crate) use outbox::Outbox;

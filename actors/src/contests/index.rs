@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use contests::{Contest, Phase};
+use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR;
 
@@ -13,7 +13,7 @@ use super::Files;
 #[derive(Clone, Debug, Default)]
 pub struct Contests {
     /// The contests that are served.
-    pub by_id: BTreeMap<ContestId, Arc<Contest>>,
+    pub by_id: SharedMap<ContestId, Arc<Contest>>,
     /// The contests that are not served: their file is broken or gone, or their tenant was removed.
     pub withheld: BTreeMap<ContestId, Arc<Contest>>,
     /// The names of the tenants that were removed.
@@ -80,12 +80,11 @@ impl Contests {
         let is_indexed =
             |old: &Arc<Contest>| (&old.problems, &old.file) == (&new.problems, &new.file);
         let is_stale = !old.as_ref().is_some_and(is_indexed);
-        let set = match is_withheld {
-            true => &mut self.withheld,
-            false => &mut self.by_id,
-        };
-        set.insert(id.clone(), Arc::new(new));
-        is_stale
+        match is_withheld {
+true => self.withheld.insert(id.clone(), Arc::new(new)),
+false => self.by_id.insert(id.clone(), Arc::new(new)),
+};
+is_stale
     }
 
     pub(super) fn reindex(&mut self, files: &Files) {

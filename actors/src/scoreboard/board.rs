@@ -3,26 +3,21 @@
 //! A subscriber gets the current [`Table`] and then newer ones, from which its session derives
 //! snapshots and deltas. A change without an event, such as a thaw or an edit, starts an epoch.
 //!
-//! One verdict can change the ranks of thousands of teams, and each is a row to send. Tables are
-//! therefore only computed for views that somebody reads, and changes are batched briefly after a
-//! large update.
+//! Tables are only computed for views that somebody reads.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time;
 
 use contests::scoreboards::{Change, Scoreboard, View};
 use contests::{Contest, Phase};
 use judging::ids::Timestamp;
 
 use super::table::Table;
+use super::watchers::{Traffic, Watchers};
 use crate::problems::VersionKey;
 use crate::sessions::{Content, Frame, Notice, Outbox};
 
-/// The largest delta, in rows, that is not followed by a pause.
-const FREE_ROWS: usize = 64;
-/// The rate limit in rows per millisecond while changes keep arriving. Writing that many takes a
-/// few hundredths of a millisecond.
-const ROWS_PER_MS: usize = 10;
 const VIEWS: [View; 2] = [View::Jury, View::Public];
 
 pub(super) struct Board {
@@ -31,8 +26,7 @@ pub(super) struct Board {
     pub(super) missing: BTreeSet<VersionKey>,
     /// Whether it lacks a change that could not be read, and has to be built again.
     pub(super) is_stale: bool,
-    /// When it was last read.
-    pub(super) read_at: Timestamp,
+    
     /// The sequence number of the last event that changed the public board.
     public_seq: u64,
     /// The contest's phase when subscribers were last notified.
@@ -44,16 +38,8 @@ pub(super) struct Board {
 /// One view of one board.
 struct Side {
     table: Arc<Table>,
-    /// The version of the table that was last sent to all subscribers.
-    sent: u64,
-    /// Changes are batched until this time.
-    gathers_until: Timestamp,
-    watchers: Vec<Watcher>,
-}
-
-struct Watcher {
-    session: u64,
-    outbox: Arc<Outbox>,
+    /// By their [`Traffic`].
+    watchers: [Watchers; 2],
 }
 
 /// The current time, and the sequence number up to which the boards have followed the log.
@@ -68,16 +54,14 @@ impl Board {
         let phase = scoreboard.contest().phase(at.now);
         let mut side = |view| Side {
             table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq)),
-            sent: 0,
-            gathers_until: Timestamp::default(),
-            watchers: Vec::new(),
-        };
+            watchers: [Traffic::Light, Traffic::Heavy].map(Watchers::new),
+};
         Self {
             jury: side(View::Jury),
             public: side(View::Public),
             missing: BTreeSet::new(),
             is_stale: false,
-            read_at: at.now,
+            
             public_seq: at.seq,
             phase,
             scoreboard,
@@ -92,13 +76,7 @@ impl Board {
 
     /// Applies the change that the event with the number `at.seq` causes.
     pub(super) fn apply(&mut self, change: &Change, at: Instant) {
-        self.apply_silently(change, at);
-        self.send_changes_if_due(at);
-    }
-
-    /// Like [`Board::apply`], for a change that subscribers must get together with the next ones.
-    pub(super) fn apply_silently(&mut self, change: &Change, at: Instant) {
-        let before = self.scoreboard.revision(View::Public);
+let before = self.scoreboard.revision(View::Public);
         self.scoreboard.apply(change);
         if self.scoreboard.revision(View::Public) != before {
             self.public_seq = self.public_seq.max(at.seq);
@@ -137,44 +115,49 @@ impl Board {
     }
 
     /// Sends the current table, and later ones.
-    pub(super) fn subscribe(&mut self, view: View, session: u64, outbox: &Arc<Outbox>, seq: u64) {
+    pub(super) fn subscribe(&mut self, (view, traffic): (View, Traffic), session: u64, outbox: &Arc<Outbox>, seq: u64) {
         let table = self.table(view);
-        let after = table.version;
-        outbox.push(&Frame::new(seq, Content::Board { table, after }));
-        let side = self.side(view);
-        if side.watchers.is_empty() {
-            side.sent = after;
-        }
-        let outbox = Arc::clone(outbox);
-        side.watchers.push(Watcher { session, outbox });
+        outbox.push(&Frame::new(seq, Content::Board(Arc::clone(&table))));
+        self.side(view).watchers[traffic as usize].add(session, outbox, table);
     }
 
     pub(super) fn unsubscribe(&mut self, view: View, session: u64) {
-        let watchers = &mut self.side(view).watchers;
-        watchers.retain(|watcher| watcher.session != session);
+        for watchers in &mut self.side(view).watchers {
+            watchers.remove(session);
+        }
     }
 
     pub(super) fn is_watched(&self) -> bool {
-        !self.jury.watchers.is_empty() || !self.public.watchers.is_empty()
+        !self.watchers().all(Watchers::is_empty)
     }
 
     /// Tells the subscribers that the contest is gone.
     pub(super) fn close(&self, seq: u64) {
         let id = self.scoreboard.contest().id.clone();
         let frame = Frame::new(seq, Content::Contest(id, Notice::Edited));
-        for watcher in self.jury.watchers.iter().chain(&self.public.watchers) {
-            watcher.outbox.push(&frame);
-        }
+        self.watchers().for_each(|it| it.push(&frame));
     }
 
-    /// Sends changes unless the view has no subscribers or is batching.
-    pub(super) fn send_changes_if_due(&mut self, at: Instant) {
+    /// Sends changes to the subscribers whose pause has ended. Returns when the next one ends.
+    pub(super) fn send_changes_if_due(&mut self, at: Instant) -> Option<time::Instant> {
+        let mut next = None;
         for view in VIEWS {
-            let side = self.side(view);
-            if !side.watchers.is_empty() && at.now >= side.gathers_until {
-                self.send_changes(view, at);
+            let version = u64::from(self.scoreboard.has_changed(view)) + self.side(view).table.version;
+            for traffic in [Traffic::Light, Traffic::Heavy] {
+                match self.side(view).watchers[traffic as usize].due(version) {
+                    Some(due) if due <= time::Instant::now() => {
+                        let table = self.table(view);
+                        self.side(view).watchers[traffic as usize].send(&table, at.seq);
+                    }
+                    due => next = due.into_iter().chain(next).min(),
+                }
             }
         }
+        next
+    }
+
+    fn watchers(&self) -> impl Iterator<Item = &Watchers> {
+        self.jury.watchers.iter().chain(&self.public.watchers)
     }
 
     fn side(&mut self, view: View) -> &mut Side {
@@ -184,39 +167,16 @@ impl Board {
         }
     }
 
-    fn send_changes(&mut self, view: View, at: Instant) {
-        let table = self.table(view);
-        let side = self.side(view);
-        if table.version == side.sent {
-            return;
-        }
-        let changed = table.lines.iter().filter(|line| line.version > side.sent);
-        let rows = changed.count();
-        if rows > FREE_ROWS {
-            side.gathers_until = Timestamp(at.now.0.saturating_add((rows / ROWS_PER_MS) as i64));
-        }
-        side.send(at.seq);
-    }
-
     /// Starts a new epoch, so that all subscribers get a snapshot, including those that reconnect.
     fn start_epoch(&mut self, at: Instant) {
         self.phase = self.scoreboard.contest().phase(at.now);
         for view in VIEWS {
             let table = Table::first(&mut self.scoreboard, view, self.phase, self.public_seq);
             let side = self.side(view);
-            (side.table, side.sent) = (Arc::new(table), 0);
-            side.send(at.seq);
-        }
-    }
-}
-
-impl Side {
-    fn send(&mut self, seq: u64) {
-        let table = Arc::clone(&self.table);
-        let after = std::mem::replace(&mut self.sent, table.version);
-        let frame = Frame::new(seq, Content::Board { table, after });
-        for watcher in &self.watchers {
-            watcher.outbox.push(&frame);
+            side.table = Arc::new(table);
+            for watchers in &mut side.watchers {
+                watchers.send(&side.table, at.seq);
+            }
         }
     }
 }

@@ -26,9 +26,10 @@ fn files() -> Files {
     let text = "id: final\nname: Final\nstart_time: now\nduration: 5:00:00\nscoreboard_freeze_duration: 1:00:00\n\
                 scoreboard_thaw_time: 2023-11-15T10:00:00Z\nproblems:\n  - {id: hello, label: A}\n  - {id: bells, label: B}\n\
                 teams:\n  - {id: \"1\", name: One}\n  - {id: \"2\", name: Two}\n";
-    let file = ContestFile::parse(text.to_owned(), Timestamp(START)).expect("it parses");
+    let beside = ContestFile::parse(text.replace("id: final", "id: beside"), Timestamp(START)).expect("it parses");
+let file = ContestFile::parse(text.to_owned(), Timestamp(START)).expect("it parses");
     Files {
-        valid: [(id(), file)].into(),
+        valid: [(id(), file), ("beside".into(), beside)].into(),
         ..Files::default()
     }
 }
@@ -64,7 +65,8 @@ async fn house(before: Vec<Event>) -> House {
     let boards = Boards::new(Arc::clone(&clock) as _, registry, &store, problems);
     let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
     let actor = ScoreboardActor::new(Arc::clone(&boards), log);
-    let addr = tree.supervise("scoreboard", 16, |_| actor);
+    boards.prepare(&id()).await;
+let addr = tree.supervise("scoreboard", 16, |_| actor);
     House {
         _dir: dir,
         clock,
@@ -95,7 +97,7 @@ impl House {
     /// Solved problems and penalty of each team, best first.
     fn standings(&self, view: View) -> Vec<(String, u32, u64)> {
         let table = self.snapshot(view).table;
-        let rows = table.ranked().map(|line| &line.row);
+        let rows = table.rows();
         rows.map(|it| row(&it.team_id.0, it.num_solved, it.total_time))
             .collect()
     }
@@ -106,8 +108,8 @@ impl House {
 fn drain(inbox: &mut Inbox) -> Vec<String> {
     let name = |delivery| match delivery {
         Delivery::Frame(frame) => match &frame.content {
-            Content::Board { table, .. } if table.version == 0 => format!("s{}", frame.seq),
-            Content::Board { .. } => format!("d{}", frame.seq),
+            Content::Board(table) if table.version == 0 => format!("s{}", frame.seq),
+            Content::Board(_) => format!("d{}", frame.seq),
             _ => format!("e{}", frame.seq),
         },
         Delivery::Resync { last_seq } => format!("resync {last_seq}"),
@@ -141,8 +143,8 @@ async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
     let board = without_actor
         .snapshot(&id(), View::Jury)
         .expect("there is a board");
-    let best = board.table.ranked().next().expect("there is a row");
-    assert_eq!((board.seq, best.row.num_solved), (301, 1));
+    let best = board.table.rows().next().expect("there is a row");
+    assert_eq!((board.seq, best.num_solved), (301, 1));
     assert!(without_actor.is_ready(&id()));
 }
 
@@ -181,8 +183,8 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         .await;
     assert_eq!(drain(&mut inbox), ["d2", "d3"]);
     let table = house.snapshot(View::Public).table;
-    let versions: Vec<u64> = table.ranked().map(|line| line.version).collect();
-    assert_eq!(versions, [1, 2], "each row knows when it last changed");
+    let tried = |version| table.standings_of(version).unwrap().totals().next().map(|it| (it.solved, it.tried));
+    assert_eq!([0, 1, 2].map(tried), [(0, 1), (1, 1), (1, 2)].map(Some), "earlier versions are kept");
     drop(session);
     house.append(vec![judged(2, Verdict::Wa)]).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
@@ -291,4 +293,37 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
     assert_eq!(house.standings(View::Public)[0], row("2", 1, 5));
     drop(session);
     assert!(!is_loaded_after(1));
+}
+
+#[actix::test]
+async fn a_busy_board_does_not_hold_up_another() {
+    let house = house(vec![]).await;
+    let (boards, barrier) = (Arc::clone(&house.boards), Arc::new(std::sync::Barrier::new(2)));
+    let inside = Arc::clone(&barrier);
+    let holder = std::thread::spawn(move || boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()]));
+    barrier.wait();
+    assert!(!house.boards.is_ready(&"beside".into()));
+    house.boards.keep_time();
+    let (mut session, mut inbox) = house.hub.open();
+    session.subscribe(Topic::Board(id(), View::Public), None).expect("it watches");
+    house.append(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
+    assert_eq!(drain(&mut inbox), ["s0", "d1", "d2"]);
+    assert_eq!(house.standings(View::Public)[0], row("1", 1, 10));
+    barrier.wait();
+    holder.join().unwrap();
+}
+
+#[actix::test]
+async fn many_watchers_get_merged_updates_and_then_the_last_one() {
+    let house = house(vec![]).await;
+    let mut all = Vec::from_iter((0..2000).map(|_| house.hub.open()));
+    for (session, _) in &mut all {
+        session.subscribe(Topic::Board(id(), View::Public), None).expect("it watches");
+    }
+    house.append((1..=100).map(|n| by_team(n, "1", 10)).collect()).await;
+    let mut count = 0;
+    while let Some(Delivery::Frame(frame)) = all[0].1.next().await && frame.seq < 100 {
+        count += 1;
+    }
+    assert!(count < 50, "{count}");
 }

@@ -2,13 +2,17 @@
 //! encoding of it.
 
 use std::any::Any;
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use judging::audiences::Audience;
 use judging::events::Sequenced;
+use parking_lot::Mutex;
 use judging::ids::{ContestId, ProblemId};
 
 use crate::scoreboard::Table;
+
+type Encoding = OnceLock<Box<dyn Any + Send + Sync>>;
 
 /// The content of a frame.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,12 +24,7 @@ pub enum Content {
     /// News about a contest.
     Contest(ContestId, Notice),
     /// A version of a scoreboard.
-    Board {
-        /// The rows.
-        table: Arc<Table>,
-        /// The version that most subscribers have. They can share the encoding of one delta.
-        after: u64,
-    },
+    Board(Arc<Table>),
 }
 
 /// What has changed in a contest.
@@ -56,7 +55,8 @@ pub struct Frame {
     pub seq: u64,
     /// The payload.
     pub content: Content,
-    encoded: [OnceLock<Box<dyn Any + Send + Sync>>; Audience::ALL.len()],
+    encoded: [Encoding; Audience::ALL.len()],
+shared: Mutex<HashMap<String, Arc<Encoding>>>,
 }
 
 impl Frame {
@@ -66,6 +66,7 @@ impl Frame {
             seq,
             content,
             encoded: Default::default(),
+shared: Mutex::default(),
         })
     }
 
@@ -82,6 +83,13 @@ impl Frame {
             .downcast_ref()
             .cloned()
             .unwrap_or_else(|| encode(self))
+    }
+
+    /// Like [`Frame::encoded`], for anything that the sessions with the same `key` can share.
+    pub fn shared<T: Clone + Send + Sync + 'static>(&self, key: String, make: impl Fn() -> T) -> T {
+        let cell = Arc::clone(self.shared.lock().entry(key).or_default());
+        let shared = cell.get_or_init(|| Box::new(make()));
+        shared.downcast_ref().cloned().unwrap_or_else(make)
     }
 }
 

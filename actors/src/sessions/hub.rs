@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use store::Store;
 use store::event_log::EventLog;
 
+use super::entrants::{Entrants, Interest};
 use super::frame::{Content, Delivery, Frame};
 use super::notices::Notices;
 use super::outbox::{Next, Outbox, Replay};
@@ -62,7 +63,7 @@ struct Route {
 
 struct Routes {
     by_submission: HashMap<SubmissionId, Vec<Route>>,
-    by_contest: HashMap<ContestId, Vec<Route>>,
+    by_contest: HashMap<ContestId, Entrants>,
     /// The newest number that was published.
     published: u64,
     /// The sessions that hold back a frame until more is published.
@@ -179,8 +180,9 @@ impl Hub {
                 .as_ref()
                 .and_then(|id| routes.by_contest.get(id))
         {
-            let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
-            listeners.iter().for_each(|route| route.outbox.push(&frame));
+            let listeners = listeners.of(&found.submission);
+let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
+            listeners.values().for_each(|it| it.push(&frame));
         }
     }
 
@@ -277,7 +279,8 @@ impl Hub {
                 leave(&mut self.routes.lock().by_submission, submission, session)
             }
             Topic::Submissions(contest) => {
-                leave(&mut self.routes.lock().by_contest, contest, session)
+                let all = &mut self.routes.lock().by_contest;
+if all.get_mut(contest).is_some_and(|it| it.remove(session)) { all.remove(contest); }
             }
         }
     }
@@ -348,20 +351,24 @@ impl Session {
     /// # Errors
     /// [`SubscribeError`].
     pub fn subscribe(&mut self, topic: Topic, since: Option<u64>) -> Result<(), SubscribeError> {
+        self.subscribe_to(topic, since, Interest::Everything)
+    }
+
+    /// Like [`Session::subscribe`], for a part of a topic.
+    ///
+    /// # Errors
+    /// [`SubscribeError`].
+    pub fn subscribe_to(&mut self, topic: Topic, since: Option<u64>, interest: Interest) -> Result<(), SubscribeError> {
         self.unsubscribe(&topic);
         if self.topics.len() >= MAX_TOPICS {
             return Err(SubscribeError::TooManyTopics);
         }
         match &topic {
             Topic::Submissions(contest) => {
-                let route = Route {
-                    session: self.id,
-                    outbox: Arc::clone(&self.outbox),
-                    carried: 0,
-                };
+                
                 let mut routes = self.hub.routes.lock();
                 let listeners = routes.by_contest.entry(contest.clone());
-                listeners.or_default().push(route);
+                listeners.or_default().add(self.id, &self.outbox, interest);
             }
             Topic::Contest(contest) => {
                 let (hub, subscriber) = (&self.hub, (contest, self.id, &self.outbox));
@@ -372,7 +379,7 @@ impl Session {
                 if !self
                     .hub
                     .boards
-                    .subscribe(contest, *view, self.id, &self.outbox)
+                    .subscribe(contest, (*view, interest.traffic()), self.id, &self.outbox)
                 {
                     return Err(SubscribeError::UnknownContest);
                 }

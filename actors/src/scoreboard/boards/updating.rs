@@ -1,0 +1,200 @@
+//! Applies the waiting work to one board, or builds it from the store. The caller holds only the
+//! lock of that board.
+
+use std::sync::Arc;
+
+use contests::Contest;
+use contests::scoreboards::{Change, Scoreboard};
+use judging::events::{Event, Sequenced};
+use store::{Fetch, StoreError};
+
+use super::Boards;
+use super::state::{Reread, Shared, Work};
+use crate::problems::VersionKey;
+use crate::scoreboard::board::{Board, Instant};
+use crate::scoreboard::outcomes::Outcomes;
+use crate::scoreboard::{CHUNK, amending};
+
+/// A board with at most this many teams and submissions is computed within a few milliseconds.
+const SMALL: usize = 500;
+
+impl Boards {
+    /// Whether [`Boards::update`] would take little time.
+    pub(super) fn is_quick(&self, board: &Board, work: &Work, contest: &Contest) -> bool {
+        let scoreboard = &board.scoreboard;
+        let is_local = || {
+            let thaws = !scoreboard.is_thawed() && contest.schedule.is_thawed(self.clock.now());
+            !thaws && work.reread < Reread::KeptResults && scoreboard.edits_few_teams(contest)
+        };
+        let is_small = contest.teams.len() + scoreboard.submissions().len() <= SMALL;
+        !self.needs_loading(board, work) && work.events.len() <= CHUNK && (is_small || is_local())
+    }
+
+    /// Brings a board up to date. Returns `None` if its contest is gone.
+    pub(super) fn update(&self, shared: &Arc<Shared>, board: &mut Option<Board>) -> Option<Instant> {
+        let mut state = self.state.lock();
+        let at = Instant { now: self.clock.now(), seq: state.seq };
+        let (slot, contest) = state.slot_of(shared)?;
+        let (work, contest) = (std::mem::take(&mut slot.work), Arc::clone(contest));
+        slot.applying = work.events.first().map(|it| it.seq);
+        slot.is_busy = !board.as_ref().is_some_and(|it| self.is_quick(it, &work, &contest));
+        let loads = board.as_ref().is_none_or(|it| self.needs_loading(it, &work));
+        if loads {
+            state.loading.insert(shared.id.clone());
+        }
+        drop(state);
+
+        if let Some(board) = board {
+            // This stays after an error or a panic.
+            board.is_stale = true;
+            for (view, session) in &work.leavers {
+                board.unsubscribe(*view, *session);
+            }
+        }
+        let is_loaded = loads && self.load(board, &contest, at);
+        let due = board.as_mut().and_then(|board| {
+            // A board that cannot be built again still follows the log.
+            board.is_stale = !is_loaded && (!self.apply(board, &work, &contest, at) || loads);
+            board.keep_time(at);
+            board.send_changes_if_due(at)
+        });
+
+        let mut state = self.state.lock();
+        let (slot, _) = state.slot_of(shared)?;
+        (slot.applying, slot.is_busy) = (None, false);
+        state.loading.remove(&shared.id);
+        if let Some(due) = due {
+            state.schedule(&shared.id, due);
+        }
+        Some(at)
+    }
+
+    fn needs_loading(&self, board: &Board, work: &Work) -> bool {
+        let has_arrived = |it: &VersionKey| self.problems.has_rules(&it.0, it.1);
+        board.is_stale || work.reread == Reread::Everything || board.missing.iter().any(has_arrived)
+    }
+
+    /// Returns whether all changes could be read.
+    fn apply(&self, board: &mut Board, work: &Work, contest: &Arc<Contest>, at: Instant) -> bool {
+        let seq = work.events.first().map_or(at.seq, |it| it.seq - 1);
+        let (mut at, mut outcomes) = (Instant { seq, ..at }, Outcomes::new(&self.problems));
+        if !Arc::ptr_eq(board.scoreboard.contest(), contest) {
+            board.edit(contest, at);
+        }
+        let decided = self.apply_decisions(board, work.reread, at).inspect_err(
+            |error| tracing::error!(contest = %contest.id, %error, "failed to read decisions"),
+        );
+        let mut is_whole = decided.is_ok();
+        let amends = |it: &Sequenced| matches!(it.event, Event::Amended(_));
+        for together in work.events.chunk_by(|one, next| amends(one) && amends(next)) {
+            for one in together {
+                at.seq = one.seq;
+                match self.changes(&board.scoreboard, &one.event, &mut outcomes) {
+                    Ok(changes) => changes.iter().for_each(|it| board.apply(it, at)),
+                    Err(error) => {
+                        let submission = one.event.submission();
+                        tracing::error!(%submission, %error, "failed to amend a scoreboard");
+                        is_whole &= error.is_of_a_record();
+                    }
+                }
+            }
+            board.send_changes_if_due(at);
+        }
+        board.missing.extend(outcomes.missing);
+        is_whole
+    }
+
+    fn apply_decisions(&self, board: &mut Board, reread: Reread, at: Instant) -> Result<(), StoreError> {
+        let (id, mut changes) = (&board.scoreboard.contest().id, Vec::new());
+        if reread >= Reread::KeptResults {
+            changes.extend(self.store.kept_results(id)?);
+        }
+        if reread >= Reread::Penalties {
+            changes.extend(amending::penalties(&self.store, id)?);
+        }
+        changes.iter().for_each(|it| board.apply(it, at));
+        Ok(())
+    }
+
+    /// Returns the effect of an event.
+    fn changes(&self, scoreboard: &Scoreboard, event: &Event, outcomes: &mut Outcomes<'_>) -> Result<Vec<Change>, StoreError> {
+        let submission = event.submission();
+        Ok(Vec::from_iter(match event {
+            _ if amending::is_superseded(&self.store, event) => None,
+            Event::SubmissionAccepted(it) => it.team.clone().map(|team| Change::Submitted {
+                submission,
+                team,
+                problem: it.problem.clone(),
+                at: it.received_at,
+            }),
+            Event::Judged(report) if report.cancellation().is_some() => Some(Change::Withdrawn { submission }),
+            Event::Judged(report) => scoreboard.problem_of(submission).map(|it| Change::Judged {
+                judgement: report.judgement,
+                outcome: outcomes.of(it, report),
+            }),
+            Event::Amended(_) => {
+                let found = amending::changes(&self.store, outcomes, submission, None)?;
+                return Ok(found.map(|it| it.1).unwrap_or_default());
+            }
+            Event::JudgingStarted { .. } | Event::Compiled { .. } | Event::RunJudged { .. } => None,
+        }))
+    }
+
+    /// Builds a board from the store, which has all queued events. Returns whether it could.
+    fn load(&self, board: &mut Option<Board>, contest: &Arc<Contest>, at: Instant) -> bool {
+        let mut outcomes = Outcomes::new(&self.problems);
+        let mut scoreboard = Scoreboard::new(Arc::clone(contest));
+        if contest.schedule.is_thawed(at.now) {
+            scoreboard.apply(&Change::Thawed);
+        }
+        if let Err(error) = self.read_entries(&mut scoreboard, &mut outcomes) {
+            tracing::error!(contest = %contest.id, %error, "failed to build a scoreboard");
+            return false;
+        }
+        for ids in Vec::from_iter(scoreboard.submissions()).chunks(CHUNK) {
+            let entries = ids.iter().map(|id| (*id, contest.id.clone()));
+            self.state.lock().contest_of.extend(entries);
+        }
+        match board {
+            Some(board) => board.replace(scoreboard, at),
+            None => *board = Some(Board::new(scoreboard, at)),
+        }
+        if let Some(board) = board {
+            board.missing = outcomes.missing.into_iter().collect();
+        }
+        true
+    }
+
+    fn read_entries(
+        &self,
+        scoreboard: &mut Scoreboard,
+        outcomes: &mut Outcomes<'_>,
+    ) -> Result<(), StoreError> {
+        let id = scoreboard.contest().id.clone();
+        for change in amending::penalties(&self.store, &id)? {
+            scoreboard.apply(&change);
+        }
+        for entry in self.store.contest_entries(&id)? {
+            scoreboard.apply(&Change::Submitted {
+                submission: entry.submission,
+                team: entry.team,
+                problem: entry.problem.clone(),
+                at: entry.received_at,
+            });
+            if let Some((judgement, verdict, has_score)) = entry.judgement {
+                let report =
+                    has_score.then(|| self.store.judgement_with(judgement, Fetch::Nothing));
+                let outcome = match report.transpose()?.flatten() {
+                    Some(report) => outcomes.of(&entry.problem, &report),
+                    None => verdict.into(),
+                };
+                scoreboard.apply(&Change::Judged { judgement, outcome });
+            }
+        }
+        for change in self.store.kept_results(&id)? {
+            scoreboard.apply(&change);
+        }
+        Ok(())
+    }
+}
+

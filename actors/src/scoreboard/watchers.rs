@@ -1,0 +1,85 @@
+//! The subscribers of one view of a scoreboard, and how often they get a table.
+//!
+//! An expensive update is followed by a pause, during which changes are merged. The cost of
+//! sending therefore has a bound, however fast verdicts arrive.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use contests::scoreboards::Difference;
+
+use super::table::Table;
+use crate::sessions::{Content, Frame, Outbox};
+
+/// The most messages or rows that are not followed by a pause.
+const FREE_ITEMS: usize = 64;
+/// The pause for each message or row. Sending one takes a small part of it.
+const PAUSE: Duration = Duration::from_micros(100);
+
+/// What an update costs a subscriber. The two sorts have their own pauses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Traffic {
+    /// It gets a compact delta, or a few rows.
+    Light,
+    /// It gets every row whose rank has moved.
+    Heavy,
+}
+
+pub(super) struct Watchers {
+    traffic: Traffic,
+    /// The table that was last sent to all of them. It is `None` while there are none.
+    sent: Option<Arc<Table>>,
+    paused_until: Instant,
+    sessions: HashMap<u64, Arc<Outbox>>,
+}
+
+impl Watchers {
+    pub(super) fn new(traffic: Traffic) -> Self {
+        Self {
+            traffic,
+            sent: None,
+            paused_until: Instant::now(),
+            sessions: HashMap::new(),
+        }
+    }
+
+    /// Adds a session that has `table`.
+    pub(super) fn add(&mut self, session: u64, outbox: &Arc<Outbox>, table: Arc<Table>) {
+        self.sent.get_or_insert(table);
+        self.sessions.insert(session, Arc::clone(outbox));
+    }
+
+    pub(super) fn remove(&mut self, session: u64) {
+        self.sessions.remove(&session);
+        if self.is_empty() {
+            self.sent = None;
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.sessions.is_empty()
+    }
+
+    /// Returns when they should get this version, or `None` if nobody lacks it.
+    pub(super) fn due(&self, version: u64) -> Option<Instant> {
+        (self.sent.as_ref()?.version != version).then_some(self.paused_until)
+    }
+
+    pub(super) fn send(&mut self, table: &Arc<Table>, seq: u64) {
+        let Some(sent) = &mut self.sent else { return };
+        let (old, mut items) = (std::mem::replace(sent, Arc::clone(table)), self.sessions.len());
+        if self.traffic == Traffic::Heavy && old.epoch == table.epoch {
+            items = items.max(Difference::between(&old.standings, &table.standings).row_count());
+        }
+        if items > FREE_ITEMS {
+            // After a quiet time, a submission and its verdict are both sent at once.
+            self.paused_until = (self.paused_until + PAUSE * items as u32).max(Instant::now());
+        }
+        self.push(&Frame::new(seq, Content::Board(Arc::clone(table))));
+    }
+
+    pub(super) fn push(&self, frame: &Arc<Frame>) {
+        self.sessions.values().for_each(|it| it.push(frame));
+    }
+}
