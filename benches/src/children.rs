@@ -129,7 +129,10 @@ impl Server {
         Ok(self)
     }
 
-    /// The process id.
+    /// Ends the process as a crash would.
+pub(super) fn kill(&self) -> std::io::Result<()> { self.process.signal(Signal::KILL) }
+
+/// The process id.
     pub(super) fn pid(&self) -> u32 {
         self.process.pid()
     }

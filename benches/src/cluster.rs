@@ -13,6 +13,7 @@ mod noop_host;
 mod producer;
 mod reads;
 mod replay;
+pub(super) mod round;
 mod throughput;
 mod urgency;
 

@@ -38,6 +38,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("growth", crate::growth::run),
     ("compare", compare::run),
     ("cluster", cluster::run),
+("round", cluster::round::run),
 ];
 
 /// The benchmark to run and its options.
@@ -50,7 +51,7 @@ pub struct Options {
     pub quick: bool,
     /// Runs only this part of a benchmark that has parts.
     pub part: Option<String>,
-    /// The broker URL for `cluster`.
+    /// The broker URL for `cluster` and `round`.
     pub amqp: Option<String>,
     /// Finds the virtual machines that are installed here.
     pub machines: fn() -> anyhow::Result<MicroVmConfig>,

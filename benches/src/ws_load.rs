@@ -45,11 +45,13 @@ impl Socket {
 
     /// Sends a short text message.
     pub(super) async fn send(&mut self, text: &str) -> anyhow::Result<()> {
-        let length = u8::try_from(text.len()).ok().filter(|length| *length < 126);
-        let length = length.context("only short messages are sent")?;
+        let length = u16::try_from(text.len()).context("only short messages are sent")?;
         // a masked text frame whose mask is zero
-        let mut frame = vec![0x81, 0x80 | length, 0, 0, 0, 0];
-        frame.extend_from_slice(text.as_bytes());
+        let mut frame = match length.to_be_bytes() {
+            [0, short @ 0..=125] => vec![0x81, 0x80 | short, 0, 0, 0, 0],
+            [high, low] => vec![0x81, 0x80 | 126, high, low, 0, 0, 0, 0],
+        };
+frame.extend_from_slice(text.as_bytes());
         let sent = self.stream.write_all(&frame).await;
         sent.context("failed to send on a WebSocket")
     }

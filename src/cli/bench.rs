@@ -16,10 +16,11 @@ pub(crate) struct Args {
     #[arg(long)]
     quick: bool,
     /// Runs one part: latency, throughput, reads, urgency, judgehosts or replay for `cluster`; a
-    /// language for `first`; a case for `warm`; the number of submissions for `growth`
+    /// language for `first`; a case for `warm`; the number of submissions for `growth`; the
+    /// percentage of the full size for `round`
     #[arg(long)]
     part: Option<String>,
-    /// The broker for `cluster`: amqp://user:password@host:5672/
+    /// The broker for `cluster` and `round`: amqp://user:password@host:5672/
     #[arg(
         long,
         env = "GAVEL_BENCH_AMQP",

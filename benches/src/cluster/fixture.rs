@@ -36,7 +36,7 @@ pub(super) struct Fixture {
 /// Returns the broker URL.
 pub(super) fn url(output: &Output) -> anyhow::Result<String> {
     let url = output.amqp.clone().filter(|url| !url.is_empty());
-    url.context("bench cluster needs a broker: --amqp URL or GAVEL_BENCH_AMQP; deploy/rabbitmq start makes one and prints its URL")
+    url.context("this bench needs a broker: --amqp URL or GAVEL_BENCH_AMQP; deploy/rabbitmq start makes one and prints its URL")
 }
 
 impl Fixture {
@@ -79,7 +79,9 @@ impl Fixture {
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
-            let settings = [problems::OPEN_ADMISSION, &[prefix.as_str()]].concat();
+            // The sockets of `ws_load` do not respond to pings.
+let own = [prefix.as_str(), "websocket.ping_interval=1h", "shutdown.notice=0ms"];
+let settings = [problems::OPEN_ADMISSION, &own].concat();
             Server::gateway(&url, &name, &data, &problems, &settings)
         });
         started.await?

@@ -13,6 +13,7 @@ use cluster::publisher::Publisher;
 use judging::events::Event;
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
+use judging::verdicts::Verdict;
 use store::event_log::EventLog;
 use supervision::Faults;
 use supervision::clock::SystemClock;
@@ -24,6 +25,9 @@ use super::fixture::{Fixture, verdict};
 const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 /// The polling interval when no notification of new jobs arrives.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Returns how long a job occupies its slot, and its verdict.
+pub(super) type Judge = Arc<dyn Fn(&Job) -> (Duration, Verdict) + Send + Sync>;
 
 /// A notification that a judgement has started.
 pub(super) struct Begun {
@@ -47,6 +51,11 @@ impl NoopHost {
         work: Duration,
         begun: mpsc::UnboundedSender<Begun>,
     ) -> anyhow::Result<Self> {
+        Self::with_judge(fixture, outbox, slots, Arc::new(move |_: &Job| (work, Verdict::Ac)), begun)
+    }
+
+    /// Like [`NoopHost::start`], with another judge.
+    pub(super) fn with_judge(fixture: &Fixture, outbox: PathBuf, slots: usize, judge: Judge, begun: mpsc::UnboundedSender<Begun>) -> anyhow::Result<Self> {
         let jobs = AmqpJobs::open(HostParts {
             broker: fixture.broker.clone(),
             topology: fixture.topology.clone(),
@@ -68,7 +77,7 @@ impl NoopHost {
         let free = Arc::new(Semaphore::new(slots));
         for _ in 0..jobs.max_concurrent_fetches() {
             let free = Arc::clone(&free);
-            works.spawn(pump(jobs.clone(), free, work, begun.clone()));
+            works.spawn(pump(jobs.clone(), free, Arc::clone(&judge), begun.clone()));
         }
         Ok(Self { _works: works })
     }
@@ -77,8 +86,7 @@ impl NoopHost {
 /// Fetches jobs while holding a free slot, as the scheduler's pumps do.
 async fn pump(
     jobs: AmqpJobs,
-    free: Arc<Semaphore>,
-    work: Duration,
+    free: Arc<Semaphore>, judge: Judge,
     begun: mpsc::UnboundedSender<Begun>,
 ) {
     let log = HostLog::new(&jobs);
@@ -106,12 +114,13 @@ async fn pump(
             at: Instant::now(),
         });
         let (jobs, log) = (jobs.clone(), log.clone());
-        judges.spawn(async move {
+        let (work, outcome) = judge(&job);
+judges.spawn(async move {
             if !work.is_zero() {
                 tokio::time::sleep(work).await;
             }
             // The slot is free as soon as the program has ended.
-            let appended = log.append(vec![judged(&job)]);
+            let appended = log.append(vec![judged(&job, outcome)]);
             drop(slot);
             match appended.await {
                 Ok(_) => jobs.settle(job.judgement),
@@ -121,6 +130,8 @@ async fn pump(
     }
 }
 
-fn judged(job: &Job) -> Event {
-    Event::Judged(Box::new(verdict(job.judgement, "bench")))
+fn judged(job: &Job, outcome: Verdict) -> Event {
+let mut report = verdict(job.judgement, "bench");
+report.verdict = outcome;
+Event::Judged(Box::new(report))
 }
