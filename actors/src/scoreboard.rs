@@ -66,7 +66,7 @@ impl Actor for ScoreboardActor {
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.add_stream(follow(Arc::clone(&self.log), self.built, CHUNK));
         ctx.run_interval(TICK, |actor, _| actor.boards.keep_time());
-ctx.spawn(fut::wrap_future(Arc::clone(&self.boards).keep_updating()));
+        ctx.spawn(fut::wrap_future(Arc::clone(&self.boards).keep_updating()));
         let (boards, mut records) = (
             Arc::clone(&self.boards),
             self.boards.store().watch_records(),

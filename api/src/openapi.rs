@@ -103,6 +103,8 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contests::scoreboard,
         contests::own_row,
         contests::problems,
+        contests::teams,
+        contests::affiliations,
         contest_editing::clone,
         contest_actions::start,
         contest_actions::pause,

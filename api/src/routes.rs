@@ -97,6 +97,11 @@ fn of_contests(all: &mut Routes) {
         contests::own_row,
     );
     all.add("GET /api/v1/contests/{id}/problems", contests::problems);
+    all.add("GET /api/v1/contests/{id}/teams", contests::teams);
+    all.add(
+        "GET /api/v1/contests/{id}/affiliations",
+        contests::affiliations,
+    );
     all.add("POST /api/v1/contests/{id}/clone", contest_editing::clone);
     all.add("POST /api/v1/contests/{id}/start", contest_actions::start);
     all.add("POST /api/v1/contests/{id}/pause", contest_actions::pause);

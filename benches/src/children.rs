@@ -130,9 +130,11 @@ impl Server {
     }
 
     /// Ends the process as a crash would.
-pub(super) fn kill(&self) -> std::io::Result<()> { self.process.signal(Signal::KILL) }
+    pub(super) fn kill(&self) -> std::io::Result<()> {
+        self.process.signal(Signal::KILL)
+    }
 
-/// The process id.
+    /// The process id.
     pub(super) fn pid(&self) -> u32 {
         self.process.pid()
     }

@@ -38,7 +38,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("growth", crate::growth::run),
     ("compare", compare::run),
     ("cluster", cluster::run),
-("round", cluster::round::run),
+    ("round", cluster::round::run),
 ];
 
 /// The benchmark to run and its options.

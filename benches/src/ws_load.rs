@@ -51,7 +51,7 @@ impl Socket {
             [0, short @ 0..=125] => vec![0x81, 0x80 | short, 0, 0, 0, 0],
             [high, low] => vec![0x81, 0x80 | 126, high, low, 0, 0, 0, 0],
         };
-frame.extend_from_slice(text.as_bytes());
+        frame.extend_from_slice(text.as_bytes());
         let sent = self.stream.write_all(&frame).await;
         sent.context("failed to send on a WebSocket")
     }

@@ -22,7 +22,9 @@ mod reading;
 pub mod records;
 mod schedule;
 pub mod scoreboards;
+mod search;
 mod settings;
+mod shared_map;
 pub mod sheets;
 mod teams;
 #[cfg(test)]
@@ -39,7 +41,9 @@ pub use self::files::{ContestFile, FileState, Sighting, named_problems};
 pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
+pub use self::search::Search;
 pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
+pub use self::shared_map::SharedMap;
 pub use self::teams::{
     Affiliation, Directory, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS, MAX_TEAMS, Team,
     TeamStatus, Teams,

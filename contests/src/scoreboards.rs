@@ -2,7 +2,7 @@
 //!
 //! There are two boards. The jury's board shows everything. The public board leaves out hidden
 //! teams, and shows submissions received after the freeze as pending until the thaw.
-//! [`Scoreboard::changes`] returns the rows that changed since its last call.
+//! [`Scoreboard::standings`] returns an immutable version of either.
 //!
 //! **Invariant**: In whatever order changes and edits arrive, the boards equal those computed from
 //! scratch from the same contest, submissions and final verdicts.
@@ -17,12 +17,15 @@
 
 mod attempts;
 mod board;
+mod compact;
+mod differences;
+mod lines;
 #[cfg(test)]
 mod naive;
 mod outcome;
-mod ranking;
 mod resolving;
 mod rows;
+mod standings;
 mod supplement;
 #[cfg(test)]
 mod tests;
@@ -36,12 +39,19 @@ use judging::ids::{JudgementId, ProblemId, SubmissionId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use self::board::Board;
+pub use self::compact::{CompactCell, CompactRow, ProblemTotals, RankShift};
+pub use self::differences::{Difference, Window};
+pub use self::lines::{Line, Results};
 pub use self::outcome::Outcome;
 pub use self::resolving::{Resolution, ResolverStep};
 pub use self::rows::{Cell, GroupRank, Medal, OwnRow, Row};
+pub use self::standings::{Order, Standings};
 pub use self::supplement::Supplement;
 pub use self::valuation::Valuation;
-use crate::{Contest, FinalEntries};
+use crate::{Contest, FinalEntries, SharedMap};
+
+/// The most teams that an edit changes without a noticeable delay.
+const FEW_TEAMS: usize = 256;
 
 /// Both boards of a contest.
 #[derive(Clone, Debug)]
@@ -57,6 +67,8 @@ pub struct Scoreboard {
 pub struct History {
     contest: Arc<Contest>,
     entries: HashMap<SubmissionId, Arc<Entry>>,
+    /// The submissions of each team, including withdrawn ones. Copies of the history share it.
+    by_team: SharedMap<(TeamId, Timestamp, SubmissionId), ()>,
     /// The minutes that the jury added to the time of teams.
     penalties: HashMap<TeamId, u64>,
     is_thawed: bool,
@@ -138,6 +150,17 @@ impl History {
         (Arc::clone(&self.contest), self)
     }
 
+    /// Returns the entries of one team, oldest first.
+    fn entries_of(&self, team: &TeamId) -> impl Iterator<Item = (SubmissionId, &Entry)> {
+        let first = self.by_team.partition_point(|key| key.0 < *team);
+        let keys = self
+            .by_team
+            .iter_from(first)
+            .map(|it| it.0)
+            .take_while(move |key| key.0 == *team);
+        keys.filter_map(move |key| Some((key.2, &**self.entries.get(&key.2)?)))
+    }
+
     /// Returns the entries, oldest first. Applying them in this order takes linear time.
     fn in_order(&self) -> Vec<(SubmissionId, &Entry)> {
         let mut all = Vec::from_iter(self.entries.iter().map(|(id, entry)| (*id, &**entry)));
@@ -153,6 +176,7 @@ impl Scoreboard {
         Self::of(History {
             contest,
             entries: HashMap::new(),
+            by_team: SharedMap::default(),
             penalties: HashMap::new(),
             is_thawed: false,
         })
@@ -233,26 +257,44 @@ impl Scoreboard {
             .collect()
     }
 
-    /// Replaces the contest by an edited one. Returns true if the rows were recomputed, and the
-    /// indices of teams may have changed. Teams that are merely added get the next indices.
+    /// Returns all submissions, including those that do not count.
+    pub fn submissions(&self) -> impl ExactSizeIterator<Item = SubmissionId> {
+        self.history.entries.keys().copied()
+    }
+
+    /// Returns whether [`Scoreboard::edit`] would only score a few teams again.
+    #[must_use]
+    pub fn edits_few_teams(&self, contest: &Contest) -> bool {
+        let old = &*self.history.contest;
+        std::ptr::eq(old, contest)
+            || contest.has_setup_of(old)
+                && contest
+                    .teams
+                    .differences(&old.teams)
+                    .nth(FEW_TEAMS)
+                    .is_none()
+    }
+
+    /// Replaces the contest by an edited one. Returns whether clients need a snapshot. They do not
+    /// if teams were only added, or if only their results differ.
     pub fn edit(&mut self, contest: Arc<Contest>, now: Timestamp) -> bool {
         let old = std::mem::replace(&mut self.history.contest, Arc::clone(&contest));
-        let changes = contest.teams.changes_since(&old.teams);
-        let only_adds = changes.iter().all(|[before, _]| before.is_none())
-            && (&old.settings, &old.schedule) == (&contest.settings, &contest.schedule)
-            && (&old.tenant, &old.problems) == (&contest.tenant, &contest.problems)
-            && old.bindings == contest.bindings;
-        if !only_adds {
+        if !contest.has_setup_of(&old) {
             self.history.is_thawed = contest.schedule.is_thawed(now);
             self.jury = Board::new(&self.history, View::Jury);
             self.public = Board::new(&self.history, View::Public);
             return true;
         }
-        for team in changes.into_iter().filter_map(|[_, team]| team) {
-            self.jury.add_team(team, &self.history);
-            self.public.add_team(team, &self.history);
+        let mut looks_different = false;
+        for [had, has] in contest.teams.differences(&old.teams) {
+            looks_different |=
+                had.is_some_and(|had| has.is_none_or(|has| !lines::look_alike(had, has)));
+            if let Some(team) = had.or(has) {
+                self.jury.replace_team(&team.id, &self.history);
+                self.public.replace_team(&team.id, &self.history);
+            }
         }
-        false
+        looks_different
     }
 
     /// Applies a change. Judgements of unknown submissions are ignored.
@@ -270,6 +312,9 @@ impl Scoreboard {
                     at: *at,
                     judged: None,
                 };
+                self.history
+                    .by_team
+                    .insert((team.clone(), *at, *submission), ());
                 self.put(*submission, entry);
             }
             Change::Submitted { .. } => {}
@@ -291,9 +336,10 @@ impl Scoreboard {
                 }
             }
             Change::Penalised { team, minutes } => {
-                self.history.penalties.insert(team.clone(), *minutes);
-                self.jury.penalise(team, &self.history);
-                self.public.penalise(team, &self.history);
+                if self.history.penalties.insert(team.clone(), *minutes) != Some(*minutes) {
+                    self.jury.penalise(team);
+                    self.public.penalise(team);
+                }
             }
             Change::Thawed => {
                 self.history.is_thawed = true;
@@ -311,26 +357,24 @@ impl Scoreboard {
     }
 
     /// Returns whether any row of a board has changed since the last call to
-    /// [`Scoreboard::changes`].
+    /// [`Scoreboard::standings`].
     #[must_use]
     pub fn has_changed(&self, view: View) -> bool {
         self.board(view).has_changed()
     }
 
-    /// Returns the rows whose content or rank changed since the last call, best first, with the
-    /// indices of their teams. Unlike applying a change, this takes time linear in the number of
-    /// teams.
-    pub fn changes(&mut self, view: View) -> Vec<(usize, Row)> {
+    /// Returns the current version of a board. The cost depends on the changes since the last call.
+    pub fn standings(&mut self, view: View) -> Standings {
         match view {
-            View::Jury => self.jury.changes(&self.history.contest),
-            View::Public => self.public.changes(&self.history.contest),
+            View::Jury => self.jury.standings(&self.history).clone(),
+            View::Public => self.public.standings(&self.history).clone(),
         }
     }
 
     /// Returns all rows of a board, best first. Tied teams are sorted by name.
     #[must_use]
     pub fn rows(&self, view: View) -> Vec<Row> {
-        self.board(view).rows(&self.history.contest)
+        self.board(view).rows(&self.history)
     }
 
     /// Returns a team's results, including frozen ones. The team need not be in the contest.
@@ -356,12 +400,6 @@ impl Scoreboard {
             .max_tries
             .filter(|_| team.as_str() != crate::JURY_TEAM)?;
         Some(limit.saturating_sub(self.jury.tries(team, problem, contest).unwrap_or(0)))
-    }
-
-    /// Returns the indices of the teams, in the order of [`Scoreboard::rows`].
-    #[must_use]
-    pub fn order(&self, view: View) -> &[usize] {
-        self.board(view).order()
     }
 
     fn board(&self, view: View) -> &Board {

@@ -16,8 +16,8 @@ use utoipa::ToSchema;
 
 pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
 pub use self::keyed::Keyed;
-use crate::EditError;
 use crate::clocks::{ExtraTimes, fields};
+use crate::{EditError, SharedMap};
 
 /// The team under which staff submit to a contest without being ranked. It is not a valid id of a
 /// real team.
@@ -160,7 +160,11 @@ impl Team {
 /// Teams, sorted by id. Versions of a contest share the teams that did not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Teams {
-    list: Vec<Arc<Team>>,
+    list: SharedMap<TeamId, Arc<Team>>,
+    /// The number of teams with each position, logo and status.
+    positions: SharedMap<u64, usize>,
+    logos: SharedMap<(bool, String), usize>,
+    statuses: SharedMap<u8, usize>,
     pub(crate) extra_times: ExtraTimes,
     /// The team for which each account plays, by the account's permanent id.
     pub members: Keyed<TeamId>,
@@ -176,18 +180,37 @@ impl Teams {
     /// Returns a team.
     #[must_use]
     pub fn get(&self, id: &TeamId) -> Option<&Arc<Team>> {
-        self.search(id).ok().map(|at| &self.list[at])
+        self.list.get(id)
     }
 
     /// Returns the teams, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Team>> {
-        self.list.iter()
+        self.list.values()
+    }
+
+    /// Returns the teams with a higher id than `after`, or all of them.
+    pub fn after<'a>(
+        &'a self,
+        after: Option<&TeamId>,
+    ) -> impl Iterator<Item = &'a Arc<Team>> + use<'a> {
+        self.list.after(after).map(|it| it.1)
+    }
+
+    /// Returns the number of teams with a status.
+    #[must_use]
+    pub fn count(&self, status: TeamStatus) -> usize {
+        self.statuses.get(&(status as u8)).copied().unwrap_or(0)
+    }
+
+    /// Returns the logos in use, each with whether public teams or others use it.
+    pub fn logos(&self) -> impl Iterator<Item = (bool, &str)> {
+        self.logos.keys().map(|it| (it.0, it.1.as_str()))
     }
 
     /// Returns the teams in the order in which they were added.
     #[must_use]
     pub fn in_order(&self) -> Vec<&Arc<Team>> {
-        let mut all = Vec::from_iter(&self.list);
+        let mut all = Vec::from_iter(self.iter());
         all.sort_by_key(|team| team.position);
         all
     }
@@ -207,21 +230,16 @@ impl Teams {
     /// Returns the position for the next team.
     #[must_use]
     pub fn next_position(&self) -> u64 {
-        self.list
-            .iter()
-            .map(|it| it.position + 1)
-            .max()
-            .unwrap_or(0)
+        self.positions.last_key().map_or(0, |last| last + 1)
     }
 
     /// Adds a team, or replaces the one with its id.
     pub fn put(&mut self, team: Team) {
-        let old = self.get(&team.id).cloned();
-        self.extra_times.replace(old.as_deref(), Some(&team));
-        match self.search(&team.id) {
-            Ok(at) if *self.list[at] == team => {}
-            Ok(at) => self.list[at] = Arc::new(team),
-            Err(at) => self.list.insert(at, Arc::new(team)),
+        if self.get(&team.id).is_none_or(|it| **it != team) {
+            self.index(&team, true);
+            if let Some(old) = self.list.insert(team.id.clone(), Arc::new(team)) {
+                self.index(&old, false);
+            }
         }
     }
 
@@ -232,16 +250,22 @@ impl Teams {
     }
 
     pub(crate) fn remove_record(&mut self, id: &TeamId) -> bool {
-        let old = self.get(id).cloned();
-        self.extra_times.replace(old.as_deref(), None);
-        self.search(id).map(|at| self.list.remove(at)).is_ok()
+        self.list
+            .remove(id)
+            .inspect(|old| self.index(old, false))
+            .is_some()
     }
 
     /// Keeps only the teams for which `keep` holds, and their members.
     pub fn retain(&mut self, keep: impl Fn(&Team) -> bool) {
-        let removed = self.list.extract_if(.., |team| !keep(team));
-        let removed = removed.inspect(|team| self.extra_times.replace(Some(team), None));
-        let removed: HashSet<_> = removed.map(|team| team.id.clone()).collect();
+        let removed: HashSet<_> = self
+            .iter()
+            .filter(|it| !keep(it))
+            .map(|it| it.id.clone())
+            .collect();
+        for id in &removed {
+            self.remove_record(id);
+        }
         self.members.retain(|team| !removed.contains(team));
     }
 
@@ -302,41 +326,36 @@ impl Teams {
     /// Returns each team that differs from `old`, before and after.
     #[must_use]
     pub fn changes_since<'a>(&'a self, old: &'a Self) -> Vec<[Option<&'a Arc<Team>>; 2]> {
-        let (mut old, mut changes) = (old.list.iter().peekable(), Vec::new());
-        for team in &self.list {
-            if old.next_if(|it| Arc::ptr_eq(it, team)).is_some() {
-                continue;
-            }
-            while let Some(removed) = old.next_if(|it| it.id < team.id) {
-                changes.push([Some(removed), None]);
-            }
-            let before = old.next_if(|it| it.id == team.id);
-            if before != Some(team) {
-                changes.push([before, Some(team)]);
-            }
-        }
-        changes.extend(old.map(|removed| [Some(removed), None]));
-        changes
+        self.differences(old).collect()
     }
 
-    fn search(&self, id: &TeamId) -> Result<usize, usize> {
-        self.list.binary_search_by(|team| team.id.cmp(id))
+    pub(crate) fn differences<'a>(
+        &'a self,
+        old: &'a Self,
+    ) -> impl Iterator<Item = [Option<&'a Arc<Team>>; 2]> {
+        self.list
+            .differences(&old.list, |one, other| one == other)
+            .map(|it| it.1)
+    }
+
+    /// Updates the figures that would otherwise take a scan of all teams.
+    fn index(&mut self, team: &Team, is_added: bool) {
+        self.extra_times
+            .replace((!is_added).then_some(team), is_added.then_some(team));
+        self.positions.count(team.position, is_added);
+        self.statuses.count(team.status as u8, is_added);
+        if let Some(logo) = &team.logo {
+            self.logos
+                .count((team.status.is_public(), logo.clone()), is_added);
+        }
     }
 }
 
 impl FromIterator<Team> for Teams {
     fn from_iter<I: IntoIterator<Item = Team>>(teams: I) -> Self {
-        let mut teams: Vec<_> = teams.into_iter().map(Arc::new).collect();
-        teams.sort_by(|one, other| one.id.cmp(&other.id));
-        let mut extra_times = ExtraTimes::default();
-        for team in &teams {
-            extra_times.replace(None, Some(team));
-        }
-        Self {
-            list: teams,
-            extra_times,
-            ..Self::default()
-        }
+        let mut all = Self::default();
+        teams.into_iter().for_each(|team| all.put(team));
+        all
     }
 }
 

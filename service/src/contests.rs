@@ -26,6 +26,7 @@ mod files;
 mod full_scores;
 mod importing;
 pub mod late;
+mod listing;
 mod logos;
 mod members;
 mod overview;
@@ -43,12 +44,14 @@ pub(crate) use self::aggregates::Part;
 pub use self::balloons::Balloons;
 pub use self::checking::ContestCheck;
 pub use self::clarifications::{
-    AnnouncementBody, AnswerBody, ClarificationView, Clarifications, EarlierAnswer, QuestionBody,
+    AnnouncementBody, AnswerBody, ClarificationQuery, ClarificationView, Clarifications,
+    EarlierAnswer, QuestionBody,
 };
 pub use self::editing::Precondition;
 pub(crate) use self::editing::check_provisional;
 pub use self::exporting::{Export, ExportFile, ExportQuery};
 pub use self::importing::{ImportOptions, ImportReport, ImportSource, PreparedImport};
+pub use self::listing::{ContestQuery, TeamList, TeamQuery};
 pub use self::members::{MemberChange, TeamMembers};
 pub use self::overview::ContestProblems;
 pub use self::resolver::ResolverView;

@@ -12,6 +12,7 @@ mod final_results;
 mod identities;
 pub(crate) mod importing;
 mod large;
+mod lists;
 mod own_row;
 mod results;
 mod rosters;

@@ -20,6 +20,8 @@ pub struct Contests {
     pub removed_tenants: Arc<BTreeSet<String>>,
     /// The contests that list or dropped a problem, by its name without the owner.
     by_problem: Arc<HashMap<String, Vec<ContestId>>>,
+    /// The permanent id of each account, with each contest in which it is a member of a team.
+    members: SharedMap<(String, ContestId), ()>,
     /// For each file that is broken or waits for a reopening, the names that it hides.
     embargoes: Arc<Vec<BTreeSet<String>>>,
 }
@@ -44,6 +46,17 @@ impl Contests {
         self.ids(problem).filter_map(|id| self.by_id.get(id))
     }
 
+    /// Returns the contests, withheld or not, in which an account is a member of a team.
+    pub fn with_member(&self, account: &str) -> impl Iterator<Item = &Arc<Contest>> {
+        let first = self.members.partition_point(|key| key.0.as_str() < account);
+        let keys = self
+            .members
+            .iter_from(first)
+            .map(|it| it.0)
+            .take_while(move |key| key.0 == account);
+        keys.filter_map(move |key| self.get(&key.1).or(self.withheld.get(&key.1)))
+    }
+
     /// Whether a broken file names a problem, or a file that was removed before its contest.
     #[must_use]
     pub fn is_embargoed(&self, problem: &ProblemId, now: Timestamp) -> bool {
@@ -64,6 +77,15 @@ impl Contests {
     /// Replaces or removes a contest. Returns whether [`Contests::reindex`] is needed.
     pub(super) fn put(&mut self, id: &ContestId, new: Option<Contest>, files: &Files) -> bool {
         let old = self.by_id.remove(id).or(self.withheld.remove(id));
+        let [had, has] = [old.as_deref(), new.as_ref()]
+            .map(|it| it.map(|it| it.teams.members.clone()).unwrap_or_default());
+        for (account, team) in has.changes_since(&had) {
+            let key = (account.clone(), id.clone());
+            match team {
+                Some(_) => self.members.insert(key, ()),
+                None => self.members.remove(&key),
+            };
+        }
         let Some(new) = new else {
             return old.is_some();
         };
@@ -81,10 +103,10 @@ impl Contests {
             |old: &Arc<Contest>| (&old.problems, &old.file) == (&new.problems, &new.file);
         let is_stale = !old.as_ref().is_some_and(is_indexed);
         match is_withheld {
-true => self.withheld.insert(id.clone(), Arc::new(new)),
-false => self.by_id.insert(id.clone(), Arc::new(new)),
-};
-is_stale
+            true => self.withheld.insert(id.clone(), Arc::new(new)),
+            false => self.by_id.insert(id.clone(), Arc::new(new)),
+        };
+        is_stale
     }
 
     pub(super) fn reindex(&mut self, files: &Files) {

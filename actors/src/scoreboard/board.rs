@@ -26,7 +26,7 @@ pub(super) struct Board {
     pub(super) missing: BTreeSet<VersionKey>,
     /// Whether it lacks a change that could not be read, and has to be built again.
     pub(super) is_stale: bool,
-    
+
     /// The sequence number of the last event that changed the public board.
     public_seq: u64,
     /// The contest's phase when subscribers were last notified.
@@ -55,13 +55,13 @@ impl Board {
         let mut side = |view| Side {
             table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq)),
             watchers: [Traffic::Light, Traffic::Heavy].map(Watchers::new),
-};
+        };
         Self {
             jury: side(View::Jury),
             public: side(View::Public),
             missing: BTreeSet::new(),
             is_stale: false,
-            
+
             public_seq: at.seq,
             phase,
             scoreboard,
@@ -76,7 +76,7 @@ impl Board {
 
     /// Applies the change that the event with the number `at.seq` causes.
     pub(super) fn apply(&mut self, change: &Change, at: Instant) {
-let before = self.scoreboard.revision(View::Public);
+        let before = self.scoreboard.revision(View::Public);
         self.scoreboard.apply(change);
         if self.scoreboard.revision(View::Public) != before {
             self.public_seq = self.public_seq.max(at.seq);
@@ -87,6 +87,9 @@ let before = self.scoreboard.revision(View::Public);
         if self.scoreboard.edit(Arc::clone(contest), at.now) {
             self.start_epoch(at);
         } else {
+            for view in VIEWS {
+                Arc::make_mut(&mut self.side(view).table).contest = Arc::clone(contest);
+            }
             self.send_changes_if_due(at);
         }
     }
@@ -115,7 +118,13 @@ let before = self.scoreboard.revision(View::Public);
     }
 
     /// Sends the current table, and later ones.
-    pub(super) fn subscribe(&mut self, (view, traffic): (View, Traffic), session: u64, outbox: &Arc<Outbox>, seq: u64) {
+    pub(super) fn subscribe(
+        &mut self,
+        (view, traffic): (View, Traffic),
+        session: u64,
+        outbox: &Arc<Outbox>,
+        seq: u64,
+    ) {
         let table = self.table(view);
         outbox.push(&Frame::new(seq, Content::Board(Arc::clone(&table))));
         self.side(view).watchers[traffic as usize].add(session, outbox, table);
@@ -142,7 +151,8 @@ let before = self.scoreboard.revision(View::Public);
     pub(super) fn send_changes_if_due(&mut self, at: Instant) -> Option<time::Instant> {
         let mut next = None;
         for view in VIEWS {
-            let version = u64::from(self.scoreboard.has_changed(view)) + self.side(view).table.version;
+            let version =
+                u64::from(self.scoreboard.has_changed(view)) + self.side(view).table.version;
             for traffic in [Traffic::Light, Traffic::Heavy] {
                 match self.side(view).watchers[traffic as usize].due(version) {
                     Some(due) if due <= time::Instant::now() => {

@@ -140,8 +140,15 @@ impl Boards {
     }
 
     /// Sends the current table, and later ones. Returns false if there is no such table.
-    pub(crate) fn subscribe(&self, contest: &ContestId, sort: (View, Traffic), session: u64, outbox: &Arc<Outbox>) -> bool {
-        let subscribe = |board: &mut Board, at: Instant| board.subscribe(sort, session, outbox, at.seq);
+    pub(crate) fn subscribe(
+        &self,
+        contest: &ContestId,
+        sort: (View, Traffic),
+        session: u64,
+        outbox: &Arc<Outbox>,
+    ) -> bool {
+        let subscribe =
+            |board: &mut Board, at: Instant| board.subscribe(sort, session, outbox, at.seq);
         self.with(contest, subscribe).is_some()
     }
 
@@ -152,7 +159,11 @@ impl Boards {
     }
 
     /// Brings a board up to date and reads it. Blocks unless [`Boards::prepare`] came first.
-    fn with<T>(&self, contest: &ContestId, read: impl FnOnce(&mut Board, Instant) -> T) -> Option<T> {
+    fn with<T>(
+        &self,
+        contest: &ContestId,
+        read: impl FnOnce(&mut Board, Instant) -> T,
+    ) -> Option<T> {
         if !self.catch_up() {
             return None;
         }

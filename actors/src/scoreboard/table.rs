@@ -11,7 +11,7 @@ use uuid::Uuid;
 const KEPT_CHANGES: u64 = 1024;
 
 /// The rows of one view of a scoreboard.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Table {
     /// The contest.
     pub contest: Arc<Contest>,
@@ -52,7 +52,11 @@ impl Table {
     #[must_use]
     pub fn next(&self, scoreboard: &mut Scoreboard, public_seq: u64) -> Self {
         let (revision, mut earlier) = (scoreboard.revision(self.view), self.earlier.clone());
-        for _ in self.earlier.values().take_while(|it| it.0 + KEPT_CHANGES < revision) {
+        for _ in self
+            .earlier
+            .values()
+            .take_while(|it| it.0 + KEPT_CHANGES < revision)
+        {
             earlier.pop_first();
         }
         earlier.insert(self.version, (revision, Arc::clone(&self.standings)));

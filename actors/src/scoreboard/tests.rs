@@ -26,8 +26,9 @@ fn files() -> Files {
     let text = "id: final\nname: Final\nstart_time: now\nduration: 5:00:00\nscoreboard_freeze_duration: 1:00:00\n\
                 scoreboard_thaw_time: 2023-11-15T10:00:00Z\nproblems:\n  - {id: hello, label: A}\n  - {id: bells, label: B}\n\
                 teams:\n  - {id: \"1\", name: One}\n  - {id: \"2\", name: Two}\n";
-    let beside = ContestFile::parse(text.replace("id: final", "id: beside"), Timestamp(START)).expect("it parses");
-let file = ContestFile::parse(text.to_owned(), Timestamp(START)).expect("it parses");
+    let beside = ContestFile::parse(text.replace("id: final", "id: beside"), Timestamp(START))
+        .expect("it parses");
+    let file = ContestFile::parse(text.to_owned(), Timestamp(START)).expect("it parses");
     Files {
         valid: [(id(), file), ("beside".into(), beside)].into(),
         ..Files::default()
@@ -66,7 +67,7 @@ async fn house(before: Vec<Event>) -> House {
     let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
     let actor = ScoreboardActor::new(Arc::clone(&boards), log);
     boards.prepare(&id()).await;
-let addr = tree.supervise("scoreboard", 16, |_| actor);
+    let addr = tree.supervise("scoreboard", 16, |_| actor);
     House {
         _dir: dir,
         clock,
@@ -183,8 +184,19 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         .await;
     assert_eq!(drain(&mut inbox), ["d2", "d3"]);
     let table = house.snapshot(View::Public).table;
-    let tried = |version| table.standings_of(version).unwrap().totals().next().map(|it| (it.solved, it.tried));
-    assert_eq!([0, 1, 2].map(tried), [(0, 1), (1, 1), (1, 2)].map(Some), "earlier versions are kept");
+    let tried = |version| {
+        table
+            .standings_of(version)
+            .unwrap()
+            .totals()
+            .next()
+            .map(|it| (it.solved, it.tried))
+    };
+    assert_eq!(
+        [0, 1, 2].map(tried),
+        [(0, 1), (1, 1), (1, 2)].map(Some),
+        "earlier versions are kept"
+    );
     drop(session);
     house.append(vec![judged(2, Verdict::Wa)]).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
@@ -298,15 +310,24 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
 #[actix::test]
 async fn a_busy_board_does_not_hold_up_another() {
     let house = house(vec![]).await;
-    let (boards, barrier) = (Arc::clone(&house.boards), Arc::new(std::sync::Barrier::new(2)));
+    let (boards, barrier) = (
+        Arc::clone(&house.boards),
+        Arc::new(std::sync::Barrier::new(2)),
+    );
     let inside = Arc::clone(&barrier);
-    let holder = std::thread::spawn(move || boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()]));
+    let holder = std::thread::spawn(move || {
+        boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()])
+    });
     barrier.wait();
     assert!(!house.boards.is_ready(&"beside".into()));
     house.boards.keep_time();
     let (mut session, mut inbox) = house.hub.open();
-    session.subscribe(Topic::Board(id(), View::Public), None).expect("it watches");
-    house.append(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
+    session
+        .subscribe(Topic::Board(id(), View::Public), None)
+        .expect("it watches");
+    house
+        .append(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)])
+        .await;
     assert_eq!(drain(&mut inbox), ["s0", "d1", "d2"]);
     assert_eq!(house.standings(View::Public)[0], row("1", 1, 10));
     barrier.wait();
@@ -318,11 +339,17 @@ async fn many_watchers_get_merged_updates_and_then_the_last_one() {
     let house = house(vec![]).await;
     let mut all = Vec::from_iter((0..2000).map(|_| house.hub.open()));
     for (session, _) in &mut all {
-        session.subscribe(Topic::Board(id(), View::Public), None).expect("it watches");
+        session
+            .subscribe(Topic::Board(id(), View::Public), None)
+            .expect("it watches");
     }
-    house.append((1..=100).map(|n| by_team(n, "1", 10)).collect()).await;
+    house
+        .append((1..=100).map(|n| by_team(n, "1", 10)).collect())
+        .await;
     let mut count = 0;
-    while let Some(Delivery::Frame(frame)) = all[0].1.next().await && frame.seq < 100 {
+    while let Some(Delivery::Frame(frame)) = all[0].1.next().await
+        && frame.seq < 100
+    {
         count += 1;
     }
     assert!(count < 50, "{count}");

@@ -68,7 +68,10 @@ impl Watchers {
 
     pub(super) fn send(&mut self, table: &Arc<Table>, seq: u64) {
         let Some(sent) = &mut self.sent else { return };
-        let (old, mut items) = (std::mem::replace(sent, Arc::clone(table)), self.sessions.len());
+        let (old, mut items) = (
+            std::mem::replace(sent, Arc::clone(table)),
+            self.sessions.len(),
+        );
         if self.traffic == Traffic::Heavy && old.epoch == table.epoch {
             items = items.max(Difference::between(&old.standings, &table.standings).row_count());
         }

@@ -51,7 +51,10 @@ impl Entrants {
             Interest::Everything | Interest::FewRows => vec![Key::Everything],
         };
         for key in &keys {
-            self.by_key.entry(key.clone()).or_default().insert(session, Arc::clone(outbox));
+            self.by_key
+                .entry(key.clone())
+                .or_default()
+                .insert(session, Arc::clone(outbox));
         }
         self.keys.insert(session, keys);
     }
@@ -73,6 +76,8 @@ impl Entrants {
     pub(super) fn of(&self, submission: &Submission) -> HashMap<&u64, &Arc<Outbox>> {
         let keys = [Key::Everything, Key::User(submission.user.clone())].into_iter();
         let keys = keys.chain(submission.team.clone().map(Key::Team));
-        keys.filter_map(|key| self.by_key.get(&key)).flatten().collect()
+        keys.filter_map(|key| self.by_key.get(&key))
+            .flatten()
+            .collect()
     }
 }

@@ -7,8 +7,8 @@ use std::sync::{Arc, OnceLock};
 
 use judging::audiences::Audience;
 use judging::events::Sequenced;
-use parking_lot::Mutex;
 use judging::ids::{ContestId, ProblemId};
+use parking_lot::Mutex;
 
 use crate::scoreboard::Table;
 
@@ -56,7 +56,7 @@ pub struct Frame {
     /// The payload.
     pub content: Content,
     encoded: [Encoding; Audience::ALL.len()],
-shared: Mutex<HashMap<String, Arc<Encoding>>>,
+    shared: Mutex<HashMap<String, Arc<Encoding>>>,
 }
 
 impl Frame {
@@ -66,7 +66,7 @@ impl Frame {
             seq,
             content,
             encoded: Default::default(),
-shared: Mutex::default(),
+            shared: Mutex::default(),
         })
     }
 

@@ -181,7 +181,7 @@ impl Hub {
                 .and_then(|id| routes.by_contest.get(id))
         {
             let listeners = listeners.of(&found.submission);
-let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
+            let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
             listeners.values().for_each(|it| it.push(&frame));
         }
     }
@@ -280,7 +280,9 @@ let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
             }
             Topic::Submissions(contest) => {
                 let all = &mut self.routes.lock().by_contest;
-if all.get_mut(contest).is_some_and(|it| it.remove(session)) { all.remove(contest); }
+                if all.get_mut(contest).is_some_and(|it| it.remove(session)) {
+                    all.remove(contest);
+                }
             }
         }
     }
@@ -358,14 +360,18 @@ impl Session {
     ///
     /// # Errors
     /// [`SubscribeError`].
-    pub fn subscribe_to(&mut self, topic: Topic, since: Option<u64>, interest: Interest) -> Result<(), SubscribeError> {
+    pub fn subscribe_to(
+        &mut self,
+        topic: Topic,
+        since: Option<u64>,
+        interest: Interest,
+    ) -> Result<(), SubscribeError> {
         self.unsubscribe(&topic);
         if self.topics.len() >= MAX_TOPICS {
             return Err(SubscribeError::TooManyTopics);
         }
         match &topic {
             Topic::Submissions(contest) => {
-                
                 let mut routes = self.hub.routes.lock();
                 let listeners = routes.by_contest.entry(contest.clone());
                 listeners.or_default().add(self.id, &self.outbox, interest);
@@ -376,11 +382,12 @@ impl Session {
                 notices.subscribe(subscriber, &hub.boards, &hub.store);
             }
             Topic::Board(contest, view) => {
-                if !self
-                    .hub
-                    .boards
-                    .subscribe(contest, (*view, interest.traffic()), self.id, &self.outbox)
-                {
+                if !self.hub.boards.subscribe(
+                    contest,
+                    (*view, interest.traffic()),
+                    self.id,
+                    &self.outbox,
+                ) {
                     return Err(SubscribeError::UnknownContest);
                 }
             }

@@ -20,10 +20,10 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use actors::scoreboard::View;
 use contests::scoreboards::OwnRow;
 use gavel_service::Service;
-use gavel_service::contests::ContestProblems;
-use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::scoreboards::{AffiliationList, AffiliationQuery, Range};
 use gavel_service::contests::standings::{StandingsView, public};
-use gavel_service::contests::views::{ContestList, ContestView};
+use gavel_service::contests::views::{ContestForm, ContestList, ContestView};
+use gavel_service::contests::{ContestProblems, ContestQuery, TeamList, TeamQuery};
 use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
@@ -55,6 +55,10 @@ pub(crate) struct BoardQuery {
     team: Option<String>,
     /// Only the teams of this group.
     group: Option<String>,
+    /// Only the teams of this organisation.
+    organization: Option<String>,
+    /// Only the teams with this text in their name, id or organisation. At most 200 bytes.
+    search: Option<String>,
     /// Shows the scoreboard of this moment: only earlier submissions count.
     at: Option<String>,
     /// Ignored. Browser clients add it to bypass caches.
@@ -94,6 +98,7 @@ pub(crate) async fn problems(
         cursor: query.cursor.clone(),
     };
     let id = ContestId(id.into_inner());
+    service.prepare_scoreboard(&caller, &id).await;
     Ok(web::Json(
         service
             .once_arrived(|| service.contest_problems(&caller, &id, query.view, &page))
@@ -102,25 +107,61 @@ pub(crate) async fn problems(
 }
 
 /// Lists the contests.
-#[utoipa::path(get, path = "/api/v1/contests", operation_id = "list_contests", tag = "contests", responses((status = 200, body = ContestList), (status = 304)))]
+#[utoipa::path(get, path = "/api/v1/contests", operation_id = "list_contests", tag = "contests", params(ContestQuery, ContestForm, PageQuery), responses((status = 200, body = ContestList), (status = 304)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     request: HttpRequest,
+    query: web::Query<ContestQuery>,
+    form: web::Query<ContestForm>,
+    page: web::Query<PageQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    conditional::value(&request, &service.contests(&caller)?).await
+    conditional::value(&request, &service.contests(&caller, &query, *form, &page)?).await
+}
+
+/// Lists the teams of a contest.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/teams", operation_id = "list_teams", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), TeamQuery, PageQuery),
+    responses((status = 200, body = TeamList), (status = 304), (status = 404, body = crate::error::ErrorBody)))]
+pub(crate) async fn teams(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    query: web::Query<TeamQuery>,
+    page: web::Query<PageQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let list = service.teams(&caller, &id, &query, &page)?;
+    conditional::value(&request, &list).await
+}
+
+/// Lists the groups or organisations on a scoreboard.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/affiliations", operation_id = "list_affiliations", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), AffiliationQuery, PageQuery),
+    responses((status = 200, body = AffiliationList), (status = 304), (status = 404, body = crate::error::ErrorBody)))]
+pub(crate) async fn affiliations(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    query: web::Query<AffiliationQuery>,
+    page: web::Query<PageQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let list = service.affiliations(&caller, &id, &query, &page).await?;
+    conditional::value(&request, &list).await
 }
 
 /// Returns a contest.
-#[utoipa::path(get, path = "/api/v1/contests/{id}", operation_id = "read_contest", tag = "contests", params(("id" = String, Path, description = "a contest's id")),
+#[utoipa::path(get, path = "/api/v1/contests/{id}", operation_id = "read_contest", tag = "contests", params(("id" = String, Path, description = "a contest's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 304), (status = 404, body = crate::error::ErrorBody)))]
 pub(crate) async fn read(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
     request: HttpRequest,
+    form: web::Query<ContestForm>,
 ) -> Result<HttpResponse, ApiError> {
-    let contest = service.contest(&caller, &ContestId(id.into_inner()))?;
+    let contest = service.contest(&caller, &ContestId(id.into_inner()), *form)?;
     conditional::value(&request, &contest).await
 }
 
@@ -142,6 +183,8 @@ pub(crate) async fn scoreboard(
         to,
         team,
         group,
+        organization,
+        search,
         at,
         ..
     } = query.into_inner();
@@ -152,6 +195,8 @@ pub(crate) async fn scoreboard(
             to,
             team,
             group,
+            organization,
+            search,
         },
     );
     let board = service

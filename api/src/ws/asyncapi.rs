@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use actix_web::{HttpResponse, Responder};
 use gavel_service::contests::ClarificationView;
+use gavel_service::contests::scoreboards::CompactMessage;
 use gavel_service::contests::standings::ScoreboardMessage;
 use gavel_service::contests::views::ContestChanged;
 use gavel_service::submissions::views::feed::{Queued, Rejudged, Started, Verdict};
@@ -59,6 +60,7 @@ fn whole() -> Value {
     all.add::<Verdict<'_>>(Progress, "verdict", "The judgement ended.");
     all.add::<Rejudged>(Progress, "rejudged", "A new generation counts.");
     all.add::<ScoreboardMessage>(Notice, "scoreboard", "A scoreboard or its changes.");
+    all.add::<CompactMessage>(Notice, "standings", "The same in the compact form.");
     all.add::<SubmissionLine>(
         Notice,
         "submission_changed",

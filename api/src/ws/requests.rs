@@ -112,6 +112,12 @@ pub(crate) struct Payload {
     team: Option<String>,
     /// Only the teams of this group.
     group: Option<String>,
+    /// Only the teams of this organisation.
+    organization: Option<String>,
+    /// Only the teams with this text in their name, id or organisation. At most 200 bytes.
+    search: Option<String>,
+    /// Sends the scoreboard as `standings` messages, whose deltas stay small in a large contest.
+    compact: Option<bool>,
     /// Splits the scoreboard's snapshots and deltas into messages of at most this many bytes.
     #[schema(minimum = 16384, maximum = 16777216)]
     piece_bytes: Option<u64>,
@@ -242,9 +248,12 @@ fn board_options(payload: &Payload) -> BoardOptions {
             to: payload.to,
             team: payload.team.clone(),
             group: payload.group.clone(),
+            organization: payload.organization.clone(),
+            search: payload.search.clone(),
         },
         cursor: payload.cursor.clone(),
         piece_bytes: payload.piece_bytes,
+        compact: payload.compact == Some(true),
     }
 }
 

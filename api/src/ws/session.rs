@@ -156,19 +156,32 @@ impl Session {
         }
     }
 
-    /// Handles a message. At a gateway, it and all later messages wait for the read barrier.
+    /// Handles a message. It and all later messages wait for a gateway's read barrier, and for a
+    /// scoreboard that has to be built.
     fn receive(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
-        let reads_nothing = || {
-            matches!(
-                requests::parse(text, |_| false).request,
-                Ok(Request::Ping | Request::Type(..))
-            )
+        let board = match requests::parse(text, |_| false).request {
+            Ok(Request::Ping | Request::Type(..)) => return self.obey(text, ctx),
+            Ok(Request::Subscribe {
+                topic: Topic::Board(id, _),
+                ..
+            }) => Some((self.watch.caller().clone(), id)),
+            _ => None,
         };
-        if self.system.gateway().is_none() || reads_nothing() || !self.has_new_input.take() {
+        let needs_barrier = self.system.gateway().is_some() && self.has_new_input.take();
+        if !needs_barrier && board.is_none() {
             return self.obey(text, ctx);
         }
-        let (access, text) = (Arc::clone(self.system.service().access()), text.to_owned());
-        let caught_up = wrap_future::<_, Self>(async move { access.catch_up().await });
+        let (system, text) = (self.system.clone(), text.to_owned());
+        let caught_up = wrap_future::<_, Self>(async move {
+            let result = match needs_barrier {
+                true => system.service().access().catch_up().await,
+                false => Ok(()),
+            };
+            if let Some((caller, id)) = board {
+                system.service().prepare_scoreboard(&caller, &id).await;
+            }
+            result
+        });
         ctx.wait(caught_up.map(move |result, session, ctx| match result {
             Ok(()) => session.obey(&text, ctx),
             Err(_) => {

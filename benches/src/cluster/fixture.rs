@@ -80,8 +80,12 @@ impl Fixture {
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
             // The sockets of `ws_load` do not respond to pings.
-let own = [prefix.as_str(), "websocket.ping_interval=1h", "shutdown.notice=0ms"];
-let settings = [problems::OPEN_ADMISSION, &own].concat();
+            let own = [
+                prefix.as_str(),
+                "websocket.ping_interval=1h",
+                "shutdown.notice=0ms",
+            ];
+            let settings = [problems::OPEN_ADMISSION, &own].concat();
             Server::gateway(&url, &name, &data, &problems, &settings)
         });
         started.await?

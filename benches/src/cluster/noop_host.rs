@@ -51,11 +51,23 @@ impl NoopHost {
         work: Duration,
         begun: mpsc::UnboundedSender<Begun>,
     ) -> anyhow::Result<Self> {
-        Self::with_judge(fixture, outbox, slots, Arc::new(move |_: &Job| (work, Verdict::Ac)), begun)
+        Self::with_judge(
+            fixture,
+            outbox,
+            slots,
+            Arc::new(move |_: &Job| (work, Verdict::Ac)),
+            begun,
+        )
     }
 
     /// Like [`NoopHost::start`], with another judge.
-    pub(super) fn with_judge(fixture: &Fixture, outbox: PathBuf, slots: usize, judge: Judge, begun: mpsc::UnboundedSender<Begun>) -> anyhow::Result<Self> {
+    pub(super) fn with_judge(
+        fixture: &Fixture,
+        outbox: PathBuf,
+        slots: usize,
+        judge: Judge,
+        begun: mpsc::UnboundedSender<Begun>,
+    ) -> anyhow::Result<Self> {
         let jobs = AmqpJobs::open(HostParts {
             broker: fixture.broker.clone(),
             topology: fixture.topology.clone(),
@@ -86,7 +98,8 @@ impl NoopHost {
 /// Fetches jobs while holding a free slot, as the scheduler's pumps do.
 async fn pump(
     jobs: AmqpJobs,
-    free: Arc<Semaphore>, judge: Judge,
+    free: Arc<Semaphore>,
+    judge: Judge,
     begun: mpsc::UnboundedSender<Begun>,
 ) {
     let log = HostLog::new(&jobs);
@@ -115,7 +128,7 @@ async fn pump(
         });
         let (jobs, log) = (jobs.clone(), log.clone());
         let (work, outcome) = judge(&job);
-judges.spawn(async move {
+        judges.spawn(async move {
             if !work.is_zero() {
                 tokio::time::sleep(work).await;
             }
@@ -131,7 +144,7 @@ judges.spawn(async move {
 }
 
 fn judged(job: &Job, outcome: Verdict) -> Event {
-let mut report = verdict(job.judgement, "bench");
-report.verdict = outcome;
-Event::Judged(Box::new(report))
+    let mut report = verdict(job.judgement, "bench");
+    report.verdict = outcome;
+    Event::Judged(Box::new(report))
 }

@@ -36,7 +36,11 @@ type Measured = (&'static str, &'static str, f64);
 /// Plays the first half of the small round, and then the whole large one.
 pub(crate) fn run(output: &mut Output) -> anyhow::Result<()> {
     let percent: usize = match &output.part {
-        Some(part) => part.parse().ok().filter(|it| (1..=150).contains(it)).context("--part must be a percentage of the full size, from 1 to 150")?,
+        Some(part) => part
+            .parse()
+            .ok()
+            .filter(|it| (1..=150).contains(it))
+            .context("--part must be a percentage of the full size, from 1 to 150")?,
         None if output.divisor > 1 => 1,
         None => 100,
     };
@@ -47,11 +51,16 @@ pub(crate) fn run(output: &mut Output) -> anyhow::Result<()> {
         watchers: 50 * percent,
         probes: percent.min(20),
     };
-    let small = Size { teams: size.teams / 100, ..size };
+    let small = Size {
+        teams: size.teams / 100,
+        ..size
+    };
     let url = fixture::url(output)?;
     let baselines = play(&url, small, async |round| round.first_half().await)?;
     play(&url, size, async |round| {
-        for ((case, unit, figure), baseline) in round.first_half().await?.into_iter().zip(&baselines) {
+        for ((case, unit, figure), baseline) in
+            round.first_half().await?.into_iter().zip(&baselines)
+        {
             output.show(&Figure::new("round", case, unit, baseline.2, figure))?;
         }
         output.show(&round.latency().await?)?;
@@ -60,8 +69,15 @@ pub(crate) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 /// Runs `script` on a new cluster.
-fn play<T>(url: &str, size: Size, script: impl AsyncFnOnce(&Round) -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+fn play<T>(
+    url: &str,
+    size: Size,
+    script: impl AsyncFnOnce(&Round) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()?;
     tokio::task::LocalSet::new().block_on(&runtime, async {
         let fixture = Fixture::new(url.to_owned()).await?;
         let played = async { script(&Round::new(&fixture, size).await?).await }.await;

@@ -51,7 +51,11 @@ impl Difference {
             groups.sort_unstable();
             groups.dedup();
             for group in groups {
-                *gains.entry(group).or_default().entry(line.score).or_default() += by;
+                *gains
+                    .entry(group)
+                    .or_default()
+                    .entry(line.score)
+                    .or_default() += by;
             }
         }
         for (group, gains) in gains {
@@ -100,7 +104,11 @@ impl Difference {
                 group: group.cloned(),
             };
             if by != 0 && ranks.from <= ranks.to {
-                self.shifts.push(Shift { after, through, ranks });
+                self.shifts.push(Shift {
+                    after,
+                    through,
+                    ranks,
+                });
             }
         }
     }
@@ -117,13 +125,21 @@ impl<'a> Window<'a> {
             true => None,
             false => at(positions.start).zip(at(end - 1)),
         };
-        Self { order, positions, ends }
+        Self {
+            order,
+            positions,
+            ends,
+        }
     }
 
     /// Returns the lines that a window of another version lacks, by their position. `changed` has
     /// the lines that only this version has, best first.
     #[must_use]
-    pub fn without(&self, other: &Self, changed: &'a [Arc<Line>]) -> BTreeMap<usize, &'a Arc<Line>> {
+    pub fn without(
+        &self,
+        other: &Self,
+        changed: &'a [Arc<Line>],
+    ) -> BTreeMap<usize, &'a Arc<Line>> {
         let (order, Range { start, end }) = (self.order, self.positions.clone());
         let (Some((first, last)), Some((its_first, its_last))) = (self.ends, other.ends) else {
             return order.slice(start..end).collect();
@@ -132,8 +148,13 @@ impl<'a> Window<'a> {
         let before = start..order.position(its_first).min(end);
         let behind = order.0.partition_point(|it| it <= its_last).max(start)..end;
         let inside = changed[changed.partition_point(|it| it < first)..].iter();
-        let inside = inside.take_while(|it| *it <= last).filter(|it| order.contains(it));
+        let inside = inside
+            .take_while(|it| *it <= last)
+            .filter(|it| order.contains(it));
         let inside = inside.map(|it| (order.position(it), it));
-        inside.chain(order.slice(before)).chain(order.slice(behind)).collect()
+        inside
+            .chain(order.slice(before))
+            .chain(order.slice(behind))
+            .collect()
     }
 }

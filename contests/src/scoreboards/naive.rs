@@ -120,9 +120,8 @@ impl World {
             edit => {
                 self.edit(edit);
                 self.contest.update_overtime();
-                let is_new = board.edit(Arc::new(self.contest.clone()), Timestamp(0));
-                self.is_thawed &= !is_new;
-                return is_new;
+                self.is_thawed &= self.contest.has_setup_of(board.contest());
+                return board.edit(Arc::new(self.contest.clone()), Timestamp(0));
             }
         };
         board.apply(&change);
@@ -370,16 +369,25 @@ fn check(scoring: Scoring, steps: Vec<Step>) {
         clock: 0,
     };
     // A client that applies the reported changes must have all rows.
-    let mut mirrors = [View::Jury, View::Public].map(|view| (view, BTreeMap::new()));
+    let mut mirrors = [View::Jury, View::Public].map(|view| (view, Standings::default()));
     for (number, step) in (1..).zip(steps) {
         let is_new = world.play(number, step, &mut board);
         for (view, mirror) in &mut mirrors {
             if is_new {
-                mirror.clear();
+                *mirror = Standings::default();
             }
-            mirror.extend(board.changes(*view));
-            let (rows, order) = (board.rows(*view), board.order(*view));
-            assert!(order.iter().map(|team| &mirror[team]).eq(&rows));
+            let (rows, now) = (board.rows(*view), board.standings(*view));
+            let difference = Difference::between(mirror, &now);
+            difference
+                .removed
+                .iter()
+                .for_each(|it| mirror.all.set(it, false));
+            difference
+                .added
+                .iter()
+                .for_each(|it| mirror.all.set(it, true));
+            mirror.groups = now.groups;
+            assert_eq!(Vec::from_iter(mirror.rows(board.contest())), rows);
             if number % 8 == 0 {
                 world.check(*view, &rows);
             }

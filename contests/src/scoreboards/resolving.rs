@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use judging::ids::TeamId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -58,7 +59,7 @@ impl History {
     #[must_use]
     pub fn public_rows(mut self, is_thawed: bool) -> Vec<Row> {
         self.is_thawed = is_thawed;
-        Board::new(&self, View::Public).rows(&self.contest)
+        Board::new(&self, View::Public).rows(&self)
     }
 
     /// Plans a resolver. The result is the same before and after the thaw.
@@ -66,31 +67,38 @@ impl History {
     pub fn resolve(mut self) -> Resolution {
         self.is_thawed = false;
         let mut board = Board::new(&self, View::Public);
-        let frozen_rows = board.rows(&self.contest);
+        let start = board.standings(&self).clone();
+        let frozen_rows = board.rows(&self);
         let mut keys = BTreeMap::new();
         let mut key_of = |score| {
             let next = keys.len();
             *keys.entry(score).or_insert(next)
         };
-        let teams = board.order().iter();
-        let tie_keys = teams.map(|team| key_of(board.line(*team).1)).collect();
+        let tie_keys = start.all.lines().map(|it| key_of(it.score)).collect();
 
         // The board keeps a submission hidden until it is updated.
         self.is_thawed = true;
         let freeze = self.contest.schedule.freeze;
-        let mut frozen = HashMap::<usize, BTreeMap<usize, Vec<_>>>::new();
+        let mut frozen = HashMap::<&TeamId, BTreeMap<usize, Vec<_>>>::new();
         for (id, entry) in self.in_order() {
             if freeze.is_some_and(|freeze| entry.at >= freeze)
-                && let Some((team, problem)) = board.cell_of(entry, &self.contest)
-                && board.line(team).0.problems[problem].num_pending > 0
+                && let Some(problem) = board.column(&entry.problem, &self.contest)
+                && let Some(line) = start.get(&entry.team)
+                && line
+                    .results
+                    .cells
+                    .iter()
+                    .any(|it| it.problem == problem && it.num_pending > 0)
             {
-                let cells = frozen.entry(team).or_default();
+                let cells = frozen.entry(&entry.team).or_default();
                 cells.entry(problem).or_default().push((id, entry));
             }
         }
         let (mut steps, mut unresolved) = (Vec::new(), frozen_rows.len());
         while let Some(from) = unresolved.checked_sub(1) {
-            let team = board.order()[from];
+            let lowest = board.standings(&self).all.slice(from..unresolved).next();
+            let team = lowest.and_then(|(_, it)| start.get(&it.team.id));
+            let team = &team.expect("the board keeps its teams").team.id;
             let Some((problem, entries)) = frozen.get_mut(&team).and_then(BTreeMap::pop_first)
             else {
                 unresolved = from;
@@ -99,21 +107,23 @@ impl History {
             for (id, entry) in entries {
                 board.update(id, entry, &self);
             }
-            let (to, (row, score)) = (board.position(team), board.line(team));
+            let standings = board.standings(&self);
+            let line = standings.get(team).expect("the board keeps its teams");
+            let (to, row) = (standings.all.position(line), &line.results);
             // A team can also fall, if its last submission counts.
             unresolved = unresolved.max(to + 1);
             steps.push(ResolverStep {
                 from,
                 to,
                 problem,
-                tie_key: key_of(score),
+                tie_key: key_of(line.score),
                 num_solved: row.num_solved,
                 total_time: row.total_time,
                 total_seconds: row.total_seconds,
                 score: row.score,
             });
         }
-        let final_rows = board.rows(&self.contest);
+        let final_rows = board.rows(&self);
         let cells = final_rows.iter().flat_map(|row| &row.problems);
         Resolution {
             num_pending: cells.map(|cell| cell.num_pending).sum(),

@@ -3,6 +3,7 @@
 //! **Invariant**: no line stores a rank. A rank is the number of better lines plus one, so a
 //! verdict replaces one line, however many teams it overtakes.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ pub struct Standings {
     pub organizations: SharedMap<String, Order>,
     by_id: SharedMap<TeamId, Arc<Line>>,
     columns: Vec<Column>,
+    first_solvers: Order,
 }
 
 /// Lines, best first. Tied teams are sorted by name.
@@ -76,6 +78,16 @@ impl Order {
         };
     }
 
+    /// Returns the first line, and those with points up to a rank.
+    fn leaders(&self, last_rank: usize) -> impl Iterator<Item = &Arc<Line>> {
+        let leads =
+            move |line: &Line| line.has_points() && self.rank(line.score) as usize <= last_rank;
+        self.lines()
+            .enumerate()
+            .take_while(move |(at, it)| *at == 0 || leads(it))
+            .map(|it| it.1)
+    }
+
     fn rank(&self, score: Score) -> u32 {
         self.0.partition_point(|other| other.score < score) as u32 + 1
     }
@@ -107,10 +119,31 @@ impl Standings {
 
     /// Returns all rows, best first.
     pub fn rows(&self, contest: &Contest) -> impl Iterator<Item = Row> {
-        self.all.lines().map(move |line| Row {
+        self.all.lines().map(move |line| self.row(line, contest))
+    }
+
+    /// Returns the rows that can have an award, best first: those of the medals' ranks, the first
+    /// solves, and the leaders of groups.
+    pub fn award_candidates(&self, contest: &Contest) -> impl Iterator<Item = Row> {
+        let medals = contest.settings.medals;
+        let count: usize = [medals.gold, medals.silver, medals.bronze]
+            .map(usize::from)
+            .iter()
+            .sum();
+        let mut lines = BTreeSet::from_iter(
+            self.all
+                .leaders(count.max(1))
+                .chain(self.first_solvers.lines()),
+        );
+        lines.extend(self.groups.values().flat_map(|it| it.leaders(1)));
+        lines.into_iter().map(move |line| self.row(line, contest))
+    }
+
+    pub(super) fn row(&self, line: &Line, contest: &Contest) -> Row {
+        Row {
             problems: line.cells(contest),
             ..self.row_without_cells(line, contest)
-        })
+        }
     }
 
     /// Returns the row of a line, whose `problems` are empty.
@@ -189,6 +222,9 @@ impl Standings {
 
     fn index(&mut self, line: &Arc<Line>, is_added: bool) {
         self.all.set(line, is_added);
+        if line.results.cells.iter().any(|it| it.first_to_solve) {
+            self.first_solvers.set(line, is_added);
+        }
         for (orders, names) in [
             (&mut self.groups, line.team.groups.as_slice()),
             (&mut self.organizations, line.team.organization.as_slice()),

@@ -55,8 +55,11 @@ pub(super) fn scored(subtasks: &[u8]) -> Outcome {
     }
 }
 
-fn changed_rows(board: &mut Scoreboard, view: View) -> Vec<Row> {
-    board.changes(view).into_iter().map(|it| it.1).collect()
+fn changed_rows(board: &mut Scoreboard, view: View, since: &Standings) -> Vec<Row> {
+    let added = Difference::between(since, &board.standings(view)).added;
+    let mut rows = board.rows(view);
+    rows.retain(|row| added.iter().any(|it| it.team.id == row.team_id));
+    rows
 }
 
 /// Formats one line per team: rank, name, solved and total time. Each problem follows as
@@ -170,10 +173,10 @@ fn the_first_to_solve_waits_for_earlier_submissions() {
             .collect()
     };
     assert!(first(&board).is_empty());
-    board.changes(View::Jury);
+    let before = board.standings(View::Jury);
     board.apply(&judged(1, 1, Verdict::Wa));
     assert_eq!(first(&board), ["neon"]);
-    let changes = changed_rows(&mut board, View::Jury);
+    let changes = changed_rows(&mut board, View::Jury, &before);
     let names: Vec<&str> = changes.iter().map(|row| row.team_name.as_str()).collect();
     assert_eq!(names, ["neon", "xenon"]);
     board.apply(&judged(1, 2, Verdict::Ac));
@@ -192,9 +195,9 @@ fn a_rejudge_moves_the_solve_back() {
         judged(3, 1, Verdict::Ac),
     ]);
     assert_eq!(board.rows(View::Jury)[0].total_time, 70);
-    board.changes(View::Jury);
+    let before = board.standings(View::Jury);
     board.apply(&judged(1, 2, Verdict::Ac));
-    insta::assert_snapshot!(print(&changed_rows(&mut board, View::Jury)), @"1 Argon 1 10 A1/0/0+10! B0/0/0");
+    insta::assert_snapshot!(print(&changed_rows(&mut board, View::Jury, &before)), @"1 Argon 1 10 A1/0/0+10! B0/0/0");
     board.apply(&judged(1, 1, Verdict::Wa));
     board.apply(&judged(1, 2, Verdict::Ac));
     assert!(!board.has_changed(View::Jury));
@@ -223,9 +226,9 @@ fn the_freeze_hides_verdicts_until_the_thaw() {
     let schedule = contest().schedule;
     assert_eq!(schedule.freeze_notice(Timestamp(240 * MINUTE - 1)), None);
     insta::assert_snapshot!(schedule.freeze_notice(Timestamp(240 * MINUTE)).unwrap(), @"The scoreboard was frozen with 60 minutes remaining - submissions in the last 60 minutes of the contest are still shown as pending.");
-    board.changes(View::Public);
+    let before = board.standings(View::Public);
     board.apply(&Change::Thawed);
-    assert_eq!(board.changes(View::Public).len(), 2);
+    assert_eq!(changed_rows(&mut board, View::Public, &before).len(), 2);
     assert_eq!(print(&board.rows(View::Public)), jury);
 }
 
@@ -359,4 +362,22 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         assert_eq!(board.rows(View::Jury)[0].num_solved, 1);
         assert_eq!((board.excluded().len(), board.unsettled().len()), (0, 1));
     }
+}
+
+#[test]
+fn an_edit_of_a_team_that_no_row_shows_changes_nothing() {
+    let mut board = board(&[submitted(1, "a", "p", MINUTE), judged(1, 1, Verdict::Ac)]);
+    let (mut contest, rows, revision) = (
+        contest(),
+        board.rows(View::Public),
+        board.revision(View::Public),
+    );
+    let mut team = crate::Team::clone(contest.teams.get(&"a".into()).unwrap());
+    team.location = Some("Room 1".to_owned());
+    contest.teams.put(team);
+    assert!(!board.edit(Arc::new(contest), Timestamp(0)));
+    assert_eq!(
+        (board.rows(View::Public), board.revision(View::Public)),
+        (rows, revision)
+    );
 }

@@ -36,7 +36,7 @@ pub(crate) struct Participation {
 #[derive(Default)]
 pub(super) struct HeldTeams {
     contests: Arc<Contests>,
-    teams: Vec<(ContestId, TeamId)>,
+    teams: HashMap<ContestId, TeamId>,
 }
 
 impl HeldTeams {
@@ -45,14 +45,18 @@ impl HeldTeams {
         if caller.account.is_none() || Arc::ptr_eq(&self.contests, &contests) {
             return false;
         }
-        let has_lost = self
-            .teams
-            .iter()
-            .any(|(id, team)| contests.get(id).is_some_and(|it| !caller.is_team(it, team)));
-        let all = contests.by_id.values();
-        self.teams = all
-            .filter_map(|it| Some((it.id.clone(), caller.team_in(it)?)))
-            .collect();
+        let mut has_lost = false;
+        for (id, [_, contest]) in contests
+            .by_id
+            .differences(&self.contests.by_id, Arc::ptr_eq)
+        {
+            let held = self.teams.remove(id);
+            if let Some(contest) = contest {
+                has_lost |= held.is_some_and(|team| !caller.is_team(contest, &team));
+                self.teams
+                    .extend(caller.team_in(contest).map(|team| (id.clone(), team)));
+            }
+        }
         self.contests = contests;
         has_lost
     }
@@ -111,7 +115,7 @@ impl Access {
     /// with the nearest start first.
     pub(crate) fn participations(&self, account: &str) -> Vec<Participation> {
         let (contests, now) = (self.registry.current(), times::now());
-        let all = contests.by_id.values().chain(contests.withheld.values());
+        let all = contests.with_member(account);
         let mut all =
             Vec::from_iter(all.filter_map(|it| Some((it, it.teams.members.get(account)?))));
         all.sort_by_key(|(it, _)| {

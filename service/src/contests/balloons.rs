@@ -66,6 +66,7 @@ impl Service {
         self.may_deliver(caller, id, Scope::Read)?;
         let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
+        self.contests.boards.prepare(id).await;
         let mut balloons = self.earned_balloons(id)?;
         for balloon in &mut balloons {
             let delivery = delivered.get(&format!("{}/{}", balloon.team, balloon.problem));
@@ -142,11 +143,7 @@ impl Service {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
         let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
         let mut balloons = Vec::new();
-        for row in table
-            .ranked()
-            .map(|line| &line.row)
-            .filter(|row| !row.is_virtual)
-        {
+        for row in table.rows().filter(|row| !row.is_virtual) {
             let team = table.contest.teams.get(&row.team_id);
             let cells = row.problems.iter().zip(&table.contest.problems);
             balloons.extend(

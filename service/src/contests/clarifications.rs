@@ -5,9 +5,10 @@
 //! those. Before the start, only staff see a clarification about a problem.
 
 mod answers;
+mod index;
+mod listing;
 mod of_user;
 
-use actors::scoreboard::View;
 use contests::{Contest, Phase, check_text};
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
@@ -17,6 +18,9 @@ use store::records::Transaction;
 use utoipa::ToSchema;
 
 pub use self::answers::{AnswerBody, EarlierAnswer};
+pub(super) use self::index::Indexes;
+use self::index::{Index, Tag};
+pub use self::listing::ClarificationQuery;
 use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::records::{ANSWERS, MESSAGES};
@@ -126,22 +130,16 @@ pub struct ClarificationView {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct Clarifications {
     pub clarifications: Vec<ClarificationView>,
+    /// The number of questions without an answer, on all pages: for a team its own, for staff all.
+    #[serde(default, rename = "unansweredCount")]
+    #[schema(required = true)]
+    pub unanswered_count: usize,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 impl Service {
-    /// Lists the clarifications of a contest.
-    pub async fn clarifications(
-        &self,
-        caller: &Caller,
-        id: &ContestId,
-    ) -> Result<Clarifications, Refusal> {
-        let contest = self.watched(caller, id, View::Public)?;
-        let all = self.all_clarifications(id).await?.into_iter().rev();
-        Ok(Clarifications {
-            clarifications: all.filter_map(|it| it.view(caller, &contest)).collect(),
-        })
-    }
-
     /// Asks the jury a question.
     pub async fn ask(
         &self,
@@ -159,7 +157,7 @@ impl Service {
         retrying(|| async {
             let tx = self.begin_in(id, &[Part::Questions]).await?;
             let (contest, question) = checked()?;
-            check_question_limits(&self.all_clarifications(id).await?, &question)?;
+            check_question_limits(&self.clarification_index(id).await?, &question)?;
             commit_new(tx, caller, &contest, question).await
         })
         .await
@@ -183,8 +181,8 @@ impl Service {
                 team,
                 ..message(caller, &body.text)?
             };
-            let all = self.all_clarifications(id).await?;
-            if all.iter().filter(|it| !it.first.is_question).count() >= MAX_ANNOUNCEMENTS {
+            let index = self.clarification_index(id).await?;
+            if index.ids(&Tag::Announcements).len() >= MAX_ANNOUNCEMENTS {
                 let sentence =
                     format!("a contest can have at most {MAX_ANNOUNCEMENTS} announcements");
                 return Err(Refusal::Conflict(sentence));
@@ -241,10 +239,11 @@ impl Service {
     }
 
     pub(super) async fn unanswered_questions(&self, id: &ContestId) -> Result<usize, Refusal> {
-        let all = self.all_clarifications(id).await?.into_iter();
-        Ok(all
-            .filter(|it| it.first.is_question && it.answer.is_none())
-            .count())
+        Ok(self
+            .clarification_index(id)
+            .await?
+            .ids(&Tag::Unanswered(None))
+            .len())
     }
 
     fn clarification(
@@ -373,14 +372,13 @@ fn new_question(
     })
 }
 
-fn check_question_limits(all: &[Clarification], question: &Message) -> Result<(), Refusal> {
-    let asked = || all.iter().filter(|it| it.first.is_question);
-    let own = || asked().filter(|it| it.first.team == question.team);
-    if own().filter(|it| it.answer.is_none()).count() >= MAX_WAITING {
+fn check_question_limits(index: &Index, question: &Message) -> Result<(), Refusal> {
+    let asked = |team| index.ids(&Tag::Questions(team)).len();
+    if index.ids(&Tag::Unanswered(question.team.clone())).len() >= MAX_WAITING {
         let sentence = format!("{MAX_WAITING} of your questions wait for an answer already");
         return Err(Refusal::Conflict(sentence));
     }
-    if own().count() >= MAX_QUESTIONS || asked().count() >= MAX_ALL_QUESTIONS {
+    if asked(question.team.clone()) >= MAX_QUESTIONS || asked(None) >= MAX_ALL_QUESTIONS {
         return Err(Refusal::Conflict(format!(
             "a team can ask at most {MAX_QUESTIONS} questions, and all teams {MAX_ALL_QUESTIONS}"
         )));

@@ -18,7 +18,7 @@ use store::records::{RecordError, Records, Transaction};
 use super::aggregates::Part;
 use super::editing::Editing;
 use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES, RESERVED_TRIES};
-use super::views::ContestView;
+use super::views::{ContestForm, ContestView};
 use super::{Precondition, changes};
 use crate::access::random;
 use crate::commands::retrying;
@@ -191,7 +191,7 @@ impl Service {
     }
 
     fn created_view(&self, caller: &Caller, contest: &Contest, body: &ContestBody) -> ContestView {
-        let mut view = self.contest_view(caller, contest);
+        let mut view = self.contest_view(caller, contest, ContestForm::WHOLE);
         view.warnings = body.warnings(None, contest);
         view.warnings
             .extend(self.conflict_warnings(caller, contest));

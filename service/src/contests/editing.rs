@@ -15,7 +15,7 @@ use judging::tenants::OPERATOR;
 use store::records::Transaction;
 
 use super::aggregates::Part;
-use super::views::ContestView;
+use super::views::{ContestForm, ContestView};
 use super::{changes, logos, version};
 use crate::commands::retrying;
 use crate::identities::{Requested, are_bound};
@@ -23,9 +23,10 @@ use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
-/// The entity tags of `If-Match`, without quotes. `None` matches every version.
+/// The entity tags of `If-Match`, without quotes. `None` matches every version. The form is that
+/// of the response.
 #[derive(Clone, Debug, Default)]
-pub struct Precondition(pub Option<Vec<String>>);
+pub struct Precondition(pub Option<Vec<String>>, pub ContestForm);
 
 /// One attempt to change a contest.
 pub(super) struct Editing {
@@ -33,12 +34,18 @@ pub(super) struct Editing {
     /// The copy to change.
     pub(super) new: Contest,
     pub(super) tx: Transaction,
+    form: ContestForm,
 }
 
 impl Editing {
     pub(super) fn new(old: Arc<Contest>, tx: Transaction) -> Self {
         let new = Contest::clone(&old);
-        Self { old, new, tx }
+        Self {
+            old,
+            new,
+            tx,
+            form: ContestForm::WHOLE,
+        }
     }
 
     /// Adds what has changed to the transaction, with its audit entry.
@@ -197,7 +204,14 @@ impl Service {
                 .begin_edit(caller, id, expected, &[Part::Teams])
                 .await?;
             change(&mut edit)?;
-            self.finish_edit(caller, edit, action).await
+            let changes = edit.new.teams.changes_since(&edit.old.teams).into_iter();
+            let changed =
+                Vec::from_iter(changes.filter_map(|[_, it]| caller.view_of_team(&edit.new, it?)));
+            let mut view = self.finish_edit(caller, edit, action).await?;
+            if expected.1.summary {
+                view.teams = changed;
+            }
+            Ok(view)
         })
         .await
     }
@@ -233,14 +247,23 @@ impl Service {
             tx.rely_on(Part::Teams.of(id))?;
         }
         let old = self.organised(caller, id)?;
-        if let Precondition(Some(tags)) = expected {
-            let current = version(&self.contest_view(caller, &old)).to_hex();
-            let is_current = |tag: &String| tag.len() >= 32 && current.starts_with(tag.as_str());
-            tags.iter()
-                .find(|it| is_current(it))
-                .ok_or(Refusal::Changed)?;
+        if let Some(tags) = &expected.0 {
+            let is_current = |summary| {
+                let current =
+                    version(&self.contest_view(caller, &old, ContestForm { summary })).to_hex();
+                tags.iter()
+                    .any(|tag| tag.len() >= 32 && current.starts_with(tag.as_str()))
+            };
+            // The tag of a summary cannot protect a change of the teams.
+            let edits_teams = matches!(parts, [Part::Teams]);
+            if (edits_teams || !is_current(true)) && !is_current(false) {
+                return Err(Refusal::Changed);
+            }
         }
-        Ok(Editing::new(old, tx))
+        Ok(Editing {
+            form: expected.1,
+            ..Editing::new(old, tx)
+        })
     }
 
     /// Commits what has changed, and returns the contest.
@@ -262,7 +285,7 @@ impl Service {
         }
         edit.write(caller, action);
         edit.tx.commit().await?;
-        Ok(self.contest_view(caller, &edit.new))
+        Ok(self.contest_view(caller, &edit.new, edit.form))
     }
 
     /// Checks the problems and languages that are new in a contest, and gives them their usual ids.

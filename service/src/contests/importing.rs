@@ -295,7 +295,7 @@ impl Service {
         let requested = || self.contest_requested_as(tenant, body.id.as_deref()?);
         if let Some(old) = prepared.old.clone().or_else(requested) {
             let edit = self
-                .begin_edit(caller, &old.id, &Precondition(None), &[Part::Teams])
+                .begin_edit(caller, &old.id, &Precondition::default(), &[Part::Teams])
                 .await?;
             return Ok((edit, false));
         }

@@ -105,6 +105,5 @@ pub(super) fn check_count(contest: &Contest) -> Result<(), Refusal> {
 }
 
 fn hashes(contest: &Contest) -> BTreeSet<&str> {
-    let teams = contest.teams.iter();
-    teams.filter_map(|team| team.logo.as_deref()).collect()
+    contest.teams.logos().map(|(_, hash)| hash).collect()
 }

@@ -2,7 +2,7 @@
 
 use actors::scoreboard::View;
 use contests::ContestProblem;
-use contests::scoreboards::Cell;
+
 use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -76,12 +76,7 @@ impl Service {
             let id = self.listed_problem(contest, &listed.id);
             let package = self.listed_package(caller, contest, &listed.id);
             let package = package.as_deref();
-            let ranked = table
-                .lines
-                .iter()
-                .filter(|it| has_totals && it.row.status.is_ranked());
-            let cells: Vec<&Cell> = ranked.map(|it| &it.row.problems[index]).collect();
-            let solved = || cells.iter().filter(|cell| cell.solved);
+            let totals = table.standings.totals().nth(index).filter(|_| has_totals);
             ProblemSummary {
                 id: listed.id.to_string(),
                 problem_id: self.absolute_id(&id),
@@ -96,12 +91,9 @@ impl Service {
                 max_score: full
                     .scale(listed, package)
                     .and_then(|it| full.points(listed, it)),
-                solved: solved().count(),
-                tried: cells
-                    .iter()
-                    .filter(|it| it.num_judged + it.num_pending > 0)
-                    .count(),
-                first_minute: solved().filter_map(|cell| cell.time).min(),
+                solved: totals.map_or(0, |it| it.solved),
+                tried: totals.map_or(0, |it| it.tried),
+                first_minute: totals.and_then(|it| it.first_minute),
             }
         };
         let listed = contest.problems.iter().enumerate().filter(|_| is_shown);

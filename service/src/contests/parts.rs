@@ -12,6 +12,7 @@ use store::event_log::EventLog;
 use store::records::Records;
 use tokio::sync::Semaphore;
 
+use super::clarifications::Indexes;
 use super::contest_api::Projections;
 use crate::Parts;
 
@@ -28,6 +29,7 @@ pub(crate) struct ContestParts {
     /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
     pub(super) past_scoreboards: Arc<Semaphore>,
     pub(super) projections: Projections,
+    pub(super) clarifications: Indexes,
 }
 
 impl ContestParts {
@@ -44,6 +46,7 @@ impl ContestParts {
             records: parts.records.clone(),
             past_scoreboards: Arc::new(Semaphore::new(1)),
             projections: Projections::default(),
+            clarifications: Indexes::default(),
         }
     }
 }

@@ -34,7 +34,7 @@ pub struct StandingsView {
     pub freeze_notice: Option<String>,
     /// Empty before the start, except for staff. The rows then have no cells.
     pub problems: Vec<ContestProblem>,
-    /// Present if the request had `from`, `to` or `group`.
+    /// Present if the request had `from`, `to` or a filter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub range: Option<RangeView>,
     /// The rows, sorted by rank and then by name.
@@ -45,7 +45,7 @@ pub struct StandingsView {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RangeView {
-    /// The number of teams on the whole scoreboard, or in the group.
+    /// The number of teams on the whole scoreboard, or of those that pass the filters.
     pub team_count: usize,
     /// The team whose row is included even if it is outside the range.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,13 +1,13 @@
-//! Lists and describes contests.
+//! Describes contests.
 
 use actors::scoreboard::View;
-use contests::{Contest, PauseBody};
+use contests::{Contest, PauseBody, Team, TeamStatus};
 use judging::ids::ContestId;
 
 use super::clocks::OwnView;
-use super::views::{BrokenContest, ContestList, ContestRole, ContestView, ContestWarning};
+use super::views::{ContestForm, ContestRole, ContestView, ContestWarning};
 use crate::views::times::{self, iso};
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Service};
 
 /// Returns the hash that identifies a view in `ETag` and `If-Match`.
 pub fn version(view: &ContestView) -> blake3::Hash {
@@ -22,34 +22,15 @@ pub fn version(view: &ContestView) -> blake3::Hash {
 }
 
 impl Service {
-    /// Lists the contests visible to the caller. Operators also get errors and warnings about the
-    /// contest files.
-    pub fn contests(&self, caller: &Caller) -> Result<ContestList, Refusal> {
-        caller.needs(Scope::Read)?;
-        let contests = self.contests.registry.current();
-        let all = contests.by_id.values().filter(|it| caller.watches(it));
-        let mut list = ContestList {
-            contests: all.map(|it| self.contest_view(caller, it)).collect(),
-            broken: Vec::new(),
-            warnings: Vec::new(),
-        };
-        if caller.is_operator() {
-            for broken in &self.contests.registry.files().broken {
-                let file = broken.path.file_name().unwrap_or_default();
-                list.broken.push(BrokenContest {
-                    file: file.display().to_string(),
-                    message: broken.reason.clone(),
-                });
-            }
-            list.warnings = self.contest_warnings();
-        }
-        Ok(list)
-    }
-
     /// Returns one contest.
-    pub fn contest(&self, caller: &Caller, id: &ContestId) -> Result<ContestView, Refusal> {
+    pub fn contest(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        form: ContestForm,
+    ) -> Result<ContestView, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        Ok(self.contest_view(caller, &contest))
+        Ok(self.contest_view(caller, &contest, form))
     }
 
     /// Returns warnings about all contests. A missing problem is only a warning, because it may be
@@ -84,7 +65,41 @@ impl Service {
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
     }
 
-    pub(crate) fn contest_view(&self, caller: &Caller, contest: &Contest) -> ContestView {
+    pub(crate) fn contest_view(
+        &self,
+        caller: &Caller,
+        contest: &Contest,
+        form: ContestForm,
+    ) -> ContestView {
+        let (mut view, all) = (self.view_without_teams(caller, contest), &contest.teams);
+        let own = caller.team_in(contest).and_then(|id| all.get(&id));
+        let (is_staff, sees_others) =
+            (caller.is_staff_of(contest), caller.sees_scoreboard(contest));
+        let listed = match sees_others && !form.summary {
+            true => all.in_order(),
+            false => Vec::from_iter(own),
+        };
+        view.teams.extend(
+            listed
+                .into_iter()
+                .filter_map(|it| caller.view_of_team(contest, it)),
+        );
+        let is_own = |has: &dyn Fn(&Team) -> bool| own.is_some_and(|it| has(it));
+        let sees = |is_public: bool| is_staff || sees_others && is_public;
+        let count = |status: TeamStatus| match sees(status.is_public()) {
+            true => all.count(status),
+            false => usize::from(is_own(&|it| it.status == status)),
+        };
+        let hidden = count(TeamStatus::Hidden) + count(TeamStatus::Disqualified);
+        view.ranked_team_count = count(TeamStatus::Ranked);
+        view.team_count = view.ranked_team_count + count(TeamStatus::Unranked) + hidden;
+        view.hidden_team_count = if is_staff { hidden } else { 0 };
+        view.has_logos =
+            is_own(&|it| it.logo.is_some()) || sees_others && all.logos().any(|it| sees(it.0));
+        view
+    }
+
+    fn view_without_teams(&self, caller: &Caller, contest: &Contest) -> ContestView {
         let (settings, schedule, now) = (&contest.settings, &contest.schedule, times::now());
         let (is_staff, own) = (caller.is_staff_of(contest), caller.team_in(contest));
         let problems = match caller.sees_problems(contest) {
@@ -95,8 +110,6 @@ impl Service {
             let id = self.listed_problem(contest, &listed.id);
             (listed.id.0.clone(), self.absolute_id(&id))
         });
-        let teams = contest.teams.in_order().into_iter();
-        let teams = teams.filter_map(|it| caller.view_of_team(contest, it));
         let pauses = schedule.pauses.iter().map(|pause| PauseBody {
             from: iso(pause.from),
             until: iso(pause.until),
@@ -136,7 +149,11 @@ impl Service {
             problem_count: contest.problems.len(),
             problem_ids: problem_ids.collect(),
             problems,
-            teams: teams.collect(),
+            teams: Vec::new(),
+            team_count: 0,
+            ranked_team_count: 0,
+            hidden_team_count: 0,
+            has_logos: false,
         }
     }
 

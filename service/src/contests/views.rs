@@ -4,7 +4,21 @@ use std::collections::BTreeMap;
 
 use contests::{ContestProblem, Feedback, Medals, PauseBody, Phase, Scoring, Team};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
+
+/// Selects how much of a contest a response has.
+#[derive(Clone, Copy, Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ContestForm {
+    /// Leaves out the other teams.
+    #[serde(default)]
+    pub summary: bool,
+}
+
+impl ContestForm {
+    /// The form with all teams.
+    pub const WHOLE: Self = Self { summary: false };
+}
 
 /// A contest without its scoreboard.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -74,8 +88,25 @@ pub struct ContestView {
     /// For the id of each problem, the id that means the same problem to every tenant. It ends
     /// with `@deleted` if the problem was deleted.
     pub problem_ids: BTreeMap<String, String>,
-    /// Hidden and disqualified teams are listed only for staff and for themselves.
+    /// Hidden and disqualified teams are listed only for staff and for themselves. A summary has
+    /// only the caller's team, or the one that the request has changed.
     pub teams: Vec<Team>,
+    /// The number of teams that the caller may know of.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub team_count: usize,
+    /// How many of them are ranked.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub ranked_team_count: usize,
+    /// For staff: how many are hidden or disqualified.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub hidden_team_count: usize,
+    /// Whether any of them has a logo.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub has_logos: bool,
     /// What the author of a change should know. Only the response to that change has it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -99,12 +130,15 @@ pub enum ContestRole {
 /// All contests.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct ContestList {
-    /// The contests, sorted by id.
+    /// The contests, sorted by id unless the request has `order`.
     pub contests: Vec<ContestView>,
     /// Contest files that could not be loaded.
     pub broken: Vec<BrokenContest>,
     /// Warnings about the loaded contests, such as a missing problem.
     pub warnings: Vec<ContestWarning>,
+    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// A possible error in a contest.

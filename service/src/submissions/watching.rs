@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use ::contests::scoreboards::View;
-use actors::sessions::{Content, Frame, Inbox, Session, SubscribeError, Topic};
+use actors::sessions::{Content, Frame, Inbox, Interest, Session, SubscribeError, Topic};
 use bytestring::ByteString;
 use judging::audiences::Audience;
 use judging::events::Event;
@@ -109,14 +109,24 @@ impl Watch {
         let id = match &topic {
             Topic::Submission(id) => *id,
             Topic::Submissions(contest) | Topic::Contest(contest) => {
-                self.service.watched(&self.caller, contest, View::Public)?;
-                self.session.subscribe(topic, None)?;
+                let found = self.service.watched(&self.caller, contest, View::Public)?;
+                // A caller who loses a team is disconnected. One without a team may still get one.
+                let interest = match self.caller.team_in(&found) {
+                    Some(team) if self.caller.rights.role <= Role::Team => {
+                        Interest::Own(self.caller.user.clone(), team)
+                    }
+                    _ => Interest::Everything,
+                };
+                self.session.subscribe_to(topic, None, interest)?;
                 return Ok(None);
             }
             Topic::Board(contest, view) => {
                 let found = self.service.board_for(&self.caller, contest, *view)?;
                 let feed = BoardFeed::new(board, &self.caller, &found, *view)?;
-                match self.session.subscribe(topic.clone(), None) {
+                match self
+                    .session
+                    .subscribe_to(topic.clone(), None, feed.interest())
+                {
                     Err(SubscribeError::UnknownContest) => {
                         return Err(self.service.no_board(contest));
                     }
@@ -175,7 +185,7 @@ impl Watch {
         match &frame.content {
             Content::Event(one) => Vec::from_iter(self.event_message(frame, one)),
             Content::Change(found) => Vec::from_iter(self.change_message(frame, found)),
-            Content::Board { table, after } => self.board_messages(frame, table, *after),
+            Content::Board(table) => self.board_messages(frame, table),
             Content::Contest(id, notice) => self.contest_messages(id, notice),
         }
     }

@@ -47,14 +47,16 @@ POST /api/v1/system/faults
 POST /api/v1/cluster/members/{name}/drain
 POST /api/v1/cluster/members/{name}/resume
 DELETE /api/v1/cluster/gateways/{name}
-GET /api/v1/contests
+GET /api/v1/contests ?summary=true&order=start
 POST /api/v1/contests
-GET /api/v1/contests/{id}
+GET /api/v1/contests/{id} ?summary=true
 PATCH /api/v1/contests/{id}
 DELETE /api/v1/contests/{id}
-GET /api/v1/contests/{id}/scoreboard ?view=jury ?to=1 ?team=otters&to=1 ?group=north ?at=2999-01-01T00:00Z
+GET /api/v1/contests/{id}/scoreboard ?view=jury ?to=1 ?team=otters&to=1 ?search=otter ?group=north ?at=2999-01-01T00:00Z
 GET /api/v1/contests/{id}/teams/{team}/row
 GET /api/v1/contests/{id}/problems ?view=jury
+GET /api/v1/contests/{id}/teams ?search=t ?ids=otters ?limit=1
+GET /api/v1/contests/{id}/affiliations ?kind=group ?kind=group&view=jury
 POST /api/v1/contests/{id}/clone
 POST /api/v1/contests/{id}/start
 POST /api/v1/contests/{id}/pause
@@ -391,6 +393,15 @@ fn play(sources: [&str; 3]) -> [Transcript; 2] {
     let mut transcripts = feeds
         .each_mut()
         .map(|feed| Transcript::from([("snapshot".to_owned(), feed.until("scoreboard"))]));
+    let compact = callers.each_ref().map(|who| {
+        let mut feed = who.feed(arena.url()).unwrap();
+        subscribe(&mut feed, &json!({"contestId": "final", "updates": true}));
+        subscribe(
+            &mut feed,
+            &json!({"contestId": "final", "compact": true, "team": "otters"}),
+        );
+        (feed.until("standings"), feed)
+    });
     let frozen = sources.map(|source| {
         let id = arena.offer(&arena.otters, "otters", source).json()["id"].take();
         for feed in &mut feeds {
@@ -410,6 +421,16 @@ fn play(sources: [&str; 3]) -> [Transcript; 2] {
             let seen = transcript.entry(message["type"].to_string());
             seen.or_default().push(message);
         }
+    }
+    for ((mut seen, mut feed), transcript) in compact.into_iter().zip(&mut transcripts) {
+        seen.extend(feed.until("clarification"));
+        seen.retain(|it| it["type"] == "standings");
+        assert_eq!(
+            seen.len(),
+            8,
+            "a snapshot and three deltas, each with the own row"
+        );
+        transcript.insert("standings".to_owned(), seen);
     }
     for (who, transcript) in callers.iter().zip(&mut transcripts) {
         ask_contest_api(&arena, who, &frozen[1], transcript);

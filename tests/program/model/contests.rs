@@ -17,7 +17,8 @@ use super::world::{World, body, text};
 
 const IDS: [Name; 3] = ["cup", "open", "quiz"];
 const HOUR_MS: i64 = 3_600_000;
-static ALWAYS: Precondition = Precondition(None);
+static ALWAYS: Precondition =
+    Precondition(None, gavel_service::contests::views::ContestForm::WHOLE);
 
 impl World {
     pub(super) fn create_contest(&mut self) -> Option<()> {

@@ -147,7 +147,9 @@ impl World {
         let caller = self.caller(who);
         for index in self.state.live_contests() {
             let contest = &self.state.contests[index];
-            let view = self.service().contest(&caller, &contest.id);
+            let view = self
+                .service()
+                .contest(&caller, &contest.id, Default::default());
             assert_eq!(
                 view.is_ok(),
                 self.state.sees_contest(who, index),

@@ -78,7 +78,10 @@ impl Boards {
     pub(super) fn current(&self) -> MutexGuard<'_, State> {
         let (mut state, contests) = (self.state.lock(), self.registry.current());
         self.route_decisions(&mut state);
-        let (old, now) = (std::mem::replace(&mut state.contests, Arc::clone(&contests)), self.clock.now());
+        let (old, now) = (
+            std::mem::replace(&mut state.contests, Arc::clone(&contests)),
+            self.clock.now(),
+        );
         for (id, [_, contest]) in contests.by_id.differences(&old.by_id, Arc::ptr_eq) {
             match contest.map(|it| it.phase(now)) {
                 None => state.close(id),

@@ -22,7 +22,9 @@ impl Boards {
     #[must_use]
     pub fn is_ready(&self, contest: &ContestId) -> bool {
         self.catch_up_within(Duration::ZERO)
-            && self.find(contest).is_some_and(|it| self.lock_if_quick(&it).is_some())
+            && self
+                .find(contest)
+                .is_some_and(|it| self.lock_if_quick(&it).is_some())
     }
 
     /// Waits until reading a board does not block.
@@ -85,7 +87,10 @@ impl Boards {
     fn update_in_background(self: &Arc<Self>, shared: Arc<Shared>) {
         let turn = Arc::clone(&shared.turn).try_lock_owned().ok();
         let Some(held) = turn.zip(Arc::clone(&self.background).try_acquire_owned().ok()) else {
-            return self.state.lock().schedule(&shared.id, Instant::now() + RETRY);
+            return self
+                .state
+                .lock()
+                .schedule(&shared.id, Instant::now() + RETRY);
         };
         let boards = Arc::clone(self);
         drop(supervision::blocking(move || {
@@ -106,6 +111,7 @@ impl Boards {
         let board = shared.board.try_lock_for(LOCK_TIMEOUT)?;
         let mut state = self.state.lock();
         let (slot, contest) = state.slot_of(shared)?;
-        self.is_quick(board.as_ref()?, &slot.work, contest).then_some(board)
+        self.is_quick(board.as_ref()?, &slot.work, contest)
+            .then_some(board)
     }
 }

@@ -105,7 +105,8 @@ impl State {
     /// Returns the slot and the contest of a board, unless it was dropped.
     pub(super) fn slot_of(&mut self, shared: &Arc<Shared>) -> Option<(&mut Slot, &Arc<Contest>)> {
         let slot = self.slots.get_mut(&shared.id);
-        slot.filter(|it| Arc::ptr_eq(&it.shared, shared)).zip(self.contests.get(&shared.id))
+        slot.filter(|it| Arc::ptr_eq(&it.shared, shared))
+            .zip(self.contests.get(&shared.id))
     }
 
     /// Adds work for a board, if it is in memory.
@@ -144,7 +145,11 @@ impl State {
         let is_idle = |(id, slot): &(&ContestId, &Slot)| {
             self.contests.get(id).is_some_and(is_old)
                 && Arc::strong_count(&slot.shared) == 1
-                && slot.shared.board.try_lock().is_some_and(|it| !it.iter().any(Board::is_watched))
+                && slot
+                    .shared
+                    .board
+                    .try_lock()
+                    .is_some_and(|it| !it.iter().any(Board::is_watched))
         };
         let idle = self.slots.iter().filter(is_idle);
         let mut idle = Vec::from_iter(idle.map(|(id, it)| (Reverse(it.read_at), id.clone())));

@@ -31,14 +31,25 @@ impl Boards {
     }
 
     /// Brings a board up to date. Returns `None` if its contest is gone.
-    pub(super) fn update(&self, shared: &Arc<Shared>, board: &mut Option<Board>) -> Option<Instant> {
+    pub(super) fn update(
+        &self,
+        shared: &Arc<Shared>,
+        board: &mut Option<Board>,
+    ) -> Option<Instant> {
         let mut state = self.state.lock();
-        let at = Instant { now: self.clock.now(), seq: state.seq };
+        let at = Instant {
+            now: self.clock.now(),
+            seq: state.seq,
+        };
         let (slot, contest) = state.slot_of(shared)?;
         let (work, contest) = (std::mem::take(&mut slot.work), Arc::clone(contest));
         slot.applying = work.events.first().map(|it| it.seq);
-        slot.is_busy = !board.as_ref().is_some_and(|it| self.is_quick(it, &work, &contest));
-        let loads = board.as_ref().is_none_or(|it| self.needs_loading(it, &work));
+        slot.is_busy = !board
+            .as_ref()
+            .is_some_and(|it| self.is_quick(it, &work, &contest));
+        let loads = board
+            .as_ref()
+            .is_none_or(|it| self.needs_loading(it, &work));
         if loads {
             state.loading.insert(shared.id.clone());
         }
@@ -86,7 +97,10 @@ impl Boards {
         );
         let mut is_whole = decided.is_ok();
         let amends = |it: &Sequenced| matches!(it.event, Event::Amended(_));
-        for together in work.events.chunk_by(|one, next| amends(one) && amends(next)) {
+        for together in work
+            .events
+            .chunk_by(|one, next| amends(one) && amends(next))
+        {
             for one in together {
                 at.seq = one.seq;
                 match self.changes(&board.scoreboard, &one.event, &mut outcomes) {
@@ -104,7 +118,12 @@ impl Boards {
         is_whole
     }
 
-    fn apply_decisions(&self, board: &mut Board, reread: Reread, at: Instant) -> Result<(), StoreError> {
+    fn apply_decisions(
+        &self,
+        board: &mut Board,
+        reread: Reread,
+        at: Instant,
+    ) -> Result<(), StoreError> {
         let (id, mut changes) = (&board.scoreboard.contest().id, Vec::new());
         if reread >= Reread::KeptResults {
             changes.extend(self.store.kept_results(id)?);
@@ -117,7 +136,12 @@ impl Boards {
     }
 
     /// Returns the effect of an event.
-    fn changes(&self, scoreboard: &Scoreboard, event: &Event, outcomes: &mut Outcomes<'_>) -> Result<Vec<Change>, StoreError> {
+    fn changes(
+        &self,
+        scoreboard: &Scoreboard,
+        event: &Event,
+        outcomes: &mut Outcomes<'_>,
+    ) -> Result<Vec<Change>, StoreError> {
         let submission = event.submission();
         Ok(Vec::from_iter(match event {
             _ if amending::is_superseded(&self.store, event) => None,
@@ -127,7 +151,9 @@ impl Boards {
                 problem: it.problem.clone(),
                 at: it.received_at,
             }),
-            Event::Judged(report) if report.cancellation().is_some() => Some(Change::Withdrawn { submission }),
+            Event::Judged(report) if report.cancellation().is_some() => {
+                Some(Change::Withdrawn { submission })
+            }
             Event::Judged(report) => scoreboard.problem_of(submission).map(|it| Change::Judged {
                 judgement: report.judgement,
                 outcome: outcomes.of(it, report),
@@ -197,4 +223,3 @@ impl Boards {
         Ok(())
     }
 }
-

@@ -1,10 +1,17 @@
 //! The questions, answers and announcements of a contest.
 
+#![expect(
+    unused_qualifications,
+    reason = "the path macro spells the type of the query out in full"
+)]
+
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::Service;
 use gavel_service::contests::{
-    AnnouncementBody, AnswerBody, ClarificationView, Clarifications, QuestionBody,
+    AnnouncementBody, AnswerBody, ClarificationQuery, ClarificationView, Clarifications,
+    QuestionBody,
 };
+use gavel_service::paging::PageQuery;
 use judging::ids::ContestId;
 
 use super::contest_editing::{ApiResult, MAX_SMALL_BYTES, read};
@@ -13,14 +20,20 @@ use crate::middleware::identity::Authenticated;
 
 /// Lists the announcements, the public answers and your team's questions. Staff get all.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/clarifications", operation_id = "list_clarifications", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id")),
+    params(("id" = String, Path, description = "a contest's id"), ClarificationQuery, PageQuery),
     responses((status = 200, body = Clarifications), (status = 404, body = ErrorBody)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<ContestId>,
+    query: web::Query<ClarificationQuery>,
+    page: web::Query<PageQuery>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.clarifications(&caller, &id).await?))
+    Ok(HttpResponse::Ok().json(
+        service
+            .find_clarifications(&caller, &id, &query, &page)
+            .await?,
+    ))
 }
 
 /// Asks the jury a question.

@@ -9,7 +9,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{ETag, IF_MATCH, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use contests::{ContestBody, TeamBody, parse_json};
-use gavel_service::contests::views::ContestView;
+use gavel_service::contests::views::{ContestForm, ContestView};
 use gavel_service::contests::{Precondition, version};
 use gavel_service::{Refusal, Service};
 use judging::ids::{ContestId, TeamId};
@@ -77,7 +77,7 @@ pub(crate) async fn clone(
 
 /// Changes the given fields of a contest.
 #[utoipa::path(patch, path = "/api/v1/contests/{id}", operation_id = "edit_contest", tag = "contests", request_body = ContestBody,
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn edit(
     service: web::Data<Service>,
@@ -89,7 +89,7 @@ pub(crate) async fn edit(
     service.may_organise(&caller)?;
     let (body, expected) = (
         read(&request, body, MAX_CONTEST_BYTES).await?,
-        precondition(&request),
+        precondition(&request)?,
     );
     let contest = service.edit_contest(&caller, &id, &expected, body).await?;
     Ok(respond(StatusCode::OK, &contest))
@@ -106,14 +106,14 @@ pub(crate) async fn delete(
     id: web::Path<ContestId>,
 ) -> ApiResult {
     service
-        .delete_contest(&caller, &id, &precondition(&request))
+        .delete_contest(&caller, &id, &precondition(&request)?)
         .await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
 /// Adds a team, also while the contest is running.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/teams", operation_id = "add_team", tag = "contests", request_body = TeamBody,
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     responses((status = 201, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn add_team(
     service: web::Data<Service>,
@@ -125,7 +125,7 @@ pub(crate) async fn add_team(
     service.may_organise(&caller)?;
     let (body, expected) = (
         read(&request, body, MAX_SMALL_BYTES).await?,
-        precondition(&request),
+        precondition(&request)?,
     );
     let contest = service.add_team(&caller, &id, &expected, body).await?;
     Ok(respond(StatusCode::CREATED, &contest))
@@ -133,7 +133,7 @@ pub(crate) async fn add_team(
 
 /// Changes the given fields of a team, such as its `status`.
 #[utoipa::path(patch, path = "/api/v1/contests/{id}/teams/{team}", operation_id = "edit_team", tag = "contests", request_body = TeamBody,
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn edit_team(
     service: web::Data<Service>,
@@ -145,7 +145,7 @@ pub(crate) async fn edit_team(
     service.may_organise(&caller)?;
     let (body, expected) = (
         read(&request, body, MAX_SMALL_BYTES).await?,
-        precondition(&request),
+        precondition(&request)?,
     );
     let contest = service
         .edit_team(&caller, (&path.0, &path.1), &expected, body)
@@ -155,7 +155,7 @@ pub(crate) async fn edit_team(
 
 /// Removes a team. Its submissions are kept, and count again if it is added again.
 #[utoipa::path(delete, path = "/api/v1/contests/{id}/teams/{team}", operation_id = "remove_team", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn remove_team(
     service: web::Data<Service>,
@@ -163,7 +163,7 @@ pub(crate) async fn remove_team(
     request: HttpRequest,
     path: web::Path<(ContestId, TeamId)>,
 ) -> ApiResult {
-    let expected = precondition(&request);
+    let expected = precondition(&request)?;
     let contest = service
         .remove_team(&caller, (&path.0, &path.1), &expected)
         .await?;
@@ -185,8 +185,8 @@ pub(crate) async fn read<T: DeserializeOwned>(
     Ok(parse_json(&body.bytes).map_err(Refusal::from)?)
 }
 
-/// Reads `If-Match`. Weak tags are accepted, because the contest's own tag is weak.
-pub(crate) fn precondition(request: &HttpRequest) -> Precondition {
+/// Reads `summary` and `If-Match`. Weak tags are accepted, because the contest's own tag is weak.
+pub(crate) fn precondition(request: &HttpRequest) -> Result<Precondition, ApiError> {
     let lines = request.headers().get_all(IF_MATCH);
     let tags = lines.flat_map(|line| line.to_str().unwrap_or_default().split(','));
     let tags = tags.map(|tag| {
@@ -196,7 +196,12 @@ pub(crate) fn precondition(request: &HttpRequest) -> Precondition {
             .to_owned()
     });
     let tags: Vec<String> = tags.collect();
-    Precondition(Some(tags).filter(|tags| !tags.is_empty() && *tags != ["*"]))
+    let form = web::Query::<ContestForm>::from_query(request.query_string());
+    let form = form.map_err(|_| Refusal::invalid("summary must be true or false").at("summary"))?;
+    Ok(Precondition(
+        Some(tags).filter(|tags| !tags.is_empty() && *tags != ["*"]),
+        *form,
+    ))
 }
 
 pub(crate) fn respond(status: StatusCode, contest: &ContestView) -> HttpResponse {

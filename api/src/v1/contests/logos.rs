@@ -4,7 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::Service;
-use gavel_service::contests::views::ContestView;
+use gavel_service::contests::views::{ContestForm, ContestView};
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
 
@@ -46,7 +46,7 @@ pub(crate) async fn read(
 
 /// Sets the logo of a team.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/teams/{team}/logo", operation_id = "set_team_logo", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     request_body(content((inline(Archive) = "application/octet-stream")), description = "a PNG, JPEG or WebP image of at most 47 KiB"),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn set(
@@ -59,7 +59,7 @@ pub(crate) async fn set(
     service.may_organise(&caller)?;
     let (body, expected) = (
         read_file(&request, body, MAX_BODY_BYTES).await?,
-        precondition(&request),
+        precondition(&request)?,
     );
     let contest = service.set_team_logo(&caller, (&path.0, &path.1), &expected, Some(&body.bytes));
     Ok(respond(StatusCode::OK, &contest.await?))
@@ -67,7 +67,7 @@ pub(crate) async fn set(
 
 /// Removes the logo of a team.
 #[utoipa::path(delete, path = "/api/v1/contests/{id}/teams/{team}/logo", operation_id = "remove_team_logo", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn remove(
     service: web::Data<Service>,
@@ -75,7 +75,7 @@ pub(crate) async fn remove(
     request: HttpRequest,
     path: web::Path<(ContestId, TeamId)>,
 ) -> ApiResult {
-    let expected = precondition(&request);
+    let expected = precondition(&request)?;
     let contest = service.set_team_logo(&caller, (&path.0, &path.1), &expected, None);
     Ok(respond(StatusCode::OK, &contest.await?))
 }

@@ -20,18 +20,30 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(gateways: [SocketAddr; 2]) -> Self {
-        Self { gateways, connection: None }
+        Self {
+            gateways,
+            connection: None,
+        }
     }
 
     pub(super) async fn get(&mut self, path: &str) -> anyhow::Result<Value> {
-        self.send(&get(path)).await.with_context(|| format!("GET {path}"))
+        self.send(&get(path))
+            .await
+            .with_context(|| format!("GET {path}"))
     }
 
-    pub(super) async fn post(&mut self, path: &str, user: &str, body: &Value) -> anyhow::Result<Value> {
+    pub(super) async fn post(
+        &mut self,
+        path: &str,
+        user: &str,
+        body: &Value,
+    ) -> anyhow::Result<Value> {
         let key = uuid::Uuid::now_v7();
         let lines = format!("X-Gavel-User: {user}\r\nIdempotency-Key: {key}\r\n");
         let request = post_with(path, &lines, &body.to_string());
-        self.send(&request).await.with_context(|| format!("POST {path}"))
+        self.send(&request)
+            .await
+            .with_context(|| format!("POST {path}"))
     }
 
     async fn send(&mut self, request: &[u8]) -> anyhow::Result<Value> {
@@ -63,7 +75,9 @@ impl Client {
 }
 
 /// Repeats a step until it succeeds. After [`TIMEOUT`], it returns the last error.
-pub(super) async fn eventually<T>(mut step: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+pub(super) async fn eventually<T>(
+    mut step: impl AsyncFnMut() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         match step().await {

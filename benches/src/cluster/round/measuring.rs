@@ -21,7 +21,10 @@ impl Round {
         self.in_parallel(0..self.size.readers, async |client, number| {
             client.get(&format!("{CONTEST}?summary=true")).await?;
             client.get(&format!("{CONTEST}/problems")).await?;
-            client.get(&format!("/api/v1/problems/p{}", number % PROBLEMS)).await.map(drop)
+            client
+                .get(&format!("/api/v1/problems/p{}", number % PROBLEMS))
+                .await
+                .map(drop)
         })
         .await?;
         let readers = self.size.readers as f64 / began.elapsed().as_secs_f64();
@@ -29,7 +32,12 @@ impl Round {
         let of_gateways = |read: fn(u32) -> anyhow::Result<f64>| {
             anyhow::Ok(read(self.gateways[0].pid())? + read(self.gateways[1].pid())?)
         };
-        let received = || self.watchers.iter().map(|it| it.borrow().bytes).sum::<usize>() as f64;
+        let received = || {
+            self.watchers
+                .iter()
+                .map(|it| it.borrow().bytes)
+                .sum::<usize>() as f64
+        };
         let (began, cpu, bytes) = (Instant::now(), of_gateways(cpu_ms)?, received());
         let count = self.size.submissions / 2;
         self.submit_all(0..count).await?;
@@ -41,7 +49,11 @@ impl Round {
             ("submissions", "1/s", count as f64 / seconds),
             ("gateways' CPU per submission", "ms", cpu / count as f64),
             ("traffic of a watcher", "kB/s", kilobytes / seconds),
-            ("memory of a gateway", "MiB", of_gateways(resident_mib)? / 2.0),
+            (
+                "memory of a gateway",
+                "MiB",
+                of_gateways(resident_mib)? / 2.0,
+            ),
         ])
     }
 
@@ -51,24 +63,43 @@ impl Round {
         let mut listeners = open_all(bare.address, self.size.watchers, None).await?;
         let (mut baselines, mut figures) = (Vec::new(), Vec::new());
         for probe in 0..self.size.probes {
-            let one = Try { team: self.size.teams + probe, problem: probe % PROBLEMS, source: PROBE };
+            let one = Try {
+                team: self.size.teams + probe,
+                problem: probe % PROBLEMS,
+                source: PROBE,
+            };
             self.submit(&mut self.client(probe), one).await?;
-            let ended = eventually(async || self.stub.replace_probe(None).context("a probe was not judged")).await?;
+            let ended = eventually(async || {
+                self.stub
+                    .replace_probe(None)
+                    .context("a probe was not judged")
+            })
+            .await?;
             let arrivals: Vec<(Instant, usize)> = eventually(async || {
-                let all = self.watchers.iter().map(|it| it.borrow().last_solve.filter(|it| it.0 > ended));
-                all.collect::<Option<Vec<_>>>().context("a watcher did not get a verdict")
+                let all = self
+                    .watchers
+                    .iter()
+                    .map(|it| it.borrow().last_solve.filter(|it| it.0 > ended));
+                all.collect::<Option<Vec<_>>>()
+                    .context("a watcher did not get a verdict")
             })
             .await?;
             figures.extend(arrivals.iter().map(|it| (it.0 - ended).as_secs_f64() * 1e3));
             let bytes = arrivals.iter().map(|it| it.1).sum::<usize>() / arrivals.len();
-            let (mut connection, request) = (Connection::open(bare.address).await?, post("/broadcast", &"x".repeat(bytes)));
+            let (mut connection, request) = (
+                Connection::open(bare.address).await?,
+                post("/broadcast", &"x".repeat(bytes)),
+            );
             let trigger = async { connection.ask(&request).await.map(drop) };
             let (sockets, latencies, _) = receive_all(listeners, trigger, |_| true).await?;
             listeners = sockets;
             baselines.extend(latencies);
         }
         bare.kill()?;
-        let (baseline, p99) = (percentile(&mut baselines, 0.99), percentile(&mut figures, 0.99));
+        let (baseline, p99) = (
+            percentile(&mut baselines, 0.99),
+            percentile(&mut figures, 0.99),
+        );
         Ok(Figure::new("round", "verdict to watchers, p99", "ms", baseline, p99).with_p99(p99))
     }
 }

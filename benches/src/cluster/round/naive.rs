@@ -19,9 +19,14 @@ const PENALTY_MINUTES: i64 = 20;
 impl Round {
     /// Fails unless the cluster has exactly the acknowledged submissions, and all watchers agree.
     pub(super) async fn check(&self) -> anyhow::Result<()> {
-        let contest = self.client(0).get(&format!("{CONTEST}?summary=true")).await?;
+        let contest = self
+            .client(0)
+            .get(&format!("{CONTEST}?summary=true"))
+            .await?;
         let start = millis(&contest["startTime"])?;
-        let freeze = millis(&contest["freezeTime"]).ok().filter(|_| contest["thawed"] != true);
+        let freeze = millis(&contest["freezeTime"])
+            .ok()
+            .filter(|_| contest["thawed"] != true);
         let mut cells = vec![[Cell::default(); PROBLEMS]; self.size.teams + self.size.probes];
         for (at, _, one, is_right) in self.stored().await? {
             let cell = &mut cells[one.team][one.problem];
@@ -41,9 +46,18 @@ impl Round {
             for watcher in &self.watchers {
                 let watcher = watcher.borrow();
                 let window = &rows[watcher.from - 1..];
-                let expected = (&window[..window.len().min(WINDOW)], by_id.get(&watcher.team).copied());
-                let (found, error) = ((watcher.rows.as_slice(), watcher.own.as_ref()), &watcher.error);
-                ensure!(found == expected, "a watcher has {found:?} instead of {expected:?} {error}");
+                let expected = (
+                    &window[..window.len().min(WINDOW)],
+                    by_id.get(&watcher.team).copied(),
+                );
+                let (found, error) = (
+                    (watcher.rows.as_slice(), watcher.own.as_ref()),
+                    &watcher.error,
+                );
+                ensure!(
+                    found == expected,
+                    "a watcher has {found:?} instead of {expected:?} {error}"
+                );
             }
             Ok(())
         })
@@ -53,21 +67,39 @@ impl Round {
     /// Lists the submissions in order, with their times, ids and whether they were accepted.
     async fn stored(&self) -> anyhow::Result<Vec<(i64, String, Try, bool)>> {
         let (mut client, mut all, mut before) = (self.client(0), Vec::new(), String::new());
-        let (mut missing, is_corrected) = (self.sent.borrow().clone(), self.stub.is_corrected.load(Ordering::Relaxed));
+        let (mut missing, is_corrected) = (
+            self.sent.borrow().clone(),
+            self.stub.is_corrected.load(Ordering::Relaxed),
+        );
         loop {
-            let page = client.get(&format!("/api/v1/submissions?contest=round&limit=200{before}")).await?;
-            for line in page["submissions"].as_array().context("a page without submissions")? {
+            let page = client
+                .get(&format!(
+                    "/api/v1/submissions?contest=round&limit=200{before}"
+                ))
+                .await?;
+            for line in page["submissions"]
+                .as_array()
+                .context("a page without submissions")?
+            {
                 let id = line["id"].as_str().unwrap_or_default();
-                let one = missing.remove(id).with_context(|| format!("nobody has sent {line}"))?;
+                let one = missing
+                    .remove(id)
+                    .with_context(|| format!("nobody has sent {line}"))?;
                 let is_right = is_accepted(one.source, is_corrected);
                 let verdict = if is_right { "AC" } else { "WA" };
                 ensure!(line["verdict"] == verdict, "{line} should be {verdict}");
                 all.push((millis(&line["receivedAt"])?, id.to_owned(), one, is_right));
             }
-            let Some(next) = page["next"].as_str() else { break };
+            let Some(next) = page["next"].as_str() else {
+                break;
+            };
             before = format!("&before={next}");
         }
-        ensure!(missing.is_empty(), "{} submissions were lost", missing.len());
+        ensure!(
+            missing.is_empty(),
+            "{} submissions were lost",
+            missing.len()
+        );
         all.sort_by(|one, other| (one.0, &one.1).cmp(&(other.0, &other.1)));
         Ok(all)
     }
@@ -76,17 +108,32 @@ impl Round {
 /// `cells` is in the order of the teams' names.
 fn ranked(cells: &[[Cell; PROBLEMS]]) -> Vec<Row> {
     let row = |(team, cells): (usize, &[Cell; PROBLEMS])| {
-        let times = cells.iter().filter_map(|it| Some(it.time? + (it.num_judged - 1) * PENALTY_MINUTES));
+        let times = cells
+            .iter()
+            .filter_map(|it| Some(it.time? + (it.num_judged - 1) * PENALTY_MINUTES));
         Row {
             team_id: team_id(team),
             num_solved: times.clone().count(),
             total_time: times.sum(),
-            cells: cells.iter().filter(|it| it.num_judged + it.num_pending > 0).copied().collect(),
+            cells: cells
+                .iter()
+                .filter(|it| it.num_judged + it.num_pending > 0)
+                .copied()
+                .collect(),
             ..Row::default()
         }
     };
-    let score = |it: &Row| (Reverse(it.num_solved), it.total_time, it.cells.iter().filter_map(|cell| cell.time).max());
-    let (mut rows, mut ranks) = (Vec::from_iter(cells.iter().enumerate().map(row)), HashMap::new());
+    let score = |it: &Row| {
+        (
+            Reverse(it.num_solved),
+            it.total_time,
+            it.cells.iter().filter_map(|cell| cell.time).max(),
+        )
+    };
+    let (mut rows, mut ranks) = (
+        Vec::from_iter(cells.iter().enumerate().map(row)),
+        HashMap::new(),
+    );
     rows.sort_by_key(score);
     for (index, row) in rows.iter_mut().enumerate() {
         row.position = index + 1;

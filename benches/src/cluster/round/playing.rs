@@ -69,19 +69,28 @@ pub(super) struct Stub {
 impl Stub {
     fn judge(&self, job: &Job) -> (Duration, Verdict) {
         self.judged.fetch_add(1, Ordering::Relaxed);
-        let source = job.submission.files.first().map(|it| String::from_utf8_lossy(&it.content));
+        let source = job
+            .submission
+            .files
+            .first()
+            .map(|it| String::from_utf8_lossy(&it.content));
         match source.as_deref().unwrap_or_default() {
             PROBE => {
                 self.replace_probe(Some(Instant::now() + PROBE_TIME));
                 (PROBE_TIME, Verdict::Ac)
             }
-            source if is_accepted(source, self.is_corrected.load(Ordering::Relaxed)) => (Duration::ZERO, Verdict::Ac),
+            source if is_accepted(source, self.is_corrected.load(Ordering::Relaxed)) => {
+                (Duration::ZERO, Verdict::Ac)
+            }
             _ => (Duration::ZERO, Verdict::Wa),
         }
     }
 
     pub(super) fn replace_probe(&self, ends: Option<Instant>) -> Option<Instant> {
-        let mut known = self.probe_ends.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self
+            .probe_ends
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         std::mem::replace(&mut *known, ends)
     }
 }
@@ -95,7 +104,10 @@ impl Round {
         }
         let stub = Arc::new(Stub::default());
         let (own, outbox) = (Arc::clone(&stub), fixture.dir("host")?.join("outbox"));
-        let (judge, begun) = (Arc::new(move |job: &Job| own.judge(job)), mpsc::unbounded_channel().0);
+        let (judge, begun) = (
+            Arc::new(move |job: &Job| own.judge(job)),
+            mpsc::unbounded_channel().0,
+        );
         let mut round = Self {
             size,
             watchers: Vec::new(),
@@ -105,13 +117,17 @@ impl Round {
             gateways: [fixture.gateway("b").await?, fixture.gateway("a").await?],
             _host: NoopHost::with_judge(fixture, outbox, SLOTS, judge, begun)?,
         };
-        let team = |it: usize| json!({"id": team_id(it), "organization": format!("School {}", it % 500)});
+        let team =
+            |it: usize| json!({"id": team_id(it), "organization": format!("School {}", it % 500)});
         let contest = json!({
             "id": "round", "name": "Round", "startTime": "2099-01-01T00:00:00Z", "duration": "5h",
             "problems": Vec::from_iter(ids.iter().map(|id| json!({"id": id}))),
             "teams": Vec::from_iter((0..size.teams + size.probes).map(team)),
         });
-        round.client(0).post("/api/v1/contests", "jury", &contest).await?;
+        round
+            .client(0)
+            .post("/api/v1/contests", "jury", &contest)
+            .await?;
         while round.watchers.len() < size.watchers {
             round.add_watchers().await?;
         }
@@ -139,16 +155,27 @@ impl Round {
     }
 
     pub(super) async fn act(&self, action: &str) -> anyhow::Result<Value> {
-        self.client(0).post(&format!("{CONTEST}/{action}?summary=true"), "jury", &json!({})).await
+        self.client(0)
+            .post(
+                &format!("{CONTEST}/{action}?summary=true"),
+                "jury",
+                &json!({}),
+            )
+            .await
     }
 
     /// Sends the submissions with these numbers, and waits for all verdicts.
     pub(super) async fn submit_all(&self, numbers: Range<usize>) -> anyhow::Result<()> {
-        self.in_parallel(numbers, async |client, it| self.submit(client, self.planned(it)).await).await?;
+        self.in_parallel(numbers, async |client, it| {
+            self.submit(client, self.planned(it)).await
+        })
+        .await?;
         let mut client = self.client(0);
         eventually(async || {
             for status in ["queued", "judging"] {
-                let page = client.get(&format!("/api/v1/submissions?status={status}&limit=1")).await?;
+                let page = client
+                    .get(&format!("/api/v1/submissions?status={status}&limit=1"))
+                    .await?;
                 ensure!(page["submissions"] == json!([]), "not judged: {page}");
             }
             Ok(())
@@ -175,7 +202,11 @@ impl Round {
     }
 
     /// Runs `work` for each number, on connections to both gateways.
-    pub(super) async fn in_parallel(&self, numbers: Range<usize>, work: impl AsyncFn(&mut Client, usize) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    pub(super) async fn in_parallel(
+        &self,
+        numbers: Range<usize>,
+        work: impl AsyncFn(&mut Client, usize) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         let numbers = RefCell::new(numbers);
         let (next, work) = (&|| numbers.borrow_mut().next(), &work);
         let all = (0..CONNECTIONS).map(|connection| async move {
@@ -201,18 +232,27 @@ impl Round {
         for number in (self.watchers.len()..self.size.watchers).take(200) {
             let team = below(self.size.teams, ("watcher", number));
             let watcher = Rc::new(RefCell::new(Watcher {
-                from: 1 + if number % 3 == 2 { team / WINDOW * WINDOW } else { 0 },
+                from: 1 + if number % 3 == 2 {
+                    team / WINDOW * WINDOW
+                } else {
+                    0
+                },
                 team: team_id(team),
                 ..Watcher::default()
             }));
             let addresses = self.addresses(number);
-            self.following.spawn_local(follow(Rc::clone(&watcher), addresses));
+            self.following
+                .spawn_local(follow(Rc::clone(&watcher), addresses));
             self.watchers.push(watcher);
         }
         eventually(async || {
             for watcher in &self.watchers {
                 let watcher = watcher.borrow();
-                ensure!(watcher.own.is_some(), "a watcher has no rows: {}", watcher.error);
+                ensure!(
+                    watcher.own.is_some(),
+                    "a watcher has no rows: {}",
+                    watcher.error
+                );
             }
             Ok(())
         })
@@ -234,9 +274,15 @@ impl Round {
 
     async fn rejudge(&self) -> anyhow::Result<()> {
         self.stub.is_corrected.store(true, Ordering::Relaxed);
-        let (mut client, body) = (self.client(0), json!({"contest": "round", "problem": "p0", "verdicts": ["WA"]}));
+        let (mut client, body) = (
+            self.client(0),
+            json!({"contest": "round", "problem": "p0", "verdicts": ["WA"]}),
+        );
         let created = client.post("/api/v1/rejudgings", "jury", &body).await?;
-        let path = format!("/api/v1/rejudgings/{}", created["id"].as_str().unwrap_or_default());
+        let path = format!(
+            "/api/v1/rejudgings/{}",
+            created["id"].as_str().unwrap_or_default()
+        );
         eventually(async || {
             // A poll counts all submissions of the rejudging.
             tokio::time::sleep(Duration::from_millis(500)).await;
@@ -245,7 +291,10 @@ impl Round {
             Ok(())
         })
         .await?;
-        client.post(&format!("{path}/apply"), "jury", &json!({})).await.map(drop)
+        client
+            .post(&format!("{path}/apply"), "jury", &json!({}))
+            .await
+            .map(drop)
     }
 }
 

@@ -123,11 +123,15 @@ impl Watcher {
             }
             "snapshot" => self.rows.clear(),
             _ => self.rows.retain(|row| {
-                !payload.removed.contains(&row.team_id) && payload.rows.iter().all(|it| it.team_id != row.team_id)
+                !payload.removed.contains(&row.team_id)
+                    && payload.rows.iter().all(|it| it.team_id != row.team_id)
             }),
         }
         for row in &mut self.rows {
-            let shift = payload.shifts.iter().find(|it| (it.from..=it.to).contains(&row.rank));
+            let shift = payload
+                .shifts
+                .iter()
+                .find(|it| (it.from..=it.to).contains(&row.rank));
             row.rank += shift.map_or(0, |it| it.by);
         }
         for row in payload.rows {

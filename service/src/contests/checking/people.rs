@@ -121,16 +121,11 @@ impl Check<'_> {
             Err(Refusal::NoContest) => None,
             board => Some(board?),
         };
-        let rows = board
-            .iter()
-            .flat_map(|it| it.table.lines.iter())
-            .map(|it| &it.row);
-        let rows = rows.filter(|row| {
-            row.problems
-                .iter()
-                .any(|it| it.num_judged + it.num_pending > 0)
-        });
-        let submitted: HashSet<_> = rows.map(|row| &row.team_id).collect();
+        let lines = board.iter().flat_map(|it| it.table.standings.all.lines());
+        let submitted: HashSet<_> = lines
+            .filter(|it| !it.results.cells.is_empty())
+            .map(|it| &it.team.id)
+            .collect();
         let describe = |team: &&Team| {
             let accounts = by_team.get(&Some(team.id.as_str()));
             let accounts = accounts.into_iter().flatten();

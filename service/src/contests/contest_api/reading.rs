@@ -199,14 +199,14 @@ fn group_name<'a>(contest: &'a Contest, viewer: &Viewer, id: &str) -> Result<&'a
 }
 
 fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>) -> String {
-    let ranked = table.ranked().filter(|it| it.row.status.is_ranked());
+    let ranked = table.rows().filter(|it| it.status.is_ranked());
     // A tree of values for all rows at once would take many times the memory of their text.
     let rows = ranked.filter_map(|line| {
         let rank = match group {
-            Some(name) => line.row.groups.iter().find(|it| it.name == *name)?.rank,
-            None => line.row.rank,
+            Some(name) => line.groups.iter().find(|it| it.name == *name)?.rank,
+            None => line.rank,
         };
-        let mut row = scoreboard_rows(viewer.version, &[&line.row]).pop()?;
+        let mut row = scoreboard_rows(viewer.version, &[&line]).pop()?;
         row["rank"] = rank.into();
         if table.phase == Phase::Before && !viewer.is_staff {
             row["problems"] = Value::Array(Vec::new());

@@ -268,7 +268,8 @@ fn file_reference(logo: Logo) -> Option<Value> {
 
 /// Returns the awards of one view of the scoreboard, which may be newer than `contest`.
 pub(super) fn awards(contest: &Contest, table: &Table) -> Vec<Object> {
-    let rows = table.ranked().map(|line| &line.row);
+    let all = Vec::from_iter(table.standings.award_candidates(&table.contest));
+    let rows = all.iter();
     let rows = Vec::from_iter(rows.filter(|row| contest.teams.get(&row.team_id).is_some()));
     let mut awards = contest_api::awards(&table.contest, &rows);
     if table.view == View::Public && table.phase == Phase::Before {

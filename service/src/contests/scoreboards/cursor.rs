@@ -8,7 +8,6 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use actors::scoreboard::Table;
 
-use super::selection::Selection;
 use crate::Refusal;
 
 /// Identifies the rows that a client has. It depends only on the view that the client reads.
@@ -16,24 +15,19 @@ use crate::Refusal;
 pub(super) struct Cursor {
     epoch: u64,
     pub(super) version: u64,
-    /// A hash of the selected teams, or 0 for the whole scoreboard.
-    teams: u64,
+    /// A hash of the key of the selection.
+    selection: u64,
 }
 
 impl Cursor {
-    /// Returns the cursor of a client that has the rows of `teams` from `table`.
-    pub(super) fn new(table: &Table, selection: &Selection, teams: &[usize]) -> Self {
-        let hash = || {
-            let (mut hasher, mut sorted) = (DefaultHasher::new(), teams.to_vec());
-            sorted.sort_unstable();
-            sorted.hash(&mut hasher);
-            hasher.finish()
-        };
-        let teams = if selection.is_whole() { 0 } else { hash() };
+    /// Returns the cursor of a client that has the selected rows of `table`.
+    pub(super) fn new(table: &Table, selection: &str) -> Self {
+        let mut hasher = DefaultHasher::new();
+        selection.hash(&mut hasher);
         Self {
             epoch: table.epoch,
             version: table.version,
-            teams,
+            selection: hasher.finish(),
         }
     }
 
@@ -41,10 +35,10 @@ impl Cursor {
         let number = |part| u64::from_str_radix(part, 16).ok();
         let parts: Vec<_> = text.splitn(3, '-').map(number).collect();
         match parts[..] {
-            [Some(epoch), Some(version), Some(teams)] => Ok(Self {
+            [Some(epoch), Some(version), Some(selection)] => Ok(Self {
                 epoch,
                 version,
-                teams,
+                selection,
             }),
             _ => Err(Refusal::invalid(
                 "invalid cursor: pass the one that came with the scoreboard",
@@ -52,18 +46,18 @@ impl Cursor {
         }
     }
 
-    /// Whether `table` has the same epoch, and is at least as new.
-    pub(super) fn precedes(&self, table: &Table) -> bool {
-        self.epoch == table.epoch && self.version <= table.version
-    }
-
-    pub(super) fn has_teams_of(&self, other: &Self) -> bool {
-        self.teams == other.teams
+    /// Whether a delta can lead from this cursor to `other`.
+    pub(super) fn leads_to(&self, other: &Self) -> bool {
+        (self.epoch, self.selection) == (other.epoch, other.selection)
     }
 }
 
 impl fmt::Display for Cursor {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(to, "{:x}-{:x}-{:x}", self.epoch, self.version, self.teams)
+        write!(
+            to,
+            "{:x}-{:x}-{:x}",
+            self.epoch, self.version, self.selection
+        )
     }
 }

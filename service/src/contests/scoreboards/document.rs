@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
+use contests::scoreboards::Line;
 use judging::ids::ContestId;
 use judging::times::parse_local_time;
 
@@ -12,13 +13,14 @@ use crate::contests::standings::StandingsView;
 use crate::views::times::{self, iso};
 use crate::{Caller, Refusal, Service};
 
+/// More rows are encoded on a thread that may block.
+const FEW_ROWS: usize = 500;
+
 /// The selected rows of a scoreboard at one moment.
 pub struct BoardDocument {
     /// Everything but the rows.
     head: StandingsView,
-    table: Arc<Table>,
-    teams: Vec<usize>,
-    has_cells: bool,
+    rows: Vec<String>,
     cursor: Cursor,
 }
 
@@ -34,26 +36,42 @@ impl Service {
     ) -> Result<BoardDocument, Refusal> {
         let contest = self.board_for(caller, id, view)?;
         let selection = Selection::new(range, caller, &contest, view)?;
-        let snapshot = if self.contests.boards.is_ready(id) {
-            self.contests.boards.snapshot(id, view)
-        } else {
-            let (boards, id) = (Arc::clone(&self.contests.boards), id.clone());
-            self.blocking(move |_| Ok(boards.snapshot(&id, view)))
-                .await?
-        };
+        self.contests.boards.prepare(id).await;
+        let snapshot = self.contests.boards.snapshot(id, view);
         let snapshot = snapshot.ok_or_else(|| self.no_board(id))?;
+        let position = snapshot.seq;
         let table = match at {
             Some(at) => self.past_table(&snapshot.table, at).await?,
             None => snapshot.table,
         };
-        let teams = selection.teams(&table);
-        Ok(BoardDocument {
-            head: head(&table, selection.seq(&table, snapshot.seq), &selection),
-            cursor: Cursor::new(&table, &selection, &teams),
-            has_cells: selection.has_cells(&table),
-            table,
-            teams,
-        })
+        let is_quick = contest.teams.len() <= FEW_ROWS
+            || selection.positions.len() <= FEW_ROWS && range.search.is_none();
+        let document = move || {
+            let matches = selection.matches(&table.standings);
+            let lines = selection.lines(&table.standings, &matches).into_iter();
+            let rows = lines
+                .map(|it| row(&table, it, selection.has_cells(&table)))
+                .collect();
+            BoardDocument {
+                head: StandingsView {
+                    range: selection.view(&table, &matches),
+                    ..head(&table, selection.seq(&table, position), &selection)
+                },
+                cursor: Cursor::new(&table, &selection.key(false)),
+                rows,
+            }
+        };
+        match is_quick {
+            true => Ok(document()),
+            false => self.blocking(move |_| Ok(document())).await,
+        }
+    }
+
+    /// Waits until the scoreboard of a contest that the caller sees can be read without blocking.
+    pub async fn prepare_scoreboard(&self, caller: &Caller, id: &ContestId) {
+        if self.watched(caller, id, View::Public).is_ok() {
+            self.contests.boards.prepare(id).await;
+        }
     }
 
     async fn past_table(&self, current: &Table, at: &str) -> Result<Arc<Table>, Refusal> {
@@ -79,8 +97,7 @@ impl Service {
 impl BoardDocument {
     /// Returns the JSON of a [`StandingsView`].
     pub fn json(&self) -> String {
-        let rows: Vec<&str> = self.rows().collect();
-        with_rows(&json(&self.head), &rows)
+        with_rows(&json(&self.head), &self.rows)
     }
 
     /// Returns a hash of everything but `seq`. That number also counts events that change nothing
@@ -92,7 +109,7 @@ impl BoardDocument {
         };
         let mut hasher = blake3::Hasher::new();
         hasher.update(json(&head).as_bytes());
-        for row in self.rows() {
+        for row in &self.rows {
             hasher.update(row.as_bytes());
         }
         hasher.finalize()
@@ -102,14 +119,9 @@ impl BoardDocument {
     pub fn cursor(&self) -> String {
         self.cursor.to_string()
     }
-
-    fn rows(&self) -> impl Iterator<Item = &str> {
-        let teams = self.teams.iter();
-        teams.map(|team| row(&self.table, *team, self.has_cells))
-    }
 }
 
-/// Returns the view of a scoreboard without its rows.
+/// Returns the view of a scoreboard without its range and rows.
 pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsView {
     let (contest, schedule) = (&table.contest, &table.contest.schedule);
     let freeze_notice = schedule.freeze_notice(times::now());
@@ -129,18 +141,23 @@ pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsV
             true => contest.problems.clone(),
             false => Vec::new(),
         },
-        range: selection.view(table),
+        range: None,
         rows: Vec::new(),
     }
 }
 
 /// Returns the JSON of a team's row.
-pub(super) fn row(table: &Table, team: usize, has_cells: bool) -> &str {
-    table.lines[team].encoded(has_cells, json)
+pub(super) fn row(table: &Table, line: &Line, has_cells: bool) -> String {
+    let row = json(&table.standings.row_without_cells(line, &table.contest));
+    // The cells are the last field.
+    match row.strip_suffix("[]}") {
+        Some(start) if has_cells => [start, line.encoded_cells(&table.contest), "}"].concat(),
+        _ => row,
+    }
 }
 
 /// Inserts encoded rows into JSON that has one empty list named `rows`.
-pub(super) fn with_rows(json: &str, rows: &[&str]) -> String {
+pub(super) fn with_rows(json: &str, rows: &[String]) -> String {
     // No string can contain this text, because quotes in strings are escaped.
     let (before, after) = json
         .split_once(r#""rows":[]"#)

@@ -1,28 +1,26 @@
-//! Turns the tables that one subscription receives into `scoreboard` messages.
+//! Turns the tables that one subscription receives into messages. Subscribers with the same
+//! selection and the same version share them.
 //!
 //! **Invariant**: after the last message of an update, the client has exactly the selected rows of
 //! that table, whichever tables it skipped.
 
-use std::collections::HashSet;
+use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use actors::sessions::Frame;
+use actors::sessions::{Frame, Interest};
 use bytestring::ByteString;
 use contests::Contest;
-use judging::audiences::Audience;
+use contests::scoreboards::{CompactRow, Difference, Order, Standings};
 
+use super::compact::own_message;
 use super::cursor::Cursor;
-use super::document::{head, json, row, with_rows};
 use super::selection::{Range, Selection};
-use crate::contests::standings::{ScoreboardMessage, StandingsView};
-use crate::submissions::views::feed;
-use crate::views::times;
 use crate::{Caller, Refusal};
 
 /// The allowed piece sizes. The smallest holds a row of about 100 problems.
 const PIECE_BYTES: std::ops::RangeInclusive<u64> = 16 << 10..=16 << 20;
-/// The room that a piece leaves for its fields `removed` and `cursor` or `more`, without the ids.
-const TRAILER_BYTES: usize = 80;
+/// A subscriber of more full rows gets fewer updates when many ranks move.
+const FEW_ROWS: usize = 200;
 
 /// The options of a subscription to a scoreboard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,25 +30,43 @@ pub struct BoardOptions {
     pub cursor: Option<String>,
     /// Splits each update into messages of at most this size.
     pub piece_bytes: Option<u64>,
+    /// Selects `standings` messages instead of `scoreboard` messages.
+    pub compact: bool,
 }
 
 /// One subscription to a scoreboard.
 pub(crate) struct BoardFeed {
     selection: Selection,
     piece_bytes: usize,
-    /// What the client has.
-    cursor: Option<Cursor>,
-    /// The teams of a range that the client has. It is `None` until the first update.
-    teams: Option<Vec<usize>>,
+    is_compact: bool,
+    /// See [`Selection::key`].
+    key: String,
+    /// The cursor with which the client subscribed.
+    resumed: Option<Cursor>,
+    /// It is `None` until the first update.
+    held: Option<Arc<Held>>,
+    /// The own row that a client of the compact form has.
+    own: Option<CompactRow>,
 }
 
-/// The content of one update, before it is split into pieces.
-#[derive(Default)]
-struct Update {
-    /// Set if the update is a snapshot.
-    head: Option<StandingsView>,
-    changed: Vec<usize>,
-    removed: Vec<usize>,
+/// The version of the scoreboard from which a client has its rows.
+pub(super) struct Held {
+    pub(super) cursor: Cursor,
+    pub(super) standings: Arc<Standings>,
+    /// The teams that pass the filters.
+    pub(super) matches: Order,
+}
+
+/// One step of a client, before it is encoded.
+pub(super) struct Update<'a> {
+    pub(super) selection: &'a Selection,
+    pub(super) table: &'a Table,
+    pub(super) seq: u64,
+    /// It is `None` if the client needs a snapshot.
+    pub(super) old: Option<(&'a Held, &'a Difference)>,
+    pub(super) new: &'a Held,
+    /// The first update is sent even if it is empty, because it confirms the subscription.
+    pub(super) is_first: bool,
 }
 
 impl BoardFeed {
@@ -69,149 +85,104 @@ impl BoardFeed {
                 "pieceBytes must be between {least} and {most}"
             )));
         }
+        if options.compact && options.piece_bytes.is_some() {
+            return Err(Refusal::invalid(
+                "a compact scoreboard has no pieceBytes; use from and to",
+            ));
+        }
+        let selection = Selection::new(&options.range, caller, contest, view)?;
         Ok(Self {
-            selection: Selection::new(&options.range, caller, contest, view)?,
+            key: selection.key(options.compact),
+            selection,
             piece_bytes: options.piece_bytes.map_or(usize::MAX, |it| it as usize),
-            cursor: options.cursor.as_deref().map(Cursor::parse).transpose()?,
-            teams: None,
+            is_compact: options.compact,
+            resumed: options.cursor.as_deref().map(Cursor::parse).transpose()?,
+            held: None,
+            own: None,
         })
     }
 
-    /// Returns the messages for a frame that has `table` and `after`. Subscribers of the whole
-    /// scoreboard that are up to date share one message.
-    pub(crate) fn shared_messages(
-        &mut self,
-        frame: &Frame,
-        table: &Table,
-        after: u64,
-    ) -> Vec<ByteString> {
-        // The first table of an epoch is shared as a snapshot, and each later one as a delta.
-        let is_up_to_date = self.cursor.is_some_and(|it| match table.version {
-            0 => !it.precedes(table),
-            _ => it.precedes(table) && it.version == after,
-        });
-        let is_usual = is_up_to_date
-            && self.selection.is_whole()
-            && self.piece_bytes == usize::MAX
-            && self.teams.is_some();
-        // Each scoreboard view has its own frames. Staff get other numbers, and all cells.
-        let audience = match self.selection.is_staff {
-            true => Audience::Staff,
-            false => Audience::Public,
-        };
-        let mut encode = || {
-            let messages = self.messages(table, self.selection.seq(table, frame.seq));
-            messages.into_iter().map(ByteString::from).collect()
-        };
-        if !is_usual {
-            return encode();
+    pub(crate) fn interest(&self) -> Interest {
+        match self.is_compact || self.selection.positions.len() <= FEW_ROWS {
+            true => Interest::FewRows,
+            false => Interest::Everything,
         }
-        let messages = frame.encoded(audience, |_| encode());
-        self.cursor = Some(Cursor::new(table, &self.selection, &[]));
+    }
+
+    /// Returns the messages that bring the client to the table of a frame.
+    pub(crate) fn messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
+        let (held, mut messages) = match &self.held {
+            Some(held) => {
+                let key = format!("{} {} {}", self.key, self.piece_bytes, held.cursor);
+                frame.shared(key, || self.update(frame, table))
+            }
+            None => self.update(frame, table),
+        };
+        let is_new = self
+            .held
+            .as_ref()
+            .is_none_or(|it| !it.cursor.leads_to(&held.cursor));
+        self.held = Some(held);
+        if self.is_compact {
+            let (standings, has_cells) = (&table.standings, self.selection.has_cells(table));
+            let own = self
+                .selection
+                .own(standings)
+                .map(|it| standings.compact_row(it, standings.all.position(it), has_cells));
+            // A client that resumes may have the row of a team that is gone.
+            if own != self.own || is_new && (own.is_some() || self.resumed.is_some()) {
+                let seq = self.selection.seq(table, frame.seq);
+                messages.push(own_message(table, seq, own.clone()).into());
+                self.own = own;
+            }
+        }
+        self.resumed = None;
         messages
     }
 
-    /// Returns the messages that bring the client to `table`. The first table always gives at least
-    /// one, which confirms the subscription.
-    pub(super) fn messages(&mut self, table: &Table, seq: u64) -> Vec<String> {
-        let teams = self.selection.teams(table);
-        let cursor = Cursor::new(table, &self.selection, &teams);
-        let update = self
-            .delta(table, &teams, &cursor)
-            .unwrap_or_else(|| Update {
-                head: Some(head(table, seq, &self.selection)),
-                changed: teams.clone(),
-                removed: Vec::new(),
-            });
-        let kept = if self.selection.is_whole() {
-            Vec::new()
-        } else {
-            teams
+    fn update(&self, frame: &Frame, table: &Table) -> (Arc<Held>, Vec<ByteString>) {
+        let (selection, standings) = (&self.selection, &table.standings);
+        let cursor = Cursor::new(table, &self.key);
+        let old = self.held.clone().or_else(|| self.resume(table));
+        let old = old.as_deref().filter(|it| it.cursor.leads_to(&cursor));
+        let difference = old.map(|old| {
+            let compare = || Arc::new(Difference::between(&old.standings, standings));
+            frame.shared(old.cursor.version.to_string(), compare)
+        });
+        let old = old.zip(difference.as_deref());
+        let new = Held {
+            cursor,
+            standings: Arc::clone(standings),
+            matches: match old {
+                Some((old, difference)) => selection.follow(&old.matches, difference, standings),
+                None => selection.matches(standings),
+            },
         };
-        let is_first = self.teams.replace(kept).is_none();
-        self.cursor = Some(cursor);
-        let is_empty = update.changed.is_empty() && update.removed.is_empty();
-        if is_empty && update.head.is_none() && !is_first {
-            return Vec::new();
-        }
-        self.pieces(update, table, seq, &cursor)
+        let update = Update {
+            selection,
+            table,
+            seq: selection.seq(table, frame.seq),
+            old,
+            new: &new,
+            is_first: self.held.is_none(),
+        };
+        let messages = match self.is_compact {
+            true => Vec::from_iter(update.compact()),
+            false => update.full(self.piece_bytes),
+        };
+        (
+            Arc::new(new),
+            messages.into_iter().map(ByteString::from).collect(),
+        )
     }
 
-    /// Returns what the client lacks, or `None` if that is unknown.
-    fn delta(&self, table: &Table, teams: &[usize], now: &Cursor) -> Option<Update> {
-        let cursor = self.cursor.filter(|it| it.precedes(table))?;
-        let is_newer = |team: &usize| table.lines[*team].version > cursor.version;
-        if cursor.has_teams_of(now) {
-            return Some(Update {
-                changed: teams.iter().copied().filter(is_newer).collect(),
-                ..Update::default()
-            });
-        }
-        // A cursor has only a hash of its teams, so a range that moved cannot be resumed.
-        let before = self.teams.as_ref()?;
-        let mut left: HashSet<usize> = before.iter().copied().collect();
-        let changed = teams.iter().copied();
-        let changed = changed.filter(|team| !left.remove(team) || is_newer(team));
-        Some(Update {
-            head: None,
-            changed: changed.collect(),
-            removed: before
-                .iter()
-                .copied()
-                .filter(|it| left.contains(it))
-                .collect(),
-        })
-    }
-
-    /// Encodes an update. Only its first piece can be a snapshot, and only its last has a cursor.
-    fn pieces(&self, update: Update, table: &Table, seq: u64, cursor: &Cursor) -> Vec<String> {
-        let id = |team: &usize| table.lines[*team].row.team_id.to_string();
-        let mut removed = update.removed.iter().map(id).peekable();
-        let has_cells = self.selection.has_cells(table);
-        let mut rows = update
-            .changed
-            .iter()
-            .map(|it| row(table, *it, has_cells))
-            .peekable();
-        let (mut head, mut pieces, at) = (update.head, Vec::new(), times::now());
-        loop {
-            let standings = head.take();
-            let encode = |removed, more, cursor| {
-                let message = match standings.clone() {
-                    Some(standings) => ScoreboardMessage::Snapshot {
-                        standings,
-                        more,
-                        cursor,
-                    },
-                    None => ScoreboardMessage::Delta {
-                        contest_id: table.contest.id.to_string(),
-                        view: table.view,
-                        rows: Vec::new(),
-                        removed,
-                        more,
-                        cursor,
-                    },
-                };
-                feed::envelope("scoreboard", seq, at, message)
-            };
-            let mut used = encode(Vec::new(), false, None).len() + TRAILER_BYTES;
-            // A delta takes at least one item, however large, so that the loop ends.
-            let mut has_content = standings.is_some();
-            let mut fits = |bytes: usize| {
-                let fits = !has_content || used + bytes < self.piece_bytes;
-                if fits {
-                    (used, has_content) = (used + bytes + 1, true);
-                }
-                fits
-            };
-            let ids = std::iter::from_fn(|| removed.next_if(|id| fits(json(id).len()))).collect();
-            let taken: Vec<_> = std::iter::from_fn(|| rows.next_if(|it| fits(it.len()))).collect();
-            let more = removed.peek().is_some() || rows.peek().is_some();
-            let text = encode(ids, more, (!more).then(|| cursor.to_string()));
-            pieces.push(with_rows(&text, &taken));
-            if !more {
-                return pieces;
-            }
-        }
+    fn resume(&self, table: &Table) -> Option<Arc<Held>> {
+        let cursor = self.resumed?;
+        let standings = Arc::clone(table.standings_of(cursor.version)?);
+        Some(Arc::new(Held {
+            cursor,
+            matches: self.selection.matches(&standings),
+            standings,
+        }))
     }
 }

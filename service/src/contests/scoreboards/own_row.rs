@@ -3,8 +3,6 @@
 //! **Invariant**: the row depends only on the team's penalties, verdicts and scores, including
 //! those of subtasks. Every feedback level shows these to the team.
 
-use std::sync::Arc;
-
 use contests::JURY_TEAM;
 use contests::scoreboards::{OwnRow, View};
 use judging::ids::{ContestId, TeamId};
@@ -29,10 +27,9 @@ impl Service {
                 return Err(Refusal::NoSuch("team"));
             }
         }
-        // The scoreboard of a past contest may have to be built first.
-        let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
-        let row = self.blocking(move |_| Ok(boards.inspect(&own, |it| it.own_row(&team))));
-        let mut row = row.await?.ok_or_else(|| self.no_board(id))?;
+        self.contests.boards.prepare(id).await;
+        let row = self.contests.boards.inspect(id, |it| it.own_row(&team));
+        let mut row = row.ok_or_else(|| self.no_board(id))?;
         if !caller.sees_problems(&contest) {
             row.tries_left.clear();
             row.problems.clear();

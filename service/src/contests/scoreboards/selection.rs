@@ -4,9 +4,11 @@
 //! A range counts rows instead of comparing ranks. All teams share rank 1 when a contest starts, so
 //! a comparison of ranks would select all of them.
 
+use std::sync::Arc;
+
 use actors::scoreboard::{Table, View};
-use contests::scoreboards::Row;
-use contests::{Contest, Phase};
+use contests::scoreboards::{Difference, Line, Order, Standings};
+use contests::{Contest, Phase, Search};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::TeamId;
@@ -28,14 +30,21 @@ pub struct Range {
     pub team: Option<String>,
     /// Only the teams of this group. Positions then count within it.
     pub group: Option<String>,
+    /// Only the teams of this organisation.
+    pub organization: Option<String>,
+    /// Only the teams with this text in their name, id or organisation.
+    pub search: Option<String>,
 }
 
 /// A validated [`Range`].
 #[derive(Clone, Debug)]
 pub(super) struct Selection {
-    /// Positions counted from 0, or `None` for the whole scoreboard.
-    positions: Option<std::ops::Range<usize>>,
+    /// Positions among the matching teams, counted from 0.
+    pub(super) positions: std::ops::Range<usize>,
     group: Option<String>,
+    organization: Option<String>,
+    search: Search,
+    pub(super) is_whole: bool,
     /// The team that is always included.
     own: Option<TeamId>,
     pub(super) is_staff: bool,
@@ -59,17 +68,28 @@ impl Selection {
             let sentence = "the contest has no such team";
             return Err(drafts::DraftError::new(Code::UnknownTeam, sentence).into());
         }
-        let is_part = range.from.or(range.to).is_some() || range.group.is_some();
+        let filters = [&range.group, &range.organization, &range.search];
         Ok(Self {
-            positions: is_part.then(|| from as usize - 1..to as usize),
+            positions: from as usize - 1..to as usize,
             group: range.group.clone(),
+            organization: range.organization.clone(),
+            search: Search::new(range.search.as_deref())?,
+            is_whole: range.from.or(range.to).is_none() && filters.iter().all(|it| it.is_none()),
             own: named.or_else(|| caller.team_in(contest)),
             is_staff: caller.is_staff_of(contest),
         })
     }
 
-    pub(super) fn is_whole(&self) -> bool {
-        self.positions.is_none()
+    /// Returns a text that is the same for all callers who get the same messages.
+    pub(super) fn key(&self, is_compact: bool) -> String {
+        let own = self.own.clone().filter(|_| !is_compact && !self.is_whole);
+        format!(
+            "{is_compact} {:?}",
+            Self {
+                own,
+                ..self.clone()
+            }
+        )
     }
 
     /// Whether the caller may know the problems.
@@ -87,36 +107,79 @@ impl Selection {
     }
 
     /// Describes the selection, unless it is the whole scoreboard.
-    pub(super) fn view(&self, table: &Table) -> Option<RangeView> {
-        let own = self.own.as_ref();
-        let own = own.filter(|id| has_row(&table.contest, table.view, id));
-        (!self.is_whole()).then(|| RangeView {
-            team_count: table
-                .lines
-                .iter()
-                .filter(|it| self.is_member(&it.row))
-                .count(),
-            team_id: own.map(ToString::to_string),
+    pub(super) fn view(&self, table: &Table, matches: &Order) -> Option<RangeView> {
+        (!self.is_whole).then(|| RangeView {
+            team_count: matches.team_count(),
+            team_id: self.own(&table.standings).map(|it| it.team.id.to_string()),
         })
     }
 
-    /// Returns the selected teams, best first, as indices into the table's lines.
-    pub(super) fn teams(&self, table: &Table) -> Vec<usize> {
-        let Some(positions) = &self.positions else {
-            return table.order.clone();
-        };
-        let row = |team: &usize| &table.lines[*team].row;
-        let members = table.order.iter().filter(|team| self.is_member(row(team)));
-        let is_own = |team| self.own.as_ref() == Some(&row(team).team_id);
-        let selected = members
-            .enumerate()
-            .filter(|(at, team)| positions.contains(at) || is_own(team));
-        selected.map(|(_, team)| *team).collect()
+    pub(super) fn own<'a>(&self, standings: &'a Standings) -> Option<&'a Arc<Line>> {
+        standings.get(self.own.as_ref()?)
     }
 
-    fn is_member(&self, row: &Row) -> bool {
-        let has = |group: &String| row.groups.iter().any(|it| it.name == *group);
-        self.group.as_ref().is_none_or(has)
+    /// Returns the teams that pass the filters. Only a search or two filters take a scan.
+    pub(super) fn matches(&self, standings: &Standings) -> Order {
+        let indexed = match (&self.organization, &self.group) {
+            (Some(name), _) => standings.organizations.get(name),
+            (None, Some(name)) => standings.groups.get(name),
+            (None, None) => Some(&standings.all),
+        };
+        let indexed = indexed.cloned().unwrap_or_default();
+        if !self.needs_scan() {
+            return indexed;
+        }
+        let mut matches = Order::default();
+        for line in indexed.lines().filter(|it| self.accepts(it)) {
+            matches.set(line, true);
+        }
+        matches
+    }
+
+    /// Like [`Selection::matches`] without a scan, given the matches of an earlier version.
+    pub(super) fn follow(
+        &self,
+        old: &Order,
+        difference: &Difference,
+        standings: &Standings,
+    ) -> Order {
+        if !self.needs_scan() {
+            return self.matches(standings);
+        }
+        let mut matches = old.clone();
+        for (lines, is_added) in [(&difference.removed, false), (&difference.added, true)] {
+            for line in lines.iter().filter(|it| self.accepts(it)) {
+                matches.set(line, is_added);
+            }
+        }
+        matches
+    }
+
+    /// Returns the lines of the range and that of the own team, best first.
+    pub(super) fn lines<'a>(
+        &self,
+        standings: &'a Standings,
+        matches: &'a Order,
+    ) -> Vec<&'a Arc<Line>> {
+        let mut lines = Vec::from_iter(matches.slice(self.positions.clone()).map(|it| it.1));
+        if let Some(own) = self.own(standings).filter(|it| self.accepts(it))
+            && let Err(at) = lines.binary_search(&own)
+        {
+            lines.insert(at, own);
+        }
+        lines
+    }
+
+    fn needs_scan(&self) -> bool {
+        !self.search.is_empty() || self.group.is_some() && self.organization.is_some()
+    }
+
+    fn accepts(&self, Line { team, .. }: &Line) -> bool {
+        self.group
+            .as_ref()
+            .is_none_or(|it| team.groups.contains(it))
+            && (self.organization.is_none() || self.organization == team.organization)
+            && self.search.finds_team(team)
     }
 }
 

@@ -1,11 +1,14 @@
 //! A client that applies a feed's messages has the rows of the scoreboard, whatever it skips.
 
+mod compact;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use actors::scoreboard::Table;
+use actors::sessions::{Content, Frame};
 use contests::scoreboards::{Change, Row, Scoreboard, View};
-use contests::{Contest, Phase};
+use contests::{Contest, Phase, Team};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::verdicts::Verdict;
 use proptest::prelude::*;
@@ -25,6 +28,8 @@ enum Step {
     Submit(usize, usize, bool),
     /// One of the earlier submissions is cancelled, so a team can also fall.
     Withdraw(usize),
+    /// A team is added with this number, or gets the organisation and groups of another number.
+    PutTeam(usize, usize),
     Deliver,
     Reconnect,
     NewEpoch,
@@ -35,6 +40,7 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         6 => submit.prop_map(|(team, problem, is_right)| Step::Submit(team, problem, is_right)),
         2 => (0..20usize).prop_map(Step::Withdraw),
+        1 => (TEAMS - 3..TEAMS + 6, 0..6usize).prop_map(|(team, like)| Step::PutTeam(team, like)),
         5 => Just(Step::Deliver),
         2 => Just(Step::Reconnect),
         1 => Just(Step::NewEpoch),
@@ -44,15 +50,20 @@ fn step() -> impl Strategy<Value = Step> {
 fn options() -> impl Strategy<Value = BoardOptions> {
     let positions = proptest::option::of((1..30u64, 0..12u64));
     let team = proptest::option::of(0..TEAMS);
-    (positions, team, any::<bool>()).prop_map(|(positions, team, in_pieces)| BoardOptions {
+    let filter = |text: &str| proptest::option::weighted(0.25, Just(text.to_owned()));
+    let filters = (filter("g1"), filter("o0"), filter("T1"));
+    (positions, team, filters, 0..4u8).prop_map(|(positions, team, filters, form)| BoardOptions {
         range: Range {
             from: positions.map(|(from, _)| from),
             to: positions.map(|(from, more)| from + more),
             team: team.map(team_id),
-            group: None,
+            group: filters.0,
+            organization: filters.1,
+            search: filters.2,
         },
         cursor: None,
-        piece_bytes: in_pieces.then_some(PIECE_BYTES as u64),
+        piece_bytes: (form == 0).then_some(PIECE_BYTES as u64),
+        compact: form > 1,
     })
 }
 
@@ -69,7 +80,36 @@ fn contest() -> Arc<Contest> {
         "id: c\nname: '\"rows\":[]'\nstart_time: now\nduration: 5:00:00\nteams: [{teams}]\n\
          problems: [{{id: p0, label: A}}, {{id: p1, label: B}}]\n"
     );
-    Arc::new(Contest::parse(&text, Timestamp(0)).unwrap())
+    let mut contest = Contest::parse(&text, Timestamp(0)).unwrap();
+    (0..TEAMS).for_each(|team| put_team(&mut contest, team, team));
+    Arc::new(contest)
+}
+
+fn put_team(contest: &mut Contest, team: usize, like: usize) {
+    let new = Team::new(team_id(team).as_str().into(), 0);
+    let known = contest.teams.get(&new.id).map(|it| Team::clone(it));
+    contest.teams.put(Team {
+        organization: Some(format!("o{}", like % 2)),
+        groups: (0..like % 3).map(|it| format!("g{it}")).collect(),
+        ..known.unwrap_or(new)
+    });
+}
+
+fn frame(table: &Table) -> Arc<Frame> {
+    Frame::new(0, Content::Board(Arc::new(table.clone())))
+}
+
+fn matching(board: &Scoreboard, range: &Range) -> Vec<Row> {
+    let mut rows = board.rows(View::Public);
+    rows.retain(|row| {
+        range
+            .group
+            .iter()
+            .all(|name| row.groups.iter().any(|it| it.name == *name))
+            && (range.organization.is_none() || range.organization == row.organization)
+            && (range.search.is_none() || row.team_id.0.starts_with("t1"))
+    });
+    rows
 }
 
 fn submission(n: usize) -> SubmissionId {
@@ -123,7 +163,7 @@ fn apply(rows: &mut BTreeMap<String, Row>, text: &str) -> Option<String> {
 
 fn expected(board: &Scoreboard, range: &Range) -> BTreeMap<String, Row> {
     let positions = range.from.unwrap_or(1)..=range.to.unwrap_or(u64::MAX);
-    let rows = (1..).zip(board.rows(View::Public));
+    let rows = (1..).zip(matching(board, range));
     rows.filter(|(at, row)| positions.contains(at) || range.team.as_ref() == Some(&row.team_id.0))
         .map(|(_, row)| (row.team_id.0.clone(), row))
         .collect()
@@ -137,6 +177,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
     let mut board = Scoreboard::new(Arc::clone(&contest));
     let mut table = Table::first(&mut board, View::Public, Phase::Running, 0);
     let (mut feed, mut rows) = (subscribe(&options), BTreeMap::new());
+    let mut client = compact::Client::default();
     for (n, step) in steps.into_iter().chain([Step::Deliver]).enumerate() {
         match step {
             Step::Submit(team, problem, is_right) => submit(&mut board, n, team, problem, is_right),
@@ -145,8 +186,22 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
             }),
             Step::Reconnect => feed = subscribe(&options),
             Step::NewEpoch => table = Table::first(&mut board, View::Public, Phase::Running, 0),
+            Step::PutTeam(team, like) => {
+                let mut edited = Contest::clone(board.contest());
+                put_team(&mut edited, team, like);
+                if board.edit(Arc::new(edited), Timestamp(0)) {
+                    table = Table::first(&mut board, View::Public, Phase::Running, 0);
+                }
+            }
+            Step::Deliver if options.compact => {
+                for text in feed.messages(&frame(&table), &table) {
+                    client.apply(&text);
+                }
+                client.check(&board, &options.range);
+                options.cursor.clone_from(&client.cursor);
+            }
             Step::Deliver => {
-                for text in feed.messages(&table, 0) {
+                for text in feed.messages(&frame(&table), &table) {
                     assert!(options.piece_bytes.is_none() || text.len() <= PIECE_BYTES);
                     options.cursor = apply(&mut rows, &text);
                 }
@@ -160,7 +215,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
+    #![proptest_config(ProptestConfig::with_cases(160))]
 
     #[test]
     fn a_client_has_the_selected_rows_after_each_update(

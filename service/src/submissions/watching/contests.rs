@@ -14,12 +14,7 @@ use crate::submissions::views::feed;
 use crate::views::times;
 
 impl Watch {
-    pub(super) fn board_messages(
-        &mut self,
-        frame: &Frame,
-        table: &Table,
-        after: u64,
-    ) -> Vec<ByteString> {
+    pub(super) fn board_messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
         let id = &table.contest.id;
         match self.service.board_for(&self.caller, id, table.view) {
             Ok(_) => {}
@@ -34,7 +29,7 @@ impl Watch {
             }
         }
         let feed = self.boards.get_mut(&(id.clone(), table.view));
-        feed.map(|feed| feed.shared_messages(frame, table, after))
+        feed.map(|feed| feed.messages(frame, table))
             .unwrap_or_default()
     }
 

@@ -29,6 +29,7 @@ mod rejudging;
 mod released;
 mod replicas;
 mod replies;
+mod round;
 mod runs;
 mod secret_rotation;
 mod secrets;
