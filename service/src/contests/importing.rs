@@ -272,7 +272,9 @@ impl Service {
         logos::write_used(&mut edit, &import.logos)?;
         self.check_gateways_know(&edit.new)?;
         edit.write(caller, "import");
-        let Editing { old, new, mut tx } = edit;
+        let Editing {
+            old, new, mut tx, ..
+        } = edit;
         self.access()
             .create_accounts(&mut tx, caller, &new.id, &prepared.accounts)?;
         tx.commit().await?;

@@ -4,6 +4,7 @@ use judging::ids::{ContestId, ProblemId, TeamId};
 use judging::records::Aggregate;
 use serde_json::{Value, json};
 
+use crate::contests::views::ContestForm;
 use crate::contests::{Part, version};
 use crate::problems::ProblemError;
 use crate::{Caller, Refusal, Scope, Service};
@@ -44,10 +45,7 @@ impl Service {
     /// Returns the entity tag of a resource without quotes, if the caller may know it.
     pub fn entity_tag(&self, caller: &Caller, resource: &Resource) -> Result<String, Refusal> {
         let state: Value = match resource {
-            Resource::Contest(id) => {
-                let view = self.contest_view(caller, &*self.visible_contest(caller, id)?);
-                return Ok(version(&view).to_hex()[..TAG_DIGITS].to_owned());
-            }
+            Resource::Contest(id) => return self.contest_tag(caller, id, ContestForm::WHOLE),
             Resource::Problem(name) => {
                 let managed = self.managed_id(caller, name, Scope::Upload);
                 let id = managed.or_else(|_| self.managed_id(caller, name, Scope::Read))?;
@@ -72,6 +70,16 @@ impl Service {
         Ok(blake3::hash(state.to_string().as_bytes()).to_hex()[..TAG_DIGITS].to_owned())
     }
 
+    fn contest_tag(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        form: ContestForm,
+    ) -> Result<String, Refusal> {
+        let view = self.contest_view(caller, &*self.visible_contest(caller, id)?, form);
+        Ok(version(&view).to_hex()[..TAG_DIGITS].to_owned())
+    }
+
     /// Whether a resource has one of these tags. `None` if the caller may not know its tag.
     pub(super) fn has_tag(
         &self,
@@ -82,6 +90,12 @@ impl Service {
         let has = |it: &Resource| Some(tags.contains(&self.entity_tag(caller, it).ok()?));
         match resource {
             Resource::Other => Some(false),
+            Resource::Contest(id) => {
+                let summary = self
+                    .contest_tag(caller, id, ContestForm { summary: true })
+                    .ok()?;
+                Some(tags.contains(&summary) || has(resource)?)
+            }
             Resource::Team(id, _) => has(resource)
                 .filter(|it| *it)
                 .or_else(|| has(&Resource::Contest(id.clone()))),

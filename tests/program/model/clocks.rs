@@ -26,7 +26,8 @@ const STEPS: usize = 45;
 const MAX_TRIES: usize = 3;
 /// The members of the two teams, and a spectator.
 const PEOPLE: [&str; 3] = ["ada", "bob", JUDGE];
-static ALWAYS: Precondition = Precondition(None);
+static ALWAYS: Precondition =
+    Precondition(None, gavel_service::contests::views::ContestForm::WHOLE);
 
 #[derive(Clone, Copy, Debug)]
 struct Try {
