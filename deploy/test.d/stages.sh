@@ -341,6 +341,7 @@ tests_cgroup-v2() {
     -- /suite/conformance --test-threads=1 lasting:: workers:: "${cases[@]}"
   deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
+  fork_without_root
   is_full || return 0
   # Again as an ordinary user. With subordinate users, the cases about users and files run. With
   # only the runner's own user, all cases run that are not about resources, because the same cgroups
@@ -351,6 +352,20 @@ tests_cgroup-v2() {
       /suite/conformance --test-threads=1 '"${USER_CASES[*]}"' faults:: workers:: --skip left_sockets
       /usr/bin/setpriv --no-new-privs /suite/conformance --test-threads=1 native:: faults:: workers:: --skip bomb --skip five_hundred --skip _limit --skip sleep \
         --skip large_files --skip slow_ --skip floods --skip megabytes --skip left_sockets'
+}
+
+# Judges a Python program that is right only if it was forked, with and without subordinate users.
+fork_without_root() {
+  local problem=$logs/forking library number
+  library=$(/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))')
+  mkdir -p "$problem/data/secret"
+  echo 'name: Forking' >"$problem/problem.yaml"
+  for number in 1 2 3; do echo True | tee "$problem/data/secret/$number".{in,ans} >/dev/null; done
+  printf 'import sys\nprint(input() if "-E" not in sys.orig_argv else "plain")\n' >"$problem.py"
+  chmod -R a+rX "$problem" "$problem.py"
+  deploy/vm/run --user --file "$gavel:/bin/gavel" --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" \
+    --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
+    -- sh -e -c 'set -- gavel judge --time-limit 20 /forking /main.py; "$@"; /usr/bin/setpriv --no-new-privs "$@"'
 }
 
 # Runs each benchmark briefly in a debug build and checks the format of its output. The longest ones

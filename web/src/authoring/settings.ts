@@ -31,7 +31,7 @@ export const LABELS: Record<keyof Settings, string> = {
   outputMib: "Output limit (MiB)",
   inputFile: "Input file",
   outputFile: "Output file",
-  forkServer: "Start Python once for all testcases, which judges faster",
+  forkServer: "Start Python once for all testcases in contests too, which judges faster",
   statement: "Statement (Markdown)",
   comparison: "Comparison",
   tolerance: "Tolerance",
