@@ -70,6 +70,7 @@ install_system_packages() {
     mkfs.ext4=e2fsprogs pandoc=pandoc pdftocairo=poppler-utils tmux=tmux jq=jq zstd=zstd xz=xz-utils)
   ! needs root "$@" || wanted+=(ps=procps busybox=busybox-static package:lua-unit=lua-unit package:netbase=netbase
     package:python3-psutil=python3-psutil package:media-types=media-types
+    package:python3-sortedcontainers=python3-sortedcontainers
     package:libcommons-lang3-java=libcommons-lang3-java package:libssl-dev=libssl-dev)
   ! needs browser "$@" || wanted+=("${CHROMIUM:-/usr/bin/chromium}=chromium")
   ! needs images "$@" || wanted+=(mksquashfs=squashfs-tools debootstrap=debootstrap)

@@ -7,14 +7,18 @@
 mod compare;
 mod reader;
 mod reserved;
+mod results;
 mod signature;
 #[cfg(test)]
 mod tests;
+mod types;
 mod values;
 
 pub use self::compare::{DEFAULT_TOLERANCE, Difference, compare};
 pub use self::reader::{Mismatch, shortened};
+pub use self::results::ResultType;
 pub use self::signature::{
-    MAX_DEPTH, MAX_NAME_BYTES, MAX_PARAMETERS, Parameter, Scalar, Signature, Type,
+    Driver, IgnoreOrder, MAX_NAME_BYTES, MAX_PARAMETERS, Method, Parameter, Signature,
 };
-pub use self::values::{MAX_VALUE_BYTES, find_result};
+pub use self::types::{MAX_DEPTH, Scalar, Type};
+pub use self::values::{CUSTOM_TESTCASE, MAX_CUSTOM_BYTES, MAX_VALUE_BYTES, find_result};

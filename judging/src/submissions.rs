@@ -132,6 +132,9 @@ pub struct Extras {
     /// Whether it is judged on the samples only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub samples_only: bool,
+    /// The arguments, as JSON, on which a function runs in place of the samples.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub args: Option<Box<str>>,
     /// Whether its contest had the fork server enabled when it was submitted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fork_server: bool,

@@ -4,6 +4,7 @@ mod adding;
 mod building;
 mod conda;
 mod copying;
+mod headers;
 mod jars;
 mod npm;
 mod pip;

@@ -371,6 +371,7 @@ fn draft(
         entry: None,
         samples_only: false,
         metadata: None,
+        args: None,
         priority: None,
     }))
 }

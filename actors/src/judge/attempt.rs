@@ -20,7 +20,7 @@ use super::answers::{ANSWERS, Answers};
 use super::communication;
 use super::compile::{self, Compiled};
 use super::environment::Environment;
-use super::errors::JudgingFailure;
+use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::{enforced_limits, limits_of};
 use super::function::Call;
 use super::judgement_runs::JudgementRuns;
@@ -154,7 +154,8 @@ impl<'a> Attempt<'a> {
         let lower = testcase_limits.values().map(|it| it.memory_bytes);
         let program = program.also_under(artifact, lower.filter(|it| *it != limits.memory_bytes));
         let program = program.among(compile::data_files(env, package, toolchain)?);
-        let program = program.calling(Call::of(package));
+        let call = Call::of(package, self.job.submission.extras.args.as_deref());
+        let program = program.calling(call.map_err(AttemptError::Package)?);
         let program = program.forking(
             env.fork_policy.allows(
                 &self.job.submission,
@@ -232,7 +233,9 @@ impl<'a> Attempt<'a> {
     /// if runs are long and no other job is waiting.
     async fn run(&self, prepared: &Prepared<'_>) -> Result<Ending, JudgingFailure> {
         let extras = &self.job.submission.extras;
-        let grading = if extras.samples_only {
+        let grading = if prepared.custom().is_some() {
+            Grading::of_first_samples(self.package, 1)
+        } else if extras.samples_only {
             Grading::of_samples(self.package)
         } else if self.options.all_testcases || extras.rerun_with.is_some() {
             Grading::new(self.package).judging_all()

@@ -37,7 +37,12 @@ pub(super) async fn compile(
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
 ) -> Result<Compiled, JudgingFailure> {
-    let sources = with_driver(package, toolchain.language(), sources_of(submission))?;
+    let sources = with_driver(
+        env.pools.catalogue(),
+        package,
+        toolchain.language(),
+        sources_of(submission),
+    )?;
     let sources = included(env, package, sources, &toolchain)?;
     let bounds = compile_bounds(package, lease.pool().bounds());
     match build(env, &toolchain, &sources, &bounds, lease).await? {

@@ -10,7 +10,9 @@
 use std::io;
 use std::sync::Arc;
 
-use judging::functions::{self, MAX_VALUE_BYTES, Signature, Type, find_result, shortened};
+use judging::functions::{
+    Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, find_result,
+};
 use judging::judgements::Attachment;
 use judging::outputs::{RETURN_VALUE, attach};
 use judging::packages::{ProblemPackage, Testcase};
@@ -22,6 +24,7 @@ use sandboxes::sandbox::in_full;
 
 use super::errors::JudgingFailure;
 use super::feedback::Feedback;
+use super::included::select;
 use super::output::read_all;
 use super::pass::PassEnding;
 use super::refused::is_also;
@@ -43,33 +46,58 @@ pub fn starter_code(
     {
         return None;
     }
+    if !supports(catalogue, signature, language) {
+        return None;
+    }
+    if let Some(driver) = own_driver(catalogue, signature, language) {
+        return Some(driver.starter.clone());
+    }
     let starter = templates.starter(&prototype(signature));
     let failed = |error: &_| tracing::warn!(language = language.id, %error, "failed to generate starter code");
     starter.inspect_err(failed).ok()
 }
 
 /// Says why `language` cannot be used, if the package is a function problem and the language has no
-/// templates for those.
+/// driver for it.
 #[must_use]
 pub fn lacks_templates(
     catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
 ) -> Option<String> {
-    if package.function.is_none() || language.function.is_some() {
+    let signature = package.function.as_ref()?;
+    if supports(catalogue, signature, language) {
         return None;
     }
-    let others = catalogue.languages().filter(|it| it.function.is_some());
+    let others = catalogue
+        .languages()
+        .filter(|it| supports(catalogue, signature, it));
     let others = Vec::from_iter(others.map(|it| it.id.as_str())).join(", ");
     Some(format!(
-        "this is a function problem, which cannot be solved in {}; languages with function \
-         templates: {others}",
+        "this is a function problem, which cannot be solved in {}; languages with a driver for \
+         it: {others}",
         language.name
     ))
 }
 
+fn supports(catalogue: &Catalogue, signature: &Signature, language: &Language) -> bool {
+    let templates = language.function.as_ref();
+    templates.is_some_and(|it| it.extended || !signature.needs_new_templates())
+        && (signature.drivers.is_empty() || own_driver(catalogue, signature, language).is_some())
+}
+
+fn own_driver<'a>(
+    catalogue: &Catalogue,
+    signature: &'a Signature,
+    language: &Language,
+) -> Option<&'a Driver> {
+    let own = select(catalogue, language, signature.drivers.iter());
+    own.or_else(|| signature.drivers.get(language.function_like.as_ref()?))
+}
+
 /// Adds the driver to the one file of a submission. Other problems keep their sources.
 pub(super) fn with_driver(
+    catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
     sources: Sources,
@@ -86,7 +114,12 @@ pub(super) fn with_driver(
     let (Some(templates), [solution]) = (&language.function, &sources.files[..]) else {
         return Err(failed("it needs function templates and one source file"));
     };
-    let program = templates.program(&prototype(signature), &solution.content);
+    let driver = own_driver(catalogue, signature, language);
+    let prototype = Prototype {
+        driver: driver.map(|it| (it.prelude.clone(), it.source.clone())),
+        ..prototype(signature)
+    };
+    let program = templates.program(&prototype, &solution.content);
     Ok(Sources {
         dialect: sources.dialect,
         cache_scope: sources.cache_scope,
@@ -95,12 +128,24 @@ pub(super) fn with_driver(
 }
 
 fn prototype(signature: &Signature) -> Prototype {
-    let parameters = signature.parameters.iter();
-    let parameters = parameters.map(|it| (it.name.clone(), it.r#type.to_string()));
+    let methods = signature.methods.iter();
     Prototype {
-        name: signature.name.clone(),
+        methods: Vec::from_iter(methods.map(|it| callable(&it.name, &it.parameters, it.returns))),
+        changed: signature.changed(),
+        long_as_number: signature.long_as_number,
+        ..callable(&signature.name, &signature.parameters, signature.returns)
+    }
+}
+
+fn callable(name: &str, parameters: &[Parameter], returns: Type) -> Prototype {
+    let parameters = parameters
+        .iter()
+        .map(|it| (it.name.clone(), it.r#type.to_string()));
+    Prototype {
+        name: name.to_owned(),
         parameters: parameters.collect(),
-        returns: signature.returns.to_string(),
+        returns: returns.to_string(),
+        ..Prototype::default()
     }
 }
 
@@ -109,15 +154,17 @@ fn prototype(signature: &Signature) -> Prototype {
 pub(super) struct Call {
     /// The text before the value.
     pub(super) marker: String,
-    returns: Type,
+    /// The user's own arguments.
+    pub(super) custom: Option<Arc<OpenTestcase>>,
+    signature: Arc<Signature>,
 }
 
 /// What a submitted function returned.
 pub(super) enum Returned {
     /// A value of the right type, as normalised JSON with a line feed.
     Value(Captured),
-    /// A value of another type, and where it deviates.
-    Invalid(Captured, String),
+    /// A value of another type, a message for the contestant, and where the value deviates.
+    Invalid(Captured, String, String),
     /// The output has no value.
     Nothing,
     /// The output is too large to be read into memory.
@@ -126,54 +173,100 @@ pub(super) enum Returned {
 
 impl Call {
     /// Returns `None` if the package is not a function problem.
-    pub(super) fn of(package: &ProblemPackage) -> Option<Self> {
-        Some(Self {
-            returns: package.function.as_ref()?.returns,
+    pub(super) fn of(package: &ProblemPackage, args: Option<&str>) -> io::Result<Option<Self>> {
+        let Some(signature) = &package.function else {
+            return Ok(None);
+        };
+        Ok(Some(Self {
+            signature: Arc::new(signature.clone()),
+            custom: args.map(OpenTestcase::of_input).transpose()?.map(Arc::new),
             marker: uuid::Uuid::new_v4().simple().to_string(),
+        }))
+    }
+
+    /// Returns how much of a testcase's input decides the type of its result.
+    fn deciding_bytes(&self, files: &OpenTestcase) -> io::Result<u64> {
+        Ok(match self.signature.methods.is_empty() {
+            true => 0,
+            false => files.input.metadata()?.len().min(MAX_VALUE_BYTES),
         })
     }
 
+    /// The inner error says why the testcase is invalid.
+    fn result_type(&self, files: &OpenTestcase) -> io::Result<Result<ResultType<'_>, String>> {
+        let input = read_all(&files.input, self.deciding_bytes(files)?)?;
+        Ok(self.signature.result_type(&input))
+    }
+
     /// Takes the returned value out of a run's standard output.
-    pub(super) async fn take_result(&self, outcome: &mut Outcome) -> io::Result<Returned> {
+    pub(super) async fn take_result(
+        &self,
+        outcome: &mut Outcome,
+        files: &Arc<OpenTestcase>,
+    ) -> io::Result<Returned> {
         if outcome.stdout.len > MAX_VALUE_BYTES {
             return Ok(Returned::TooLarge);
         }
         let (call, stdout) = (self.clone(), outcome.stdout.clone());
-        let (printed, returned) = sized(stdout.len, move || call.split(&stdout)).await??;
+        let (bytes, files) = (stdout.len + self.deciding_bytes(files)?, Arc::clone(files));
+        let (printed, returned) = sized(bytes, move || call.split(&stdout, &files)).await??;
         outcome.stdout = printed;
         Ok(returned)
     }
 
-    fn split(&self, stdout: &Captured) -> io::Result<(Captured, Returned)> {
+    fn split(&self, stdout: &Captured, files: &OpenTestcase) -> io::Result<(Captured, Returned)> {
         let output = stdout.bytes()?;
-        let Some((json, line)) = find_result(&output, &self.marker) else {
+        // `unless_invalid` reports an invalid testcase.
+        let found = find_result(&output, &self.marker);
+        let (Some((json, line)), Ok(result)) = (found, self.result_type(files)?) else {
             return Ok((stdout.clone(), Returned::Nothing));
         };
-        let returned = match self.returns.normalize(json) {
+        let returned = match result.normalize(json) {
             Ok(value) => Returned::Value(Captured::of_bytes((value + "\n").into_bytes())),
-            Err(why) => Returned::Invalid(Captured::of_bytes(json.to_vec()), why.to_string()),
+            Err(why) => {
+                let message = match why.is_cycle() {
+                    true => "the returned nodes form a cycle".to_owned(),
+                    false => format!("the returned value is not of {result}"),
+                };
+                Returned::Invalid(Captured::of_bytes(json.to_vec()), message, why.to_string())
+            }
         };
         let printed = [&output[..line.start], &output[line.end..]].concat();
         Ok((Captured::of_bytes(printed), returned))
     }
 
-    /// Returns the value to validate, or the rejection if there is none.
-    pub(super) fn value<'a>(
+    /// Compares a value of the right type with the expected one.
+    pub(super) async fn compare(
         &self,
-        returned: &'a Returned,
-    ) -> Result<&'a Captured, Box<PassEnding>> {
+        value: &Captured,
+        testcase: &Testcase,
+        files: &Arc<OpenTestcase>,
+    ) -> io::Result<PassEnding> {
+        let bytes = value.len + testcase.answer_bytes + self.deciding_bytes(files)?;
+        let (call, value, files) = (self.clone(), value.clone(), Arc::clone(files));
+        let flags = testcase.flags.clone();
+        let work = move || difference(&call, &value, &files, &flags);
+        let (decision, judge_message) = sized(bytes, work).await??;
+        let feedback = Feedback {
+            judge_message,
+            ..Feedback::default()
+        };
+        Ok(PassEnding::Judged(decision, feedback))
+    }
+}
+
+impl Returned {
+    /// Returns the value to validate, or the rejection if there is none.
+    pub(super) fn value(&self) -> Result<&Captured, Box<PassEnding>> {
         // The message for the contestant never quotes the value, which may contain secret input.
-        let (message, detail) = match returned {
-            Returned::Value(value) => return Ok(value),
-            Returned::Invalid(_, why) => (
-                format!("the returned value is not of type {}", self.returns),
-                Some(why.clone()),
-            ),
-            Returned::Nothing => (
+        let (message, detail) = match self {
+            Self::Value(value) => return Ok(value),
+            Self::Invalid(_, message, why) => (message.clone(), Some(why.clone())),
+            Self::Nothing => (
                 "the program ended before the function returned".to_owned(),
                 None,
             ),
-            Returned::TooLarge => (
+            Self::TooLarge => (
                 format!("it is larger than {} MiB", MAX_VALUE_BYTES >> 20),
                 None,
             ),
@@ -186,30 +279,10 @@ impl Call {
         Err(Box::new(PassEnding::Judged(Decision::Reject, feedback)))
     }
 
-    /// Compares a value of the right type with the expected one.
-    pub(super) async fn compare(
-        &self,
-        value: &Captured,
-        testcase: &Testcase,
-        files: &Arc<OpenTestcase>,
-    ) -> io::Result<PassEnding> {
-        let (returns, value, files) = (self.returns, value.clone(), Arc::clone(files));
-        let (flags, bytes) = (testcase.flags.clone(), value.len + testcase.answer_bytes);
-        let work = move || difference(returns, &value, &files.answer, &flags);
-        let (decision, judge_message) = sized(bytes, work).await??;
-        let feedback = Feedback {
-            judge_message,
-            ..Feedback::default()
-        };
-        Ok(PassEnding::Judged(decision, feedback))
-    }
-}
-
-impl Returned {
     /// The value as the function returned it, even if it has the wrong type.
     pub(super) fn shown(&self) -> Option<&Captured> {
         match self {
-            Self::Value(value) | Self::Invalid(value, _) => Some(value),
+            Self::Value(value) | Self::Invalid(value, ..) => Some(value),
             Self::Nothing | Self::TooLarge => None,
         }
     }
@@ -225,28 +298,23 @@ impl Returned {
 }
 
 fn difference(
-    returns: Type,
+    call: &Call,
     value: &Captured,
-    answer: &Answer,
+    files: &OpenTestcase,
     flags: &Flags,
 ) -> io::Result<(Decision, Option<String>)> {
-    let expected = match answer {
+    let expected = match &files.answer {
         Answer::Bytes(bytes) => bytes.clone(),
         Answer::File(file, len) => read_all(file, (*len).min(MAX_VALUE_BYTES))?,
     };
     let value = value.bytes()?;
-    let compared = returns.check(&expected);
-    let compared = compared.and_then(|()| functions::compare(returns, &value, &expected, flags));
+    let compared = call.result_type(files)?.and_then(|it| {
+        it.difference(&value, &expected, flags)
+            .map_err(String::from)
+    });
     Ok(match compared {
         Ok(None) => (Decision::Accept, None),
-        Ok(Some(difference)) if returns.depth == 0 => {
-            (Decision::Reject, Some(difference.to_string()))
-        }
-        Ok(Some(difference)) => {
-            let [value, expected] = [value, expected].map(|it| shortened(it.trim_ascii()));
-            let message = format!("{difference}\nreturned: {value}\nexpected: {expected}");
-            (Decision::Reject, Some(message))
-        }
+        Ok(Some(message)) => (Decision::Reject, Some(message)),
         Err(mismatch) => {
             let reason = format!("the expected value is invalid: {mismatch}");
             (Decision::JudgeError(reason), None)

@@ -85,7 +85,7 @@ fn adapt(language: &Language, settings: &ProgramSettings, sources: &mut Sources)
 
 /// Returns the entry for the language itself, else that for another implementation of it, else the
 /// default one.
-fn select<'a, T>(
+pub(super) fn select<'a, T>(
     catalogue: &Catalogue,
     language: &Language,
     entries: impl Iterator<Item = (&'a String, T)> + Clone,

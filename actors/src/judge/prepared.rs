@@ -23,7 +23,7 @@ use super::sources_check::SourcesCheck;
 use super::testcase_limits::LimitsTable;
 use super::traces::TraceBudget;
 use crate::pool::PoolHandle;
-use crate::problems::ProblemLibrary;
+use crate::problems::{OpenTestcase, ProblemLibrary};
 use crate::sandbox::SandboxHandle;
 
 /// The content of a submission.
@@ -123,6 +123,11 @@ impl Prepared<'_> {
             Submitted::Program(program) => program.call(),
             Submitted::Answers(_) => None,
         }
+    }
+
+    /// The user's own arguments, which take the place of the first sample.
+    pub(super) fn custom(&self) -> Option<&Arc<OpenTestcase>> {
+        self.call()?.custom.as_ref()
     }
 
     /// The files in the submission's working directory, in addition to those of a testcase.

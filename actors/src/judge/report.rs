@@ -123,7 +123,10 @@ impl<'a> Reporter<'a> {
                 None,
             ),
             Ending::Graded { runs, grade } => {
-                let message = sentence(&runs, &grade);
+                let message = match (&self.job.submission.extras.args, &runs[..]) {
+                    (Some(_), [custom]) => custom.message.clone(),
+                    _ => sentence(&runs, &grade),
+                };
                 (grade.verdict, grade.score, runs, message, grade.note)
             }
             Ending::Ran(runs) => {
@@ -182,6 +185,7 @@ impl<'a> Reporter<'a> {
 /// The number of testcases on which a job may be judged.
 pub(super) fn testcase_count(job: &Job, package: &ProblemPackage) -> u32 {
     let count = match job.submission.extras.samples_only {
+        true if job.submission.extras.args.is_some() => 1,
         true => package.samples().count(),
         false => package.testcases.len(),
     };

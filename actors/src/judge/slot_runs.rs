@@ -127,7 +127,7 @@ impl<'a> SlotRuns<'a> {
                 self.shared.changed.notified().await;
                 continue;
             };
-            let judged = match self.ended(&mut sandbox, testcase).await? {
+            let mut judged = match self.ended(&mut sandbox, testcase).await? {
                 Ahead::LookAgain => continue,
                 Ahead::NotExecutable(source) => self.not_executable(testcase, &source),
                 Ahead::NotStarted if self.talks(testcase) => {
@@ -146,6 +146,9 @@ impl<'a> SlotRuns<'a> {
                 }
             };
             self.queue.pop_front();
+            if self.prepared.custom().is_some() {
+                calls::mark_custom(&mut judged.report);
+            }
             let accepted = judged.result.verdict == Verdict::Ac;
             self.shared.record(testcase, judged);
             if !accepted {
@@ -238,6 +241,9 @@ impl<'a> SlotRuns<'a> {
     }
 
     fn files(&self, testcase: usize) -> Result<Arc<OpenTestcase>, RunError> {
+        if let Some(custom) = self.prepared.custom() {
+            return Ok(Arc::clone(custom));
+        }
         let opened = self
             .prepared
             .library

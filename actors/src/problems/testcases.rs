@@ -50,6 +50,16 @@ struct Lru {
     entries: HashMap<(ContentHash, usize), (u64, Arc<OpenTestcase>)>,
 }
 
+impl OpenTestcase {
+    /// Creates a testcase that is in no package and has no answer.
+    pub(crate) fn of_input(input: &str) -> io::Result<Self> {
+        Ok(Self {
+            input: Arc::new(anonymous_copy(input.as_bytes())?),
+            answer: Answer::Bytes(Vec::new()),
+        })
+    }
+}
+
 impl OpenTestcases {
     /// Returns the testcase at `index` of `package`, opening its files if necessary.
     ///
@@ -100,10 +110,14 @@ impl Lru {
 /// file's mode. If the file is not world-readable, as under a strict umask, programs get an
 /// anonymous copy.
 fn open_input(path: &Path) -> io::Result<File> {
-    let mut file = File::open(path)?;
+    let file = File::open(path)?;
     if file.metadata()?.mode() & 0o004 != 0 {
         return Ok(file);
     }
+    anonymous_copy(file)
+}
+
+fn anonymous_copy(mut content: impl io::Read) -> io::Result<File> {
     let mode = Mode::RUSR | Mode::RGRP | Mode::ROTH;
     let unnamed = OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC;
     // Not every file system has unnamed files.
@@ -111,7 +125,7 @@ fn open_input(path: &Path) -> io::Result<File> {
         .or_else(|_| rustix::fs::memfd_create("gavel-input", MemfdFlags::CLOEXEC))?;
     rustix::fs::fchmod(&copy, mode)?;
     let mut copy = File::from(copy);
-    io::copy(&mut file, &mut copy)?;
+    io::copy(&mut content, &mut copy)?;
     Ok(copy)
 }
 

@@ -34,6 +34,9 @@ const UNFIT: Millis = 5000;
 /// submissions and the jury's runs of all testcases.
 pub const TESTCASE_SELECTION: &str = "testcase-selection";
 
+/// The entry by which a process says that it supports what 0.3.0 added to function problems.
+pub const FUNCTION_SHAPES: &str = "function-shapes";
+
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]

@@ -240,7 +240,8 @@ impl Envelope {
             && self.submission.extras.samples_only == other.submission.extras.samples_only
             // An older gateway drops metadata.
 && self.submission.extras.metadata.as_ref().zip(other.submission.extras.metadata.as_ref()).is_none_or(|(one, other)| one == other)
-&& self.files.len() == other.files.len()
+            && self.submission.extras.args == other.submission.extras.args
+            && self.files.len() == other.files.len()
             && self.files.iter().zip(&other.files).all(File::are_same)
     }
 
@@ -264,6 +265,9 @@ impl Envelope {
         }
         if self.submission.extras.samples_only {
             add(b"samples only");
+        }
+        if let Some(args) = &self.submission.extras.args {
+            add(args.as_bytes());
         }
         ContentHash(*hasher.finalize().as_bytes())
     }

@@ -35,6 +35,9 @@ impl Requested {
     ) -> Vec<String> {
         let mut all = self.of_runs(new);
         all.extend(self.of_comparison(old, new));
+        let drivers = new.function.iter().flat_map(|it| it.drivers.keys());
+        let unknown = drivers.filter(|it| source_name(it).is_none());
+        all.extend(unknown.map(|it| format!("function.drivers: this server does not know {it}")));
         let languages = self.0.languages.iter().flatten();
         let unknown = languages.filter(|it| source_name(it).is_none());
         all.extend(unknown.map(|it| format!("languages: this server does not know {it}")));
@@ -109,6 +112,13 @@ impl Requested {
                 new.function.is_some()
                     && matches!(wanted, Some(Comparison::Lines | Comparison::Exact)),
                 "comparison: has no effect, because a function problem compares values",
+            ),
+            (
+                new.function
+                    .as_ref()
+                    .is_some_and(|it| it.ignore_order.is_some())
+                    && matches!(new.validation, Validation::Custom { .. }),
+                "function.ignoreOrder: has no effect, because the checker decides",
             ),
             (
                 replaced.is_some_and(|it| matches!(it.validation, Validation::Custom { .. })),

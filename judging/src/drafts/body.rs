@@ -58,6 +58,8 @@ pub struct Body {
     pub samples_only: bool,
     /// The sender's own data.
     pub metadata: Option<Metadata>,
+    /// The arguments, as JSON, on which a function runs in place of the samples.
+    pub args: Option<Box<str>>,
 }
 
 /// How empty or very long names are handled. The released interfaces differ in this, and therefore
@@ -120,12 +122,28 @@ impl Fields {
             entry,
             metadata: self.metadata(),
             samples_only,
+            args: self.function_args(samples_only)?,
             priority: self.priority()?,
             problem: ProblemId(self.needed(&["problem", "problemId", "problem_id"])?),
             language: self.name(&["language", "languageId", "language_id"])?,
             entry_point: self.name(&["entryPoint", "entry_point"])?,
             source: self.source()?,
         })
+    }
+
+    /// Reads `args`. A client whose numbers are not exact sends the array's text as a string. In
+    /// other submissions than samples-only ones, the field is unknown.
+    fn function_args(&mut self, samples_only: bool) -> Result<Option<Box<str>>, DraftError> {
+        let text = match samples_only.then(|| self.take("args")).flatten() {
+            None | Some(Value::Null) => return Ok(None),
+            Some(Value::String(text)) => text,
+            Some(value) => value.to_string(),
+        };
+        let most = crate::functions::MAX_CUSTOM_BYTES;
+        if text.len() > most {
+            return Err(self.invalid("args", format!("args may have at most {most} bytes")));
+        }
+        Ok(Some(text.into()))
     }
 
     /// The first fields that were not read, as JSON pointers. Long names are cut.

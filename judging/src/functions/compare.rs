@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::reader::{Item, Mismatch, Place, Reader, shortened};
-use super::signature::Type;
+use super::types::Type;
 use crate::validation::Flags;
 
 /// The absolute and relative tolerance for doubles if the package sets neither.
@@ -37,6 +37,30 @@ pub fn compare(
         flags,
     };
     both.values(of)
+}
+
+/// Like [`compare`], for two lists with one item of each of these types. Also returns the position
+/// of the items that differ.
+pub(super) fn compare_each(
+    types: impl Iterator<Item = Type>,
+    returned: &[u8],
+    expected: &[u8],
+    flags: &Flags,
+) -> Result<Option<(usize, Difference)>, Mismatch> {
+    let mut both = Comparison {
+        returned: Reader::new(returned),
+        expected: Reader::new(expected),
+        flags,
+    };
+    for (index, of) in types.enumerate() {
+        let before = if index == 0 { b'[' } else { b',' };
+        both.returned.require(before, "another result")?;
+        both.expected.require(before, "another result")?;
+        if let Some(difference) = both.values(of)? {
+            return Ok(Some((index, difference)));
+        }
+    }
+    Ok(None)
 }
 
 struct Comparison<'a> {

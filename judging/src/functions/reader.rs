@@ -5,10 +5,14 @@
 
 use std::fmt;
 
-use super::signature::{Scalar, Type};
+use super::types::{Scalar, Type};
 
 /// How many characters of a value a message shows.
 const SHOWN_CHARS: usize = 120;
+/// What a driver prints in place of nodes that form a cycle.
+const CYCLE: &str = "cycle";
+/// The largest integer that a JavaScript `number` tells from its neighbours.
+const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 
 /// JSON that is malformed or does not have the required type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,6 +22,14 @@ pub struct Mismatch {
     path: Vec<usize>,
     expected: String,
     found: String,
+}
+
+impl Mismatch {
+    /// Whether the driver found a cycle in a linked list or a tree.
+    #[must_use]
+    pub fn is_cycle(&self) -> bool {
+        self.found == CYCLE
+    }
 }
 
 /// Formats indices as the start of a message: `at [2][0]: `.
@@ -30,6 +42,9 @@ pub(super) enum Item {
     Double(f64),
     Bool(bool),
     String(String),
+    /// A linked list or a tree, as normalised JSON.
+    Nodes(String),
+    Null,
 }
 
 /// A position in a JSON text.
@@ -37,6 +52,8 @@ pub(super) struct Reader<'a> {
     rest: &'a [u8],
     /// For each open list, the number of items that have begun.
     counts: Vec<usize>,
+    /// Whether a `long` must be exact as a JavaScript `number`.
+    pub(super) long_as_number: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -44,6 +61,7 @@ impl<'a> Reader<'a> {
         Self {
             rest: text,
             counts: Vec::new(),
+            long_as_number: false,
         }
     }
 
@@ -60,7 +78,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Enters a list.
-    pub(super) fn open(&mut self, list: Type) -> Result<(), Mismatch> {
+    pub(super) fn open(&mut self, list: impl fmt::Display) -> Result<(), Mismatch> {
         if !self.take(b'[') {
             return Err(self.mismatch(format!("a list ({list})")));
         }
@@ -94,6 +112,11 @@ impl<'a> Reader<'a> {
                 let value = value.map(|it| Item::Integer(it.into()));
                 (value, "a 32-bit integer")
             }
+            Scalar::Long if self.long_as_number => {
+                let value = integer.and_then(|it| it.parse::<i64>().ok());
+                let value = value.filter(|it| it.unsigned_abs() <= MAX_SAFE_INTEGER);
+                (value.map(Item::Integer), "a 53-bit integer (longAsNumber)")
+            }
             Scalar::Long => {
                 let value = integer.and_then(|it| it.parse().ok());
                 (value.map(Item::Integer), "a 64-bit integer")
@@ -111,10 +134,49 @@ impl<'a> Reader<'a> {
                 let value = serde_json::from_slice(token).ok();
                 (value.map(Item::String), "a string of valid Unicode")
             }
+            Scalar::Char => {
+                let value = serde_json::from_slice::<String>(token).ok();
+                let value = value.filter(|it| it.len() == 1);
+                (value.map(Item::String), "a string of one ASCII character")
+            }
+            Scalar::Void => ((token == b"null").then_some(Item::Null), "null"),
+            Scalar::ListNode => return self.nodes(false),
+            Scalar::TreeNode => return self.nodes(true),
         };
         let item = item.ok_or_else(|| self.mismatch(expected))?;
         self.rest = rest;
         Ok(item)
+    }
+
+    /// Reads the values of a linked list, or those of a tree in level order. In a tree, `null` is
+    /// a missing child, and is optional at the end.
+    fn nodes(&mut self, is_tree: bool) -> Result<Item, Mismatch> {
+        self.open(if is_tree { "TreeNode" } else { "ListNode" })?;
+        let (mut text, mut end, mut places) = (String::from("["), 1, 1_usize);
+        while self.has_next()? {
+            self.skip_space();
+            if is_tree && self.rest.starts_with(b"null") {
+                self.item(Scalar::Void)?;
+                places = places.saturating_sub(1);
+                text.push_str("null");
+            } else if places == 0 {
+                return Err(self.mismatch("the end of the tree, as no parent is left"));
+            } else {
+                text.push_str(&self.item(Scalar::Int)?.to_string());
+                (end, places) = (text.len(), places + 1);
+            }
+            text.push(',');
+        }
+        text.truncate(end);
+        Ok(Item::Nodes(text + "]"))
+    }
+
+    /// Consumes `byte`, which must come next.
+    pub(super) fn require(&mut self, byte: u8, expected: &str) -> Result<(), Mismatch> {
+        match self.take(byte) {
+            true => Ok(()),
+            false => Err(self.mismatch(expected)),
+        }
     }
 
     /// Reads a whole value without keeping it.
@@ -217,6 +279,8 @@ impl fmt::Display for Item {
             Self::Integer(value) => write!(out, "{value}"),
             Self::Double(value) => write!(out, "{value:?}"),
             Self::Bool(value) => write!(out, "{value}"),
+            Self::Nodes(json) => out.write_str(json),
+            Self::Null => out.write_str("null"),
             Self::String(value) => write!(out, "{}", serde_json::Value::from(value.as_str())),
         }
     }

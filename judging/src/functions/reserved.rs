@@ -35,12 +35,18 @@ const RUST: &str = "abstract as async await become box break const continue crat
     ref return self static struct super trait true try type typeof unsafe unsized use virtual \
     where while yield";
 
-/// Names that only a parameter may have: entry points, what the drivers of Go and JavaScript use,
-/// and the methods of Java's `Object`.
+/// Names that only a parameter may have: entry points, and what the drivers of Go and JavaScript
+/// use.
 const NOT_FOR_FUNCTIONS: &str = "Solution main init \
     append error float32 float64 int8 int16 int32 int64 nil panic uint uint8 uint16 uint32 uint64 \
-    exports module require \
-    clone finalize getClass hashCode notify notifyAll toString wait";
+    exports module require";
+
+/// Classes that the drivers use.
+const NOT_FOR_CLASSES: &str = "Boolean Box Character Class Double Integer Long Number Object \
+    Option Runtime Some String StringBuilder System Throwable Vec";
+
+/// The methods of Java's `Object`.
+const OF_OBJECTS: &str = "clone finalize getClass hashCode notify notifyAll toString wait";
 
 fn has(words: &str, name: &str) -> bool {
     words.split(' ').any(|word| word == name)
@@ -64,5 +70,17 @@ pub(super) fn reserved_in(name: &str) -> Option<&'static str> {
 
 /// Whether a function of this name could clash with a driver.
 pub(super) fn is_taken_function_name(name: &str) -> bool {
-    has(NOT_FOR_FUNCTIONS, name) || name.to_ascii_lowercase().starts_with("gavel")
+    has(NOT_FOR_FUNCTIONS, name)
+        || has(OF_OBJECTS, name)
+        || name.to_ascii_lowercase().starts_with("gavel")
+}
+
+/// Whether every object has a method of this name in some language.
+pub(super) fn is_taken_method_name(name: &str) -> bool {
+    has(OF_OBJECTS, name) || ["constructor", "New"].contains(&name)
+}
+
+/// Whether a class of this name could clash with a driver or a standard library.
+pub(super) fn is_unfit_class_name(name: &str) -> bool {
+    has(NOT_FOR_CLASSES, name) || !name.starts_with(|it: char| it.is_ascii_uppercase())
 }

@@ -1,34 +1,97 @@
 //! The signature of a function problem, as `function.json` and the API write it.
+//!
+//! **Invariant:** unknown fields and types are refused, so no version judges a signature that it
+//! understands only in part.
 
-use std::fmt;
-use std::str::FromStr;
+use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::reader::shortened;
 use super::reserved;
+use super::types::{Scalar, Type};
 
 /// The maximum number of parameters.
 pub const MAX_PARAMETERS: usize = 16;
-/// The maximum nesting of lists: `int[][][][]`.
-pub const MAX_DEPTH: u8 = 4;
 /// The maximum length of the name of a function or parameter.
 pub const MAX_NAME_BYTES: usize = 64;
+const MAX_METHODS: usize = 32;
+const MAX_DRIVERS: usize = 32;
+/// The maximum size of all drivers together.
+const MAX_DRIVERS_BYTES: usize = 128 << 10;
 
-/// The function that submissions implement.
+/// The function or class that submissions implement.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schema(as = FunctionSignature)]
 pub struct Signature {
-    /// The name of the function. Rust gets it in snake case.
+    /// The name of the function, which Rust gets in snake case, or of the class.
     #[schema(example = "twoSum")]
     pub name: String,
-    /// The parameters, at most 16.
+    /// The parameters of the function or constructor, at most 16.
     pub parameters: Vec<Parameter>,
-    /// The return type, written like the type of a parameter.
+    /// The return type, written like the type of a parameter. Defaults to `void`.
+    #[serde(default)]
     #[schema(value_type = String, example = "int[]")]
     pub returns: Type,
+    /// The parameter whose value after the call is the result of a `void` function.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<String>,
+    /// The methods of the class in a design problem, at most 32.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub methods: Vec<Method>,
+    /// The lists of a result whose order does not matter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ignore_order: Option<IgnoreOrder>,
+    /// Whether JavaScript and TypeScript get a `long` as a `number` instead of a `bigint`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub long_as_number: bool,
+    /// The problem's own drivers, by language id. If there are any, other languages are refused.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub drivers: BTreeMap<String, Driver>,
+}
+
+/// A method of the class in a design problem.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FunctionMethod)]
+pub struct Method {
+    /// The name. Rust gets it in snake case, and Go with a capital letter.
+    pub name: String,
+    /// The parameters, at most 16.
+    #[serde(default)]
+    pub parameters: Vec<Parameter>,
+    /// The return type. Defaults to `void`.
+    #[serde(default)]
+    #[schema(value_type = String, example = "int")]
+    pub returns: Type,
+}
+
+/// The lists of a result whose order does not matter.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum IgnoreOrder {
+    /// The outermost list.
+    Outer,
+    /// The lists at every level.
+    All,
+}
+
+/// A problem's own code that calls the solutions in one language. It is not secret.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FunctionDriver)]
+pub struct Driver {
+    /// The code that a user starts from.
+    pub starter: String,
+    /// Definitions that solutions use, such as a class for the nodes of a graph.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub prelude: String,
+    /// Defines the function `drive`, which has the signature's parameters and return type.
+    pub source: String,
 }
 
 /// A parameter of a function.
@@ -39,68 +102,184 @@ pub struct Parameter {
     /// The name in the starter code.
     #[schema(example = "nums")]
     pub name: String,
-    /// `int`, `long`, `double`, `bool` or `string`, followed by up to four `[]` for lists.
+    /// `int`, `long`, `double`, `bool`, `string`, `char`, `ListNode` or `TreeNode`, in up to four
+    /// lists, which are written `T[]` or `List<T>`.
     #[schema(value_type = String, example = "int[]")]
     pub r#type: Type,
 }
 
-/// The type of a parameter or a returned value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct Type {
-    /// The type of the innermost values.
-    pub scalar: Scalar,
-    /// How many lists are nested around them.
-    pub depth: u8,
-}
-
-/// A type that is not a list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Scalar {
-    /// A signed 32-bit integer.
-    Int,
-    /// A signed 64-bit integer.
-    Long,
-    /// A finite 64-bit floating-point number.
-    Double,
-    /// `true` or `false`.
-    Bool,
-    /// Unicode text.
-    String,
-}
-
 impl Signature {
-    /// Checks the rules that deserialising does not: the number of parameters, and that every name
+    /// Checks the rules that deserialising does not: the counts, the shape, and that every name
     /// is usable in every bundled language.
     ///
     /// # Errors
     /// A message that begins with the field, such as `parameters[1].name`.
     pub fn validate(&self) -> Result<(), String> {
-        let name = &self.name;
-        check_name(name).map_err(|why| format!("name: {why}"))?;
-        if reserved::is_taken_function_name(name) {
-            return Err(format!("name: {name:?} is reserved"));
+        check_callable(&self.name, &self.parameters)?;
+        let is_node = ["ListNode", "TreeNode", "Constructor"].contains(&self.name.as_str());
+        if reserved::is_taken_function_name(&self.name) && !self.is_class_named_solution()
+            || is_node && self.is_extended()
+        {
+            return Err(format!("name: {:?} is reserved", self.name));
         }
-        let count = self.parameters.len();
-        if count > MAX_PARAMETERS {
-            return Err(format!(
-                "parameters: there are {count}, and at most {MAX_PARAMETERS} are allowed"
-            ));
+        self.check_shape().map_err(str::to_owned)?;
+        self.check_methods()?;
+        self.check_drivers()
+    }
+
+    /// Returns the position of the parameter that the function changes.
+    #[must_use]
+    pub fn changed(&self) -> Option<usize> {
+        let name = self.changes.as_ref()?;
+        self.parameters.iter().position(|it| it.name == *name)
+    }
+
+    /// Whether it needs more from a language's templates than those of Gavel 0.2.0 offer.
+    #[must_use]
+    pub fn needs_new_templates(&self) -> bool {
+        let mut types = self.parameters.iter().map(|it| it.r#type);
+        let is_basic = self.returns.is_basic() && types.all(Type::is_basic);
+        !is_basic || self.long_as_number || !self.drivers.is_empty()
+    }
+
+    /// Whether Gavel 0.2.0 refuses it.
+    #[must_use]
+    pub fn is_extended(&self) -> bool {
+        self.needs_new_templates() || self.ignore_order.is_some()
+    }
+
+    /// Returns the fields that Gavel 0.2.0 has, in the form in which it hashed them.
+    pub(crate) fn basic_fields(&self) -> impl Encode {
+        let basic = |it: Type| (it.scalar, it.depth);
+        let parameters = self
+            .parameters
+            .iter()
+            .map(|it| (&it.name, basic(it.r#type)));
+        (&self.name, Vec::from_iter(parameters), basic(self.returns))
+    }
+
+    /// Returns the type of the returned value or of the changed argument.
+    pub(super) fn result(&self) -> Type {
+        self.changed()
+            .map_or(self.returns, |at| self.parameters[at].r#type)
+    }
+
+    fn is_class_named_solution(&self) -> bool {
+        self.name == "Solution" && !self.methods.is_empty()
+    }
+
+    fn check_shape(&self) -> Result<(), &'static str> {
+        let returns = self.returns.scalar != Scalar::Void;
+        let shapes = [returns, self.changes.is_some(), !self.methods.is_empty()];
+        if shapes.into_iter().filter(|it| *it).count() != 1 {
+            return Err("returns: give exactly one of a type other than void, changes and methods");
         }
-        // Names that differ only in this way may be equal in snake case.
-        let plain = |name: &str| name.replace('_', "").to_ascii_lowercase();
-        for (index, Parameter { name, .. }) in self.parameters.iter().enumerate() {
-            check_name(name).map_err(|why| format!("parameters[{index}].name: {why}"))?;
-            let mut earlier = self.parameters[..index].iter().map(|it| &it.name);
-            if let Some(other) = earlier.find(|other| plain(other) == plain(name)) {
-                return Err(format!(
-                    "parameters[{index}].name: {name:?} must differ from {other:?} in more than \
-                     case and underscores"
-                ));
+        if self.changes.is_some() && !self.result().is_changeable() {
+            return Err("changes: must name a parameter that is a list, ListNode or TreeNode");
+        }
+        if !returns && !self.drivers.is_empty() {
+            return Err("drivers: a driver returns the result, so it has no changes or methods");
+        }
+        if self.ignore_order.is_none() {
+            return Ok(());
+        }
+        let mut results = self
+            .methods
+            .iter()
+            .map(|it| it.returns)
+            .chain([self.result()]);
+        if results.clone().all(|it| it.depth == 0) {
+            return Err("ignoreOrder: the result is not a list");
+        }
+        // Sorting does not pair the rows that are equal within a tolerance.
+        if results.any(|it| it.scalar == Scalar::Double && it.depth > 1) {
+            return Err("ignoreOrder: nested lists of doubles need a checker");
+        }
+        Ok(())
+    }
+
+    fn check_methods(&self) -> Result<(), String> {
+        check_names(
+            "methods",
+            self.methods.iter().map(|it| &it.name),
+            MAX_METHODS,
+        )?;
+        if !self.methods.is_empty() && reserved::is_unfit_class_name(&self.name) {
+            return Err("name: a class needs a capital letter, and no built-in name".to_owned());
+        }
+        for (
+            index,
+            Method {
+                name, parameters, ..
+            },
+        ) in self.methods.iter().enumerate()
+        {
+            check_callable(name, parameters).map_err(|why| format!("methods[{index}].{why}"))?;
+            if *name == self.name || reserved::is_taken_method_name(name) {
+                return Err(format!("methods[{index}].name: {name:?} is reserved"));
             }
         }
         Ok(())
     }
+
+    fn check_drivers(&self) -> Result<(), String> {
+        let mut bytes = 0;
+        for (language, it) in &self.drivers {
+            if !it.source.contains("drive") {
+                return Err(format!("drivers.{language:.64}.source: must define drive"));
+            }
+            bytes += language.len() + it.starter.len() + it.prelude.len() + it.source.len();
+        }
+        if self.drivers.len() > MAX_DRIVERS || bytes > MAX_DRIVERS_BYTES {
+            return Err(format!(
+                "drivers: at most {MAX_DRIVERS} with {MAX_DRIVERS_BYTES} bytes in all are allowed"
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn check_callable(name: &str, parameters: &[Parameter]) -> Result<(), String> {
+    check_name(name).map_err(|why| format!("name: {why}"))?;
+    check_names(
+        "parameters",
+        parameters.iter().map(|it| &it.name),
+        MAX_PARAMETERS,
+    )?;
+    match parameters
+        .iter()
+        .position(|it| it.r#type.scalar == Scalar::Void)
+    {
+        Some(index) => Err(format!("parameters[{index}].type: must not be void")),
+        None => Ok(()),
+    }
+}
+
+/// Checks the names in the list `field`, and their number.
+fn check_names<'a>(
+    field: &str,
+    names: impl Iterator<Item = &'a String>,
+    most: usize,
+) -> Result<(), String> {
+    let names = Vec::from_iter(names);
+    let count = names.len();
+    if count > most {
+        return Err(format!(
+            "{field}: there are {count}, and at most {most} are allowed"
+        ));
+    }
+    // Names that differ only in this way may be equal in snake case.
+    let plain = |name: &str| name.replace('_', "").to_ascii_lowercase();
+    for (index, name) in names.iter().enumerate() {
+        check_name(name).map_err(|why| format!("{field}[{index}].name: {why}"))?;
+        if let Some(other) = names[..index].iter().find(|it| plain(it) == plain(name)) {
+            return Err(format!(
+                "{field}[{index}].name: {name:?} must differ from {other:?} in more than case and \
+                 underscores"
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn check_name(name: &str) -> Result<(), String> {
@@ -118,77 +297,5 @@ fn check_name(name: &str) -> Result<(), String> {
     match reserved::reserved_in(name) {
         Some(language) => Err(format!("{name:?} is reserved in {language}")),
         None => Ok(()),
-    }
-}
-
-impl Type {
-    /// Returns the type of the items if this is a list.
-    #[must_use]
-    pub fn item(self) -> Option<Self> {
-        let depth = self.depth.checked_sub(1)?;
-        Some(Self { depth, ..self })
-    }
-}
-
-impl Scalar {
-    const ALL: [Self; 5] = [
-        Self::Int,
-        Self::Long,
-        Self::Double,
-        Self::Bool,
-        Self::String,
-    ];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Int => "int",
-            Self::Long => "long",
-            Self::Double => "double",
-            Self::Bool => "bool",
-            Self::String => "string",
-        }
-    }
-}
-
-impl FromStr for Type {
-    type Err = String;
-
-    fn from_str(written: &str) -> Result<Self, String> {
-        let base = written.trim_end_matches("[]");
-        let shown = || shortened(written.as_bytes());
-        let Some(scalar) = Scalar::ALL.into_iter().find(|it| it.name() == base) else {
-            return Err(format!(
-                "unknown type {:?}; use int, long, double, bool, string, or a list such as int[]",
-                shown()
-            ));
-        };
-        match u8::try_from((written.len() - base.len()) / 2) {
-            Ok(depth @ ..=MAX_DEPTH) => Ok(Self { scalar, depth }),
-            _ => Err(format!(
-                "the type {:?} nests more than {MAX_DEPTH} lists",
-                shown()
-            )),
-        }
-    }
-}
-
-impl TryFrom<String> for Type {
-    type Error = String;
-
-    fn try_from(written: String) -> Result<Self, String> {
-        written.parse()
-    }
-}
-
-impl From<Type> for String {
-    fn from(value: Type) -> Self {
-        value.to_string()
-    }
-}
-
-impl fmt::Display for Type {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lists = "[]".repeat(self.depth.into());
-        write!(out, "{}{lists}", self.scalar.name())
     }
 }

@@ -11,6 +11,18 @@ fn of(written: &str) -> Type {
     written.parse().unwrap()
 }
 
+fn parsed(mut written: Value) -> Result<Signature, String> {
+    written["name"] = json!("Store");
+    written["parameters"] = json!([{"name": "size", "type": "long"}]);
+    let read: Signature = serde_json::from_value(written).map_err(|it| it.to_string())?;
+    read.validate().map(|()| read)
+}
+
+fn normalize(written: &str, json: &[u8]) -> Result<String, Mismatch> {
+    let signature = parsed(json!({"returns": written})).unwrap();
+    signature.result_type(b"").unwrap().normalize(json)
+}
+
 fn signature(name: &str, parameters: &[(&str, &str)]) -> Result<Signature, String> {
     let parameters = parameters.iter();
     let parameters: Value = parameters
@@ -30,6 +42,9 @@ fn signatures_are_usable_in_every_language() {
     };
     signature("twoSum", &[("N", "int"), ("main", "string[][][][]")]).unwrap();
     signature("answer", &[]).unwrap();
+    signature("f", &[("a", "List<List<char[]>>")]).unwrap();
+    check("f", &[("a", "void")], "must not be void");
+    check("f", &[("a", "List<int>[]")], "unknown type");
     check("lambda", &[], "name: \"lambda\" is reserved in Python");
     check("main", &[], "name: \"main\" is reserved");
     check("two sum", &[], "name: \"two sum\" must begin with a letter");
@@ -80,12 +95,15 @@ fn only_json_of_the_type_is_accepted() {
     for (written, refused) in [
         ("long", "9223372036854775808 1.0 1e3 +1 01 -0 - \"1\" null"),
         ("double", "NaN inf -inf 1e999 .5 5. 5.e1 1e 0x1 true"),
+        ("char", r#""" "ab" "é" 97"#),
+        ("ListNode", "null [null] [1,null] [[1]] [1.5] cycle"),
+        ("TreeNode", "null [null,1] [1,null,null,2] [1,nullx] [1,]"),
         ("bool", "1 True \"true\""),
         ("string", r#"a "a "\ud83d" "\x" "a"b ["a"]"#),
         ("int[]", "[1,] [,1] [1 [1]] [[1]] [1;2] {} null"),
     ] {
         for json in refused.split(' ') {
-            assert!(of(written).check(json.as_bytes()).is_err(), "{json}");
+            assert!(normalize(written, json.as_bytes()).is_err(), "{json}");
         }
     }
 }
@@ -93,8 +111,13 @@ fn only_json_of_the_type_is_accepted() {
 #[test]
 fn values_are_normalized() {
     let check = |written, json: &str, expected| {
-        assert_eq!(of(written).normalize(json.as_bytes()).unwrap(), expected);
+        assert_eq!(normalize(written, json.as_bytes()).unwrap(), expected);
     };
+    check(
+        "TreeNode[]",
+        "[[], [null], [1, null, 2, null, null]]",
+        "[[],[],[1,null,2]]",
+    );
     check("double[]", "[1, 1.0E10, 1e+21]", "[1.0,10000000000.0,1e21]");
     check(
         "string[][]",
@@ -181,6 +204,93 @@ fn the_result_is_found_among_printed_text() {
     assert_eq!(find_result(b"[1]\n", "M"), None);
 }
 
+#[test]
+fn settings_without_an_effect_are_refused() {
+    let driver = json!({"cpp": {"starter": "", "source": "int main() {}"}});
+    for (written, expected) in [
+        (json!({}), "returns: give exactly one"),
+        (json!({"returns": "int", "changes": "size"}), "exactly one"),
+        (json!({"changes": "size"}), "changes: must name"),
+        (json!({"changes": "other"}), "changes: must name"),
+        (
+            json!({"returns": "ListNode", "ignoreOrder": "all"}),
+            "not a list",
+        ),
+        (
+            json!({"returns": "double[][]", "ignoreOrder": "all"}),
+            "need a checker",
+        ),
+        (
+            json!({"methods": [{"name": "a"}, {"name": "A"}]}),
+            "methods[1].name",
+        ),
+        (json!({"methods": [{"name": "Store"}]}), "is reserved"),
+        (
+            json!({"returns": "int", "drivers": driver}),
+            "must define drive",
+        ),
+    ] {
+        let error = parsed(written).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn only_the_chosen_order_is_ignored() {
+    for (returns, order, returned, expected, is_equal) in [
+        ("int[][]", "outer", "[[3],[1,2]]", "[[1, 2], [3]]", true),
+        ("int[][]", "outer", "[[3],[2,1]]", "[[1,2],[3]]", false),
+        ("int[][]", "all", "[[3],[],[2,1]]", "[[1,2],[3],[]]", true),
+        ("int[][]", "all", "[[1],[2,3]]", "[[1,2],[3]]", false),
+        ("int[]", "all", "[1,1,2]", "[1,2,2]", false),
+        ("ListNode[]", "all", "[[2,1]]", "[[1,2]]", false),
+        ("TreeNode[]", "all", "[[2],[1]]", "[[1,null],[2]]", true),
+        ("double[]", "all", "[2.0,0.9999999]", "[1,2]", true),
+    ] {
+        let signature = parsed(json!({"returns": returns, "ignoreOrder": order})).unwrap();
+        let result = signature.result_type(b"").unwrap();
+        let found = result.difference(returned.as_bytes(), expected.as_bytes(), &Flags::default());
+        assert_eq!(found.unwrap().is_none(), is_equal, "{returned}");
+    }
+}
+
+#[test]
+fn each_call_has_its_own_types() {
+    let methods = json!([{"name": "get", "returns": "int"}, {"name": "clear"}]);
+    let signature = parsed(json!({"methods": methods, "longAsNumber": true})).unwrap();
+    for (json, expected) in [
+        (r#"[["get"],[[]]]"#, "the first call must be"),
+        (r#"[["Store","put"],[[1],[]]]"#, "call 2: there is no"),
+        (r#"[["Store","get"],[[1]]]"#, "call 2 (get): expected its"),
+        (r#"[["Store"],[[1],[]]]"#, "as many arrays"),
+        (r#"[["Store"],[[9007199254740992]]]"#, "53-bit"),
+    ] {
+        let error = signature.check_arguments(json.as_bytes()).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+    let calls = br#"[["Store", "clear", "get"], [[1], [], []]]"#;
+    signature.check_arguments(calls).unwrap();
+    let result = signature.result_type(calls).unwrap();
+    for wrong in ["[null,null]", "[null,1,1]", "[null,null,1,1]"] {
+        assert!(result.normalize(wrong.as_bytes()).is_err(), "{wrong}");
+    }
+    let found = result.difference(b"[null,null,1]", b"[null,null,2]", &Flags::default());
+    assert!(
+        found
+            .unwrap()
+            .unwrap()
+            .starts_with("call 3 (get): returned 1, expected 2")
+    );
+}
+
+#[test]
+fn a_released_signature_keeps_its_hash() {
+    let signature = signature("f", &[("a", "string[]")]).unwrap();
+    let encoded = bincode::encode_to_vec(signature.basic_fields(), bincode::config::standard());
+    assert_eq!(encoded.unwrap(), [1, b'f', 1, 1, b'a', 4, 1, 0, 0]);
+    assert!(!signature.is_extended());
+}
+
 proptest! {
     #[test]
     fn normalizing_agrees_with_serde_json(
@@ -188,7 +298,7 @@ proptest! {
         numbers in vec(any::<i64>(), 0..4),
     ) {
         for (written, value) in [("string[][]", json!(lists)), ("long[]", json!(numbers))] {
-            let normalized = of(written).normalize(format!("{value:#}").as_bytes());
+            let normalized = normalize(written, format!("{value:#}").as_bytes());
             prop_assert_eq!(normalized.unwrap(), value.to_string());
         }
     }
@@ -196,7 +306,7 @@ proptest! {
     #[test]
     fn whatever_is_accepted_is_json(text in r#"\[[-+0-2.eE,\]\[ "\\]{0,8}\]"#) {
         for written in ["double[]", "long[][]", "string[]"] {
-            if of(written).check(text.as_bytes()).is_ok() {
+            if normalize(written, text.as_bytes()).is_ok() {
                 prop_assert!(serde_json::from_str::<Value>(&text).is_ok());
             }
         }

@@ -21,10 +21,20 @@ impl Grading {
     /// samples.
     #[must_use]
     pub fn of_samples(package: &ProblemPackage) -> Self {
+        Self::of_first_samples(package, usize::MAX)
+    }
+
+    /// Like [`Grading::of_samples`], for at most `count` of them.
+    #[must_use]
+    pub fn of_first_samples(package: &ProblemPackage, count: usize) -> Self {
         let samples = TestGroup {
             name: String::new(),
             parent: None,
-            items: package.samples().map(GroupItem::Testcase).collect(),
+            items: package
+                .samples()
+                .take(count)
+                .map(GroupItem::Testcase)
+                .collect(),
             config: GroupConfig {
                 on_reject: OnReject::Continue,
                 grader: Grader::Default(DefaultGrader {

@@ -78,25 +78,26 @@ impl FunctionCheck {
     /// [`PackageError`] naming the file and the argument.
     pub fn run(&self) -> Result<(), PackageError> {
         let shown = |extension| format!("{}.{extension}", self.shown).into();
-        check_file(&self.input, shown("in"), |json| {
-            self.signature.check_arguments(json)
+        let result = check_file(&self.input, shown("in"), |json| {
+            self.signature.check_arguments(json)?;
+            self.signature.result_type(json)
         })?;
         check_file(&self.answer, shown("ans"), |json| {
             // A checker may not need an expected value.
             if self.has_checker && matches!(json.trim_ascii(), b"" | b"null") {
                 return Ok(());
             }
-            let checked = self.signature.returns.check(json);
+            let checked = result.normalize(json).map(drop);
             checked.map_err(|mismatch| format!("the expected value: {mismatch}"))
         })
     }
 }
 
-fn check_file(
+fn check_file<T>(
     file: &Path,
     path: PathBuf,
-    check: impl FnOnce(&[u8]) -> Result<(), String>,
-) -> Result<(), PackageError> {
+    check: impl FnOnce(&[u8]) -> Result<T, String>,
+) -> Result<T, PackageError> {
     let mut json = Vec::new();
     let read = File::open(file).and_then(|it| it.take(MAX_VALUE_BYTES + 1).read_to_end(&mut json));
     match read {

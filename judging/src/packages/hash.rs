@@ -11,6 +11,7 @@ use super::error::PackageError;
 use super::package::{ProblemPackage, ProgramSource, Validation};
 use super::time_limits::TimeLimit;
 use super::tree::{Dir, Entry, File, Tree};
+use crate::functions::Signature;
 use crate::grading::Scheme;
 use crate::ids::ContentHash;
 
@@ -84,14 +85,17 @@ impl ProblemPackage {
             (time, self.limits.memory_bytes, self.limits.output_bytes),
             (self.limits.validation_passes, &self.language_factors),
             (
-                &self.function,
+                self.function.as_ref().map(Signature::basic_fields),
                 &self.communication,
                 &self.compiler_args,
                 &self.constants,
             ),
             (&self.input_file, &self.output_file, self.allow_file_writing),
         );
-        let encoded = bincode::encode_to_vec(all, bincode::config::standard());
+        let encoded = match self.function.as_ref().filter(|it| it.is_extended()) {
+            Some(function) => bincode::encode_to_vec((all, function), bincode::config::standard()),
+            None => bincode::encode_to_vec(all, bincode::config::standard()),
+        };
         encoded.map_or(self.hash, |it| ContentHash::of(&it))
     }
 }

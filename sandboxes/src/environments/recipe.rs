@@ -43,6 +43,9 @@ pub struct Recipe {
     /// Jars: files, URLs or Maven coordinates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub jar: Vec<String>,
+    /// Header libraries for C and C++: directories, zip files or their URLs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub headers: Vec<String>,
     /// `NAME=value` for programs and compilers. `{root}` is the environment's directory.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub variables: Vec<String>,
@@ -72,6 +75,9 @@ pub struct Locked {
     /// The hashes of the jars, in the recipe's order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub jar_hashes: Vec<String>,
+    /// The hashes of the header libraries, in the recipe's order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub header_hashes: Vec<String>,
     /// The versions of the libraries by name, for users. The version of a jar is empty.
     pub libraries: BTreeMap<String, String>,
 }
@@ -111,7 +117,10 @@ impl Recipe {
     #[must_use]
     pub fn digest(&self) -> String {
         let locked = self.locked.as_ref();
-        let parts = locked.map(|it| (&it.path_hash, &it.conda, &it.pip, &it.npm, &it.jar_hashes));
+        let parts = locked.map(|it| {
+            let files = Vec::from_iter(it.jar_hashes.iter().chain(&it.header_hashes));
+            (&it.path_hash, &it.conda, &it.pip, &it.npm, files)
+        });
         let text = serde_json::json!([parts, self.variables]).to_string();
         blake3::hash(text.as_bytes()).to_hex()[..8].to_owned()
     }
@@ -122,9 +131,11 @@ impl Recipe {
     /// A description of the first mistake.
     pub fn check(&self) -> Result<(), String> {
         self.check_selectors()?;
-        let lists = [&self.conda, &self.pip, &self.npm, &self.jar];
+        let lists = [&self.conda, &self.pip, &self.npm, &self.jar, &self.headers];
         if lists.iter().all(|it| it.is_empty()) && self.path.is_none() {
-            return Err("nothing to install: give --pip, --npm, --jar, --conda or --path".into());
+            return Err(
+                "nothing to install: give --pip, --npm, --jar, --headers, --conda or --path".into(),
+            );
         }
         if self.path.is_some() && !self.conda.is_empty() {
             return Err("path and conda cannot be combined".into());

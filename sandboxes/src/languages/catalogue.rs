@@ -18,7 +18,7 @@ use crate::root::Host;
 /// Embeds all of `languages/*.toml`, so adding a language only requires adding a file.
 #[derive(rust_embed::RustEmbed)]
 #[folder = "languages/"]
-struct Embedded;
+pub(super) struct Embedded;
 
 type Languages = BTreeMap<String, Arc<Language>>;
 

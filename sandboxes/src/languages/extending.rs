@@ -114,6 +114,13 @@ fn inherit(mut merged: Parsed, child: &Parsed) -> Result<Parsed, DefinitionError
             unset(&mut merged.table, &key);
         }
     }
+    // A driver that replaces the inherited one may not know the newer types and shapes.
+    if own
+        .get("function")
+        .is_some_and(|it| it.get("files").is_some())
+    {
+        unset(&mut merged.table, "function.extended");
+    }
     let appended = own.remove("append");
     merge(&mut merged.table, own);
     match appended {

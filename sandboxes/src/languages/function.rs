@@ -9,15 +9,21 @@
 //! templates and the signature.
 
 use std::collections::BTreeMap;
+use std::iter::repeat_n;
 
 use minijinja::syntax::SyntaxConfig;
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Value, context};
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
+use super::catalogue::Embedded;
 use super::sources::{SourceFile, Sources};
 
 /// The environment variable with the text that a driver prints before the returned value.
 pub const MARKER_VARIABLE: &str = "GAVEL_MARKER";
+
+/// Comments and literals in the syntax of C. One that is not closed matches too, which keeps the
+/// search linear.
+const NOT_CODE: &str = r#"//.*|(?s:/\*.*?(\*/|$))|'\\?.'|"(\\.|[^"\\\n])*"?"#;
 
 /// How a language supports function problems.
 #[derive(Clone, Debug, Deserialize)]
@@ -28,12 +34,16 @@ pub struct FunctionTemplates {
     /// The driver's file or class, if the language has entry points.
     #[serde(default)]
     pub entry: Option<String>,
+    /// Whether the templates support all types and shapes, and a problem's own driver.
+    #[serde(default)]
+    pub extended: bool,
     /// The language's names of the types.
     pub types: TypeNames,
     /// The template of the code that a user starts from.
     pub starter: String,
     /// The templates of the driver's files, by name. One with the name of the solution replaces the
     /// submitted file, and must contain `{{ source }}`.
+    #[serde(deserialize_with = "templates")]
     pub files: BTreeMap<String, String>,
 }
 
@@ -48,10 +58,21 @@ pub struct TypeNames {
     string: String,
     /// `{}` stands for the type of the items.
     list: String,
+    char: Option<String>,
+    void: Option<String>,
+    list_node: Option<String>,
+    tree_node: Option<String>,
+    /// Replaces `long` in a problem with `longAsNumber`.
+    long_as_number: Option<String>,
+    /// Replaces `list` for `List<T>`.
+    generic: Option<String>,
+    /// The names of the types that differ inside `generic`.
+    #[serde(default)]
+    boxed: BTreeMap<String, String>,
 }
 
 /// The signature that code is generated for. Types are written like `int` or `string[][]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Prototype {
     /// The name of the function.
     pub name: String,
@@ -59,6 +80,14 @@ pub struct Prototype {
     pub parameters: Vec<(String, String)>,
     /// The return type.
     pub returns: String,
+    /// The position of the parameter whose value after the call is the result.
+    pub changed: Option<usize>,
+    /// The methods, if this is the constructor of a class.
+    pub methods: Vec<Prototype>,
+    /// Whether a `long` is a floating-point number where that is the usual type of integers.
+    pub long_as_number: bool,
+    /// The prelude and the source of the problem's own driver.
+    pub driver: Option<(String, String)>,
 }
 
 /// A template that cannot be rendered. The message names the template and the line.
@@ -91,7 +120,9 @@ impl FunctionTemplates {
         }
         for (name, template) in &self.files {
             let content = render(name, template, context.clone())?;
-            files.push(SourceFile::new(name, content));
+            if *name == self.solution || template.is_empty() || !content.is_empty() {
+                files.push(SourceFile::new(name, content));
+            }
         }
         Ok(Sources {
             files,
@@ -100,7 +131,7 @@ impl FunctionTemplates {
         })
     }
 
-    /// Renders every template for a signature with every type, and returns the first mistake.
+    /// Renders every template for a signature with the basic types, and returns the first mistake.
     pub(super) fn check(&self) -> Result<(), String> {
         const SOURCE: &str = "the submitted code";
         let mut names = self.files.keys().chain([&self.solution]);
@@ -116,6 +147,7 @@ impl FunctionTemplates {
             name: "solve".to_owned(),
             parameters: parameters.collect(),
             returns: "long[]".to_owned(),
+            ..Prototype::default()
         };
         self.starter(&prototype).map_err(|error| error.0)?;
         let program = self.program(&prototype, SOURCE.as_bytes());
@@ -130,13 +162,37 @@ impl FunctionTemplates {
     }
 
     fn context(&self, prototype: &Prototype, source: &str) -> Value {
-        let parameters = prototype.parameters.iter().map(|(name, written)| {
-            context! { name => name.as_str(), type => self.types.describe(written) }
+        let describe = |written: &str| self.types.describe(written, prototype.long_as_number);
+        let parameters = |of: &Prototype| {
+            Value::from_iter(of.parameters.iter().map(|(name, written)| {
+                context! { name => name.as_str(), type => describe(written) }
+            }))
+        };
+        let methods = prototype.methods.iter().map(|it| {
+            let (name, returns) = (it.name.as_str(), describe(&it.returns));
+            context! { name => name, parameters => parameters(it), returns => returns }
+        });
+        let all = prototype.methods.iter().chain([prototype]);
+        let types = all.flat_map(|it| it.parameters.iter().map(|it| &it.1).chain([&it.returns]));
+        let bases = Vec::from_iter(types.map(|it| base_of(it)));
+        let nodes = ["ListNode", "TreeNode"]
+            .into_iter()
+            .filter(|it| bases.contains(it));
+        let changed = prototype
+            .changed
+            .and_then(|at| prototype.parameters.get(at));
+        let driver = prototype.driver.as_ref().map(|(prelude, source)| {
+            context! { prelude => prelude.as_str(), source => source.as_str() }
         });
         context! {
             name => prototype.name.as_str(),
-            parameters => Value::from_iter(parameters),
-            returns => self.types.describe(&prototype.returns),
+            parameters => parameters(prototype),
+            returns => describe(&prototype.returns),
+            result => describe(changed.map_or(&prototype.returns, |it| &it.1)),
+            changed => prototype.changed.map_or(0, |at| at + 1),
+            methods => Value::from_iter(methods),
+            nodes => Value::from_iter(nodes),
+            driver => driver.unwrap_or_else(|| Value::from(false)),
             source => source,
         }
     }
@@ -144,18 +200,60 @@ impl FunctionTemplates {
 
 impl TypeNames {
     /// Returns a type as templates see it.
-    fn describe(&self, written: &str) -> Value {
-        let (base, depth) = (written.trim_end_matches("[]"), written.matches('[').count());
-        let item = match base {
+    fn describe(&self, written: &str, long_as_number: bool) -> Value {
+        let (arrays, generic) = (written.matches('[').count(), written.matches('<').count());
+        let base = base_of(written);
+        let item: &str = match base {
+            _ if arrays == 0 && generic > 0 && self.boxed.contains_key(base) => &self.boxed[base],
             "int" => &self.int,
+            "long" if long_as_number => self.long_as_number.as_deref().unwrap_or(&self.long),
             "long" => &self.long,
             "double" => &self.double,
             "bool" => &self.bool,
-            _ => &self.string,
+            "string" => &self.string,
+            "char" => self.char.as_deref().unwrap_or(&self.string),
+            "void" => self.void.as_deref().unwrap_or(base),
+            "ListNode" => self.list_node.as_deref().unwrap_or(base),
+            _ => self.tree_node.as_deref().unwrap_or(base),
         };
-        let native = (0..depth).fold(item.clone(), |item, _| self.list.replace("{}", &item));
-        context! { base => base, depth => depth, native => native }
+        let outer = self.generic.as_ref().unwrap_or(&self.list);
+        let lists = repeat_n(&self.list, arrays).chain(repeat_n(outer, generic));
+        let native = lists.fold(item.to_owned(), |item, list| list.replace("{}", &item));
+        context! { base => base, depth => arrays + generic, native => native }
     }
+}
+
+/// Returns the `int` of `List<int[]>`.
+fn base_of(written: &str) -> &str {
+    written
+        .trim_start_matches("List<")
+        .trim_end_matches(['[', ']', '>'])
+}
+
+/// Reads templates. Each is a text, or names a file in `languages/functions/`.
+fn templates<'de, D: Deserializer<'de>>(table: D) -> Result<BTreeMap<String, String>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Template {
+        Text(String),
+        File { bundled: String },
+    }
+    let mut all = BTreeMap::new();
+    for (name, template) in BTreeMap::<String, Template>::deserialize(table)? {
+        let text = match template {
+            Template::Text(text) => text,
+            Template::File { bundled } => {
+                let Some(file) = Embedded::get(&format!("functions/{bundled}.jinja")) else {
+                    return Err(serde::de::Error::custom(format!(
+                        "no template {bundled:?} is bundled"
+                    )));
+                };
+                String::from_utf8_lossy(&file.data).into_owned()
+            }
+        };
+        all.insert(name, text);
+    }
+    Ok(all)
 }
 
 fn render(name: &str, template: &str, context: Value) -> Result<String, TemplateError> {
@@ -167,6 +265,8 @@ fn render(name: &str, template: &str, context: Value) -> Result<String, Template
     jinja.set_undefined_behavior(UndefinedBehavior::Strict);
     jinja.set_auto_escape_callback(|_| AutoEscape::None);
     jinja.add_filter("snake_case", snake_case);
+    jinja.add_filter("substitute", substitute);
+    jinja.add_filter("code", code);
     jinja.add_test("matching", is_matching);
     let rendered = jinja.render_named_str(name, template, context);
     rendered.map_err(failed)
@@ -189,10 +289,21 @@ fn snake_case(name: &str) -> String {
 }
 
 fn is_matching(text: &str, pattern: &str) -> Result<bool, Error> {
-    match regex_lite::Regex::new(pattern) {
-        Ok(pattern) => Ok(pattern.is_match(text)),
-        Err(error) => Err(Error::new(ErrorKind::InvalidOperation, error.to_string())),
-    }
+    Ok(regex(pattern)?.is_match(text))
+}
+
+fn substitute(text: &str, pattern: &str, replacement: &str) -> Result<String, Error> {
+    Ok(regex(pattern)?.replace_all(text, replacement).into_owned())
+}
+
+/// Removes comments and literals.
+fn code(text: &str) -> Result<String, Error> {
+    substitute(text, NOT_CODE, " ")
+}
+
+fn regex(pattern: &str) -> Result<regex_lite::Regex, Error> {
+    regex_lite::Regex::new(pattern)
+        .map_err(|error| Error::new(ErrorKind::InvalidOperation, error.to_string()))
 }
 
 #[cfg(test)]
@@ -232,6 +343,7 @@ files."main.toy" = "use solution; say {{ name }}"
             name: "f".to_owned(),
             parameters: Vec::new(),
             returns: "long[][]".to_owned(),
+            ..Prototype::default()
         };
         let templates = catalogue.get("a").unwrap().function.as_ref().unwrap();
         let starter = templates.starter(&prototype).unwrap();
@@ -243,6 +355,18 @@ files."main.toy" = "use solution; say {{ name }}"
         let program = templates.program(&prototype, b"\xff {{ name }}").unwrap();
         assert_eq!(program.files, files);
         assert!(catalogue.get("c").unwrap().function.is_none());
+    }
+
+    #[test]
+    fn a_replaced_driver_does_not_inherit_the_newer_shapes() {
+        let texts = [
+            toy("a", "a") + TABLE + "extended = true",
+            "id = 'b'\nextend = 'a'".to_owned(),
+            "id = 'c'\nextend = 'a'\nfunction.files.'main.toy' = 'say'".to_owned(),
+        ];
+        let catalogue = catalogue(&texts).unwrap();
+        let templates = ["b", "c"].map(|id| catalogue.get(id).unwrap().function.as_ref().unwrap());
+        assert_eq!(templates.map(|it| it.extended), [true, false]);
     }
 
     #[test]

@@ -10,7 +10,8 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, RECORD_BUCKETS, TESTCASE_SELECTION,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_SHAPES, RECORD_BUCKETS,
+    TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Lacks};
 use cluster::rules::presence::Role;
@@ -36,7 +37,11 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         url: None,
         seq: None,
         inventory: None,
-        reads: vec![TESTCASE_SELECTION.to_owned(), records::REJUDGING.to_owned()],
+        reads: vec![
+            TESTCASE_SELECTION.to_owned(),
+            FUNCTION_SHAPES.to_owned(),
+            records::REJUDGING.to_owned(),
+        ],
         records: None,
         record_buckets: Vec::new(),
         waiting_builds: 0,
@@ -75,7 +80,7 @@ pub(crate) fn gateway_announcer(
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
-            .chain([&TESTCASE_SELECTION, &RECORD_BUCKETS])
+            .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &RECORD_BUCKETS])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),

@@ -172,6 +172,7 @@ pub fn draft(
         entry: None,
         samples_only: false,
         metadata: None,
+        args: None,
         priority: Some(Priority::Low),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster::gateway::TESTCASE_SELECTION;
+use cluster::gateway::{FUNCTION_SHAPES, TESTCASE_SELECTION};
 use cluster::rules::presence::Role as MemberRole;
 use judging::submissions::Submission;
 
@@ -31,6 +31,34 @@ impl Service {
         older.await?.map_or(Ok(()), |member| {
             Err(Refusal::UpgradeUnfinished(format!(
                 "{member} cannot judge problems with {extension}: upgrade it or stop it"
+            )))
+        })
+    }
+
+    /// Checks that no member runs 0.2.0 if a submission to a function problem needs more. That
+    /// version refuses the newer signatures, has no driver for TypeScript, and ignores `args`.
+    pub(super) async fn check_function_support(
+        &self,
+        submission: &Submission,
+    ) -> Result<(), Refusal> {
+        let package = self.submissions.library.get(&submission.problem);
+        let Some(signature) = package.as_ref().and_then(|it| it.function.as_ref()) else {
+            return Ok(());
+        };
+        let language = self.submissions.catalogue.get(submission.language.as_str());
+        let (role, what) = if submission.extras.args.is_some() {
+            (None, "custom arguments")
+        } else if signature.is_extended() {
+            (Some(MemberRole::Judgehost), "this function's signature")
+        } else if language.is_some_and(|it| it.owns("solution.ts")) {
+            (Some(MemberRole::Judgehost), "functions in TypeScript")
+        } else {
+            return Ok(());
+        };
+        let older = self.find_lacking(role, FUNCTION_SHAPES).await?;
+        older.map_or(Ok(()), |member| {
+            Err(Refusal::UpgradeUnfinished(format!(
+                "{member} does not support {what}: upgrade it or stop it"
             )))
         })
     }

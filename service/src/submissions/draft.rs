@@ -170,6 +170,7 @@ impl Draft {
                 dialect: language.dialect,
                 samples_only: body.samples_only,
                 metadata: body.metadata,
+                args: body.args,
                 ..Extras::default()
             },
         }

@@ -8,7 +8,13 @@ use judging::packages::ProblemPackage;
 use crate::{Refusal, Service};
 
 /// Checks that a samples-only submission has something to be judged on.
-pub(crate) fn check_samples(package: &ProblemPackage) -> Result<(), Refusal> {
+pub(crate) fn check_samples(package: &ProblemPackage, args: Option<&str>) -> Result<(), Refusal> {
+    let checked = match (args, &package.function) {
+        (None, _) => Ok(()),
+        (Some(args), Some(signature)) => signature.check_arguments(args.as_bytes()),
+        (Some(_), None) => Err("args is only for function problems".to_owned()),
+    };
+    checked.map_err(|why| drafts::DraftError::new(Code::InvalidRequest, why).at("/args"))?;
     if package.samples().next().is_some() {
         return Ok(());
     }

@@ -192,6 +192,7 @@ impl Service {
         }
         if let Some(extension) = self.extension_to_check(&submission) {
             Box::pin(self.check_extension_support(extension)).await?;
+            Box::pin(self.check_function_support(&submission)).await?;
         }
         if submission.contest.is_some() {
             Box::pin(self.enter(caller, &submission)).await?;
@@ -254,7 +255,7 @@ impl Service {
             self.submissions.availability.check(&submission.language)?;
         }
         if submission.extras.samples_only {
-            return super::samples::check_samples(package);
+            return super::samples::check_samples(package, submission.extras.args.as_deref());
         }
         self.may_take_part(caller, submission)
     }

@@ -37,6 +37,9 @@ pub(super) struct Args {
     /// Jars: files, URLs or Maven's GROUP:ARTIFACT:VERSION
     #[arg(long, num_args = 1.., conflicts_with = "source")]
     jar: Vec<String>,
+    /// C or C++ header libraries, such as the AtCoder Library: directories, zip files or their URLs
+    #[arg(long, num_args = 1.., value_name = "LIBRARY", conflicts_with = "source")]
+    headers: Vec<String>,
     /// Packages of conda-forge, such as python=3.13; needs micromamba
     #[arg(long, num_args = 1.., value_name = "PACKAGE", conflicts_with = "source")]
     conda: Vec<String>,
@@ -112,6 +115,7 @@ impl Args {
                 pip: self.pip.clone(),
                 npm: self.npm.clone(),
                 jar: self.jar.clone(),
+                headers: self.headers.clone(),
                 variables: self.variable.clone(),
                 ..Recipe::default()
             }],

@@ -78,6 +78,7 @@ impl Builder<'_> {
         fs::create_dir_all(&self.directory)?;
         self.copy_path()?;
         self.set_search_paths();
+        self.install_headers()?;
         if self.uses("python") {
             self.install_pip()?;
         }

@@ -10,6 +10,8 @@ use super::tree;
 
 /// Where a copied virtual environment keeps an interpreter that sandboxes would lack.
 const INTERPRETER: &str = "interpreter";
+/// Projects keep credentials in these.
+pub(super) const PRIVATE: [&str; 5] = [".git", ".env", ".npmrc", "pip.conf", "conda-meta"];
 
 impl Builder<'_> {
     pub(super) fn copy_path(&mut self) -> anyhow::Result<()> {
@@ -22,25 +24,13 @@ impl Builder<'_> {
             .canonicalize()
             .with_context(|| format!("failed to open {shown}"))?;
         ensure!(source.is_dir(), "{shown} is not a directory");
-        let paths = &self.config.paths;
-        for secret in paths.problems.iter().chain([&paths.data, &self.directory]) {
-            let is_inside = secret
-                .canonicalize()
-                .is_ok_and(|it| it.starts_with(&source));
-            ensure!(
-                !is_inside,
-                "{shown} contains {}, which programs must not read",
-                secret.display()
-            );
-        }
+        self.check_no_secrets(&source)?;
         anstream::eprintln!("copying {shown}");
         let target = match source.ends_with("node_modules") {
             true => self.directory.join("node_modules"),
             false => self.directory.clone(),
         };
-        // Projects keep credentials in these.
-        let private = [".git", ".env", ".npmrc", "pip.conf", "conda-meta"];
-        self.locked.path_hash = tree::copy(&source, &target, &private)?;
+        self.locked.path_hash = tree::copy(&source, &target, &PRIVATE)?;
         ensure!(!tree::names(&target)?.is_empty(), "{shown} is empty");
         let locked = self.recipe.locked.as_ref();
         let is_same = locked.is_none_or(|it| it.path_hash == self.locked.path_hash);
@@ -52,6 +42,21 @@ impl Builder<'_> {
             if self.has(&format!("{lib}/libpython3.so")) && !source.join("conda-meta").exists() {
                 self.set(&format!("LD_LIBRARY_PATH={{root}}/{lib}"));
             }
+        }
+        Ok(())
+    }
+
+    /// Fails if the canonical directory `source` contains problems or data.
+    pub(super) fn check_no_secrets(&self, source: &Path) -> anyhow::Result<()> {
+        let shown = source.display();
+        let paths = &self.config.paths;
+        for secret in paths.problems.iter().chain([&paths.data, &self.directory]) {
+            let is_inside = secret.canonicalize().is_ok_and(|it| it.starts_with(source));
+            ensure!(
+                !is_inside,
+                "{shown} contains {}, which programs must not read",
+                secret.display()
+            );
         }
         Ok(())
     }

@@ -71,7 +71,7 @@ impl Builder<'_> {
         Ok(())
     }
 
-    fn open(&self, location: &str) -> anyhow::Result<Box<dyn Read>> {
+    pub(super) fn open(&self, location: &str) -> anyhow::Result<Box<dyn Read>> {
         if !location.contains("://") {
             return Ok(Box::new(File::open(self.relative_to.join(location))?));
         }

@@ -20,6 +20,8 @@ pub(super) enum Bundled {
     Sandboxfusion,
     /// Current versions of C, C++, C#, Go, Java, JavaScript, Python, Rust and TypeScript
     Current,
+    /// The libraries that solutions of function problems use, as defaults of Python and JavaScript
+    Interview,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,6 +35,7 @@ impl Bundled {
     pub(super) fn recipes(self) -> anyhow::Result<Vec<Recipe>> {
         parse(match self {
             Self::Current => include_str!("recipes/current.toml"),
+            Self::Interview => include_str!("recipes/interview.toml"),
             Self::Scientific => include_str!("recipes/scientific.toml"),
             Self::Sandboxfusion => include_str!("recipes/sandboxfusion.toml"),
         })

@@ -12,6 +12,7 @@ use supervision::clock::wall_now;
 
 use crate::common::environments::{env, module_folder};
 use crate::common::http::{get, post};
+use crate::common::packages::zipped;
 use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
 use crate::common::tasks::panic_after_start;
@@ -285,4 +286,37 @@ mod rare_languages {
             assert_eq!(ran["stdout"].as_str().unwrap().contains("Clang"), is_clang);
         }
     }
+}
+
+#[test]
+fn header_libraries_come_from_directories_and_archives() {
+    let (server, dir) = (start("c"), tempfile::tempdir().unwrap());
+    for (folder, name, text) in [
+        ("one/kit", "string", "#define A 40"),
+        ("two/include", "b.h", "#define B 2"),
+    ] {
+        fs::create_dir_all(dir.path().join(folder)).unwrap();
+        fs::write(dir.path().join(folder).join(name), text).unwrap();
+    }
+    fs::write(
+        dir.path().join("two.zip"),
+        zipped(&dir.path().join("two"), "two-1.0/"),
+    )
+    .unwrap();
+    let data = server.data();
+    refuses(
+        dir.path(),
+        &data,
+        "add kit -l c --headers one/kit",
+        "directory above",
+    );
+    env(
+        dir.path(),
+        &data,
+        "add kit -l c --default --headers one two.zip",
+    )
+    .unwrap();
+    let source = "#include <stdio.h>\n#include <kit/string>\n#include <b.h>\n\
+        int main() { printf(\"%d\", A + B); }";
+    prints(&server, "c", source, "42");
 }

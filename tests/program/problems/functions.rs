@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::common::functions::identity;
+use crate::common::functions::{identity, package};
 use crate::common::http::{post, post_bytes};
 use crate::common::packages::zipped;
 use crate::common::server::{GAVEL, Options, Server};
@@ -71,6 +71,30 @@ fn only_a_returned_value_of_the_right_type_counts() {
     check(&run("pass"), "WA", "/runs/0/returnValue", "null");
     let misnamed = judge(&server, "same", "python3", "def sameValue(value): pass");
     check(&misnamed, "RTE", "/runs/0/stderr", "the class Solution");
+    check_custom_arguments(&server);
+}
+
+fn check_custom_arguments(server: &Server) {
+    let mut body = json!({
+        "problem": "same", "language": "python3", "source": python("return reversed(value)"),
+        "samplesOnly": true,
+    });
+    for args in [json!([[4, 5]]), json!("[[4, 5]]")] {
+        body["args"] = args;
+        let done = judged(server, &body);
+        check(&done, "AC", "/runs/0/returnValue", "[5,4]");
+        check(&done, "AC", "/message", "not compared");
+        assert_eq!(done["solved"], false);
+    }
+    for (args, expected) in [
+        (json!([4]), "argument 1 (value)"),
+        (json!([vec![1; 9000]]), "at most 16384 bytes"),
+    ] {
+        body["args"] = args;
+        let refused = post(server.url(), "/api/v1/submissions", &body, &[]);
+        refused.refused(400, "invalid_request");
+        assert!(refused.text.contains(expected), "{refused:?}");
+    }
 }
 
 #[test]
@@ -120,7 +144,12 @@ fn a_checker_gets_the_returned_value_as_json() {
 fn unsuitable_submissions_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     identity(dir.path(), "same", "int", &["1"]);
+    let drivers = json!({"cpp": {"starter": "", "source": "int drive() { return f(); }"}});
+    let own = json!({"name": "f", "parameters": [], "returns": "int", "drivers": drivers});
+    package(dir.path(), "own", &own, &[("[]".into(), "1".into())]);
     let server = serve(dir.path());
+    let body = json!({"problem": "own", "language": "python3", "source": "pass"});
+    post(server.url(), "/api/v1/submissions", &body, &[]).refused(422, "language_unavailable");
     let body = json!({"problem": "same", "language": "bash", "source": "echo 1"});
     let refused = post(server.url(), "/api/v1/submissions", &body, &[]);
     let text = refused.json().to_string();

@@ -1,11 +1,15 @@
 //! Judges a finished run of a function problem by the value that the function returned.
 
-use judging::judgements::Attachment;
+use judging::functions::CUSTOM_TESTCASE;
+use judging::judgements::{Attachment, RunReport};
 use judging::rules::RunVerdict;
+use judging::validators::Decision;
+use judging::verdicts::Verdict;
 use sandboxes::outcome::Outcome;
 
 use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
+use crate::judge::feedback::Feedback;
 use crate::judge::function::{Call, unless_invalid};
 use crate::judge::pass::{PassEnding, Turn};
 use crate::judge::traces::Trace;
@@ -27,10 +31,16 @@ impl SlotRuns<'_> {
         traces: &mut Vec<Trace>,
     ) -> Result<(PassEnding, Option<Attachment>), RunError> {
         let unreadable = |error| RunError::Attempt(AttemptError::Output(error));
-        let returned = call.take_result(outcome).await.map_err(unreadable)?;
-        let ending = match (failed, call.value(&returned), &mut self.validators) {
+        let returned = call
+            .take_result(outcome, turn.files)
+            .await
+            .map_err(unreadable)?;
+        let ending = match (failed, returned.value(), &mut self.validators) {
             (Some(failed), ..) => PassEnding::Failed(failed),
             (None, Err(rejected), _) => *rejected,
+            (None, Ok(_), _) if call.custom.is_some() => {
+                PassEnding::Judged(Decision::Accept, Feedback::default())
+            }
             (None, Ok(value), Some(validators)) => {
                 let (decision, feedback) = validators.judge(turn, value).await?;
                 PassEnding::Judged(decision, feedback)
@@ -55,5 +65,14 @@ impl SlotRuns<'_> {
     fn kept_bytes(&self) -> u64 {
         let samples = self.prepared.package.samples().count() as u64;
         SAMPLE_BYTES.min(SAMPLES_BYTES / samples.max(1))
+    }
+}
+
+/// Marks a run on the user's own arguments, for which there is no expected value.
+pub(super) fn mark_custom(report: &mut RunReport) {
+    CUSTOM_TESTCASE.clone_into(&mut report.testcase);
+    report.score = None;
+    if report.verdict == Verdict::Ac {
+        "the function returned; its result was not compared".clone_into(&mut report.message);
     }
 }

@@ -91,6 +91,9 @@ impl SlotRuns<'_> {
     ) -> Result<(Decision, Scores), String> {
         let package = self.prepared.package;
         let rule = ScoreRule::of(package, index);
+        if self.prepared.custom().is_some() {
+            return Ok((decision, Scores::default()));
+        }
         let (score, multiplier) = (&feedback.score, &feedback.score_multiplier);
         let has_files = score.is_some() || multiplier.is_some();
         if decision == Decision::Accept {

@@ -37,6 +37,9 @@ pub(crate) struct CreateBody {
     priority: Option<Priority>,
     /// Judges the samples only. Such a submission never counts, and has no `contest` and `team`.
     samples_only: Option<bool>,
+    /// With `samplesOnly`, the arguments on which a function runs in place of the samples: an
+    /// array, or its JSON text, of at most 16 KiB. The returned value is not compared.
+    args: Option<serde_json::Value>,
     /// A webhook to notify about this submission.
     webhook: Option<WebhookRequest>,
     /// Your own data, which returns with the submission: at most 50 strings, integers or booleans,

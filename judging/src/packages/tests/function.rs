@@ -21,7 +21,7 @@ fn the_signature_is_checked_on_loading() {
     };
     let changed = |from, to| SIGNATURE.replace(from, to);
     check("function.json", "{}", "missing field `name`");
-    check("function.json", &changed("int", "char"), "unknown type");
+    check("function.json", &changed("int", "byte"), "unknown type");
     check("function.json", &changed("half", "def"), "name: \"def\"");
     check(
         "problem.yaml",

@@ -102,6 +102,7 @@ impl Service {
                 priority: None,
                 samples_only: false,
                 metadata: None,
+                args: None,
             }),
             max_bytes: source_bytes(package.as_deref(), self.contests.usual),
             has_answers: package.is_some_and(|it| it.kind.submit_answer),

@@ -172,6 +172,9 @@ fn add_files(
     package: &ProblemPackage,
     run: Option<&RunReport>,
 ) -> Result<(), Refusal> {
+    if run.is_some_and(|it| it.testcase == judging::functions::CUSTOM_TESTCASE) {
+        return Ok(());
+    }
     let found = testcase(package, view.ordinal)?;
     let (input, _) = beginning(&found.input).map_err(unreadable)?;
     let (answer, content) = beginning(&found.answer).map_err(unreadable)?;

@@ -1,4 +1,4 @@
-//! Packages with extensions that a judgehost of version 0.1.0 would ignore.
+//! Packages with extensions that a judgehost of an earlier version would ignore or refuse.
 
 use lapin::BasicProperties;
 use serde_json::json;
@@ -24,12 +24,12 @@ fn submissions_with_named_files_are_refused_while_a_judgehost_is_too_old() {
     let submit = |problem: &str, reads: &[&str]| {
         let member = json!({
             "role": "judgehost", "name": "old", "version": "0",
-            "languages": ["bash"], "reads": reads,
+            "languages": ["bash", "python3"], "reads": reads,
         });
         let properties = BasicProperties::default().with_type("member.announced.v1".into());
         let text = member.to_string();
         wire.publish(&exchange, "host.judgehost.old", properties, text.as_bytes());
-        let body = json!({"problem": problem, "language": "bash", "source": "cat gift.in"});
+        let body = json!({"problem": problem, "language": "python3", "source": "pass"});
         post(gateway.url(), "/api/v1/submissions", &body, &[])
     };
     let refused = once(503, || submit("gift", &[]));
@@ -39,4 +39,14 @@ fn submissions_with_named_files_are_refused_while_a_judgehost_is_too_old() {
     once(202, || submit("sum", &[]));
     // The first release with named files announces exactly this.
     once(202, || submit("gift", &["testcase-selection", "rejudging"]));
+
+    let function = json!({"name": "first", "parameters": [], "returns": "char"});
+    let testcases = json!([{"args": [], "expected": "a"}]);
+    let body = json!({"id": "first", "function": function, "testcases": testcases});
+    once(201, || post(gateway.url(), "/api/v1/problems", &body, &[]));
+    let refused = once(503, || submit("first", &["testcase-selection"]));
+    assert!(refused.text.contains("function's signature"), "{refused:?}");
+    once(202, || {
+        submit("first", &["testcase-selection", "function-shapes"])
+    });
 }

@@ -1,6 +1,8 @@
 //! Right, wrong, crashing, printing and malformed solutions in every language that has function
 //! templates. Each is the generated starter code with a body. A missing toolchain fails the test.
 
+mod shapes;
+
 use std::path::Path;
 
 use actors::judge::starter_code;
@@ -213,6 +215,14 @@ fn pypy() {
 #[test]
 fn javascript() {
     check_language("javascript", &JAVASCRIPT);
+}
+
+#[test]
+fn typescript() {
+    let fixture = Fixture::native("typescript");
+    fixture.check_printing(&JAVASCRIPT);
+    let mistyped = fixture.returning("tag", "numbers");
+    check(&mistyped, "CE", "/compile/message", "solution.ts(2,");
 }
 
 #[test]

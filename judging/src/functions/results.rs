@@ -1,0 +1,122 @@
+//! The result of one testcase: a returned value, a changed argument, or the values of all calls.
+
+use std::fmt;
+
+use super::compare::{compare, compare_each};
+use super::reader::{Mismatch, Reader, shortened};
+use super::signature::{IgnoreOrder, Method, Signature};
+use super::types::{MAX_DEPTH, Type};
+use crate::validation::Flags;
+
+/// The type of one testcase's result.
+#[derive(Clone, Debug)]
+pub struct ResultType<'a> {
+    signature: &'a Signature,
+    /// The calls after the constructor, in a design problem.
+    calls: Option<Vec<&'a Method>>,
+}
+
+impl Signature {
+    /// Returns the type of a testcase's result. Only a design problem reads `arguments`.
+    ///
+    /// # Errors
+    /// A message if the names of the calls are invalid.
+    pub fn result_type(&self, arguments: &[u8]) -> Result<ResultType<'_>, String> {
+        let calls = match self.methods.is_empty() {
+            true => None,
+            false => Some(self.called(&mut Reader::new(arguments))?),
+        };
+        Ok(ResultType {
+            signature: self,
+            calls,
+        })
+    }
+}
+
+impl ResultType<'_> {
+    /// Rewrites a result as JSON whose text does not depend on the language that produced it.
+    ///
+    /// # Errors
+    /// The first [`Mismatch`].
+    pub fn normalize(&self, json: &[u8]) -> Result<String, Mismatch> {
+        self.rewrite(json, 0)
+    }
+
+    /// Describes the first difference between a normalised result and the expected one.
+    ///
+    /// # Errors
+    /// If the expected value does not have this type.
+    pub fn difference(
+        &self,
+        returned: &[u8],
+        expected: &[u8],
+        flags: &Flags,
+    ) -> Result<Option<String>, Mismatch> {
+        let (sorted, prefix) = match self.signature.ignore_order {
+            None => (0, ""),
+            Some(IgnoreOrder::Outer) => (1, "after sorting: "),
+            Some(IgnoreOrder::All) => (MAX_DEPTH, "after sorting: "),
+        };
+        let right = self.rewrite(expected, sorted)?;
+        let left = (sorted > 0)
+            .then(|| self.rewrite(returned, sorted))
+            .transpose()?;
+        let left = left.as_ref().map_or(returned, |it| it.as_bytes());
+        let of = self.signature.result();
+        let found = match &self.calls {
+            None => compare(of, left, right.as_bytes(), flags)?.map(|it| it.to_string()),
+            Some(calls) => {
+                compare_each(types(calls), left, right.as_bytes(), flags)?.map(|(at, it)| {
+                    // The constructor's results are both null, so they never differ.
+                    format!("call {} ({}): {it}", at + 1, calls[at - 1].name)
+                })
+            }
+        };
+        if self.calls.is_none() && of.depth == 0 {
+            return Ok(found);
+        }
+        let [returned, expected] = [returned, expected].map(|it| shortened(it.trim_ascii()));
+        Ok(found.map(|it| format!("{prefix}{it}\nreturned: {returned}\nexpected: {expected}")))
+    }
+
+    fn rewrite(&self, json: &[u8], sorted: u8) -> Result<String, Mismatch> {
+        let (mut reader, mut out) = (Reader::new(json), String::new());
+        reader.long_as_number = self.signature.long_as_number;
+        if let Some(calls) = &self.calls {
+            let expected = format!("{} results, one for each call", calls.len() + 1);
+            reader.open(&expected)?;
+            for of in types(calls) {
+                if !reader.has_next()? {
+                    return Err(reader.mismatch(expected));
+                }
+                out.push(if out.is_empty() { '[' } else { ',' });
+                of.copy(&mut reader, sorted, &mut out)?;
+            }
+            if reader.has_next()? {
+                return Err(reader.mismatch(format!("only {expected}")));
+            }
+            out.push(']');
+        } else {
+            self.signature
+                .result()
+                .copy(&mut reader, sorted, &mut out)?;
+        }
+        reader.end()?;
+        Ok(out)
+    }
+}
+
+/// Returns the types of the results of the constructor and of these calls.
+fn types(calls: &[&Method]) -> impl Iterator<Item = Type> {
+    std::iter::once(Type::default()).chain(calls.iter().map(|it| it.returns))
+}
+
+impl fmt::Display for ResultType<'_> {
+    /// Completes "the value is not of", without revealing the calls.
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.calls {
+            None => write!(out, "type {}", self.signature.result()),
+            Some(_) => out.write_str("the method's return type"),
+        }
+    }
+}
