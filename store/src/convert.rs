@@ -128,7 +128,7 @@ pub fn content_of(submission: &Submission) -> ContentHash {
     }
     if let Some(metadata) = &submission.extras.metadata {
         field(&metadata.to_json());
-}
+    }
     if let Some(args) = &submission.extras.args {
         field(args.as_bytes());
     }
