@@ -20,6 +20,10 @@ const SOURCES: [&str; 8] = [
     "vite.config.ts",
 ];
 
+/// The parts of the client library that the web UI imports, and its place as seen from `web/`.
+const CLIENT_SOURCES: [&str; 2] = ["src", "tsconfig.json"];
+const CLIENT: &str = "../clients/typescript";
+
 fn main() -> io::Result<()> {
     // Vite touches this file when it creates `web/dist`.
     println!("cargo::rerun-if-changed=build.rs");
@@ -39,19 +43,24 @@ fn main() -> io::Result<()> {
 
 /// Builds a copy of the sources, because a build script must not change the source tree.
 fn build(web: &Path, copy: &Path) -> io::Result<()> {
-    if copy.exists() {
-        fs::remove_dir_all(copy)?;
-    }
-    fs::create_dir_all(copy)?;
-    let sources = SOURCES.map(|name| web.join(name));
-    for source in &sources {
-        println!("cargo::rerun-if-changed={}", source.display());
-    }
-    run(Command::new("cp").arg("-R").args(sources).arg(copy))?;
+    copy_sources(web, &SOURCES, copy)?;
+    copy_sources(&web.join(CLIENT), &CLIENT_SOURCES, &copy.join(CLIENT))?;
     let install = ["ci", "--omit=dev", "--no-audit", "--no-fund"];
     run(Command::new("npm").args(install).current_dir(copy))?;
     run(Command::new("npm").args(["run", "build"]).current_dir(copy))?;
     fs::remove_dir_all(copy.join("node_modules"))
+}
+
+fn copy_sources(from: &Path, names: &[&str], copy: &Path) -> io::Result<()> {
+    if copy.exists() {
+        fs::remove_dir_all(copy)?;
+    }
+    fs::create_dir_all(copy)?;
+    let sources: Vec<PathBuf> = names.iter().map(|name| from.join(name)).collect();
+    for source in &sources {
+        println!("cargo::rerun-if-changed={}", source.display());
+    }
+    run(Command::new("cp").arg("-R").args(sources).arg(copy))
 }
 
 fn run(command: &mut Command) -> io::Result<()> {

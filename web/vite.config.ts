@@ -1,5 +1,6 @@
 import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import { defineConfig, type Plugin } from "vite";
 
@@ -40,7 +41,11 @@ const server = process.env.GAVEL_URL ?? "http://127.0.0.1:8080";
 
 export default defineConfig({
   plugins: [svelte(), forTheBinary, !existsSync("dist/index.html") && triggerCargoRebuild],
+  resolve: { alias: { "gavel-client": resolve("../clients/typescript/src/index.ts") } },
   html: { cspNonce: "NONCE" },
   build: { target: "es2022", reportCompressedSize: false, modulePreload: { polyfill: false } },
-  server: { proxy: { "/api": server, "/ws": { target: server, ws: true } } },
+  server: {
+    fs: { allow: [".", "../clients/typescript/src"] },
+    proxy: { "/api": server, "/ws": { target: server, ws: true } },
+  },
 });

@@ -1,20 +1,14 @@
 /** The HTTP API, typed by its OpenAPI document. */
+import { ApiError, Transport } from "gavel-client";
 import createClient from "openapi-fetch";
 import type { components, paths } from "../../generated/api";
 
 export type Schemas = components["schemas"];
 
-export const api = createClient<paths>();
+export { ApiError, isRetryable, pages } from "gavel-client";
 
-/** A failed request, with the server's error message. */
-export class ApiError extends Error {
-  constructor(
-    message: string,
-    readonly status: number,
-  ) {
-    super(message);
-  }
-}
+// Pages show a failure at once, and `Reading` retries.
+export const api = createClient<paths>({ fetch: new Transport({ retryMs: 0 }).fetch });
 
 /**
  * Returns the body of a successful response, or throws an `ApiError`. Its status is 0 if the server
@@ -23,18 +17,14 @@ export class ApiError extends Error {
 export async function unwrap<T>(
   request: Promise<{ data?: T; error?: { message: string }; response: Response }>,
 ): Promise<T> {
-  const { data, error, response } = await request.catch(() => {
-    throw new ApiError("the server cannot be reached", 0);
+  const { data, error, response } = await request.catch((cause) => {
+    throw ApiError.unreachable(cause);
   });
   if (response.ok) return data as T;
-  const wait = response.headers.get("Retry-After");
-  const message = error?.message ?? `the server returned status ${response.status}`;
-  throw new ApiError(wait ? `${message} (try again in ${wait} s)` : message, response.status);
+  const failure = ApiError.of(response, error);
+  if (failure.retryAfter) failure.message += ` (try again in ${Math.ceil(failure.retryAfter)} s)`;
+  throw failure;
 }
-
-/** Whether the same request may succeed later. */
-export const isRetryable = (error: unknown) =>
-  error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status > 501);
 
 export const byId = (id: string) => ({ params: { path: { id } } });
 

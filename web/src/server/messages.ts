@@ -7,9 +7,6 @@ interface Payloads {
   error: { code: string; message: string; workspaceId?: string; subscription?: { contestId?: string } };
   contest_changed: { contestId: string; parts: string[] };
   clarification: Schemas["ClarificationView"];
-  scoreboard:
-    | { kind: "snapshot"; standings: Schemas["StandingsView"] }
-    | { kind: "delta"; contestId: string; view: Schemas["View"]; rows: Schemas["Row"][] };
   workspace: Schemas["WorkspaceView"];
   build_bell: { workspaceId: string };
   /** A binary message. If it has a size, it contains the whole screen. */

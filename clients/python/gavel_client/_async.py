@@ -1,0 +1,258 @@
+"""The client for asyncio. `clients/generate` derives the blocking client from this file."""
+
+from asyncio import sleep
+from collections.abc import AsyncIterator
+from time import monotonic
+from typing import Any, Self, Unpack, cast
+
+import httpx
+from websockets.asyncio.client import connect
+from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidStatus
+
+from . import types as t
+from ._http import (
+    ApiError,
+    Options,
+    QueryValue,
+    Retries,
+    arguments,
+    backoff,
+    error_of,
+    is_temporary,
+    segment,
+)
+from ._scoreboard import Scoreboard
+
+PAGE_SIZE = 100
+# How long one request waits for a result. Proxies often allow 30 s.
+WAIT_SECONDS = 20
+# A server that is stopping does not wait.
+POLL_PAUSE_SECONDS = 0.2
+MAX_MESSAGE_BYTES = 256 << 20
+
+
+class AsyncGavel:
+    """The common operations of the HTTP API. `request` and `list` reach all others.
+
+    `token` is an API key or a JWT. An attempt fails after `timeout` seconds of silence. A request
+    is retried for `retry_seconds`, with one idempotency key, and then raises `ApiError`.
+    """
+
+    def __init__(
+        self, url: str, token: str | None = None, *, timeout: float = 60, retry_seconds: float = 120
+    ):
+        self._url = url.rstrip("/")
+        self._credentials = {"Authorization": f"Bearer {token}"} if token else {}
+        limits = httpx.Timeout(timeout, pool=None)
+        self._http = httpx.AsyncClient(headers=self._credentials, timeout=limits)
+        self._retry_seconds = retry_seconds
+        self._wait = min(WAIT_SECONDS, timeout / 2)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        await self._http.aclose()
+
+    async def upload_problem(
+        self, archive: bytes, **options: Unpack[Options]
+    ) -> t.UploadedView | t.ProblemImport:
+        """Uploads a zip archive. Unless it has a single directory, `query` must have an `id`."""
+        result = await self.request("POST", "problems", archive, **options)
+        return cast(t.UploadedView | t.ProblemImport, result)
+
+    async def create_problem(
+        self, body: t.ProblemBody, **options: Unpack[Options]
+    ) -> t.UploadedView:
+        """Creates a problem, or a new version of it."""
+        return cast(t.UploadedView, await self.request("POST", "problems", body, **options))
+
+    async def get_problem(self, id: str, **options: Unpack[Options]) -> t.ProblemView:
+        return cast(t.ProblemView, await self.request("GET", f"problems/{segment(id)}", **options))
+
+    async def edit_problem(
+        self, id: str, body: t.ProblemBody, **options: Unpack[Options]
+    ) -> t.UploadedView:
+        return cast(
+            t.UploadedView, await self.request("PATCH", f"problems/{segment(id)}", body, **options)
+        )
+
+    async def add_testcase(
+        self, id: str, body: t.TestcaseBody, **options: Unpack[Options]
+    ) -> t.UploadedView:
+        return cast(
+            t.UploadedView,
+            await self.request("POST", f"problems/{segment(id)}/testcases", body, **options),
+        )
+
+    async def delete_problem(self, id: str, **options: Unpack[Options]) -> None:
+        await self.request("DELETE", f"problems/{segment(id)}", **options)
+
+    def problems(self, **query: QueryValue) -> AsyncIterator[t.ProblemView]:
+        return self.list("problems", "problems", **query)
+
+    async def create_contest(
+        self, body: t.ContestBody, **options: Unpack[Options]
+    ) -> t.ContestView:
+        return cast(t.ContestView, await self.request("POST", "contests", body, **options))
+
+    async def get_contest(self, id: str, **options: Unpack[Options]) -> t.ContestView:
+        return cast(t.ContestView, await self.request("GET", f"contests/{segment(id)}", **options))
+
+    async def edit_contest(
+        self, id: str, body: t.ContestBody, **options: Unpack[Options]
+    ) -> t.ContestView:
+        return cast(
+            t.ContestView, await self.request("PATCH", f"contests/{segment(id)}", body, **options)
+        )
+
+    async def extend_contest(
+        self, id: str, body: t.ContestExtension, **options: Unpack[Options]
+    ) -> t.ContestView:
+        return cast(
+            t.ContestView,
+            await self.request("POST", f"contests/{segment(id)}/extend", body, **options),
+        )
+
+    async def add_team(
+        self, id: str, body: t.TeamBody, **options: Unpack[Options]
+    ) -> t.ContestView:
+        """Adds a team. The result's `teams` has only that one."""
+        return cast(
+            t.ContestView,
+            await self.request(
+                "POST", f"contests/{segment(id)}/teams?summary=true", body, **options
+            ),
+        )
+
+    async def delete_contest(self, id: str, **options: Unpack[Options]) -> None:
+        await self.request("DELETE", f"contests/{segment(id)}", **options)
+
+    def contests(self, **query: QueryValue) -> AsyncIterator[t.ContestView]:
+        return self.list("contests", "contests", **query)
+
+    async def get_scoreboard(self, id: str, **options: Unpack[Options]) -> t.StandingsView:
+        return cast(
+            t.StandingsView,
+            await self.request("GET", f"contests/{segment(id)}/scoreboard", **options),
+        )
+
+    async def submit(self, body: t.CreateBody, **options: Unpack[Options]) -> t.Accepted:
+        """Submits a program, and returns as soon as it is stored."""
+        return cast(t.Accepted, await self.request("POST", "submissions", body, **options))
+
+    async def get_submission(self, id: str, **options: Unpack[Options]) -> t.SubmissionView:
+        return cast(
+            t.SubmissionView, await self.request("GET", f"submissions/{segment(id)}", **options)
+        )
+
+    def submissions(self, **query: QueryValue) -> AsyncIterator[t.SubmissionLine]:
+        """Lists submissions, newest first."""
+        return self.list("submissions", "submissions", **query)
+
+    async def judge(
+        self, body: t.CreateBody, *, timeout: float = 3600, **options: Unpack[Options]
+    ) -> t.SubmissionView:
+        """Submits a program and waits for its verdict, or raises `TimeoutError`."""
+        return cast(t.SubmissionView, await self._until_done("submissions", body, timeout, options))
+
+    async def wait(self, id: str, *, timeout: float = 3600) -> t.SubmissionView:
+        """Waits for the verdict of a submission, or raises `TimeoutError`."""
+        path = f"submissions/{segment(id)}"
+        return cast(t.SubmissionView, await self._until_done(path, None, timeout, {}))
+
+    async def run(
+        self, body: t.RunBody, *, timeout: float = 3600, **options: Unpack[Options]
+    ) -> t.SnippetView:
+        """Runs a program on its own input and waits for the result, or raises `TimeoutError`."""
+        return cast(t.SnippetView, await self._until_done("runs", body, timeout, options))
+
+    def verdict_pages(self, cursor: str | None = None) -> AsyncIterator[t.VerdictPage]:
+        """Reads verdicts and rejudges, oldest first. Store `resumeCursor` for the next call."""
+        return self._pages("verdicts", {"cursor": cursor})
+
+    async def watch_scoreboard(
+        self, id: str, **selection: QueryValue
+    ) -> AsyncIterator[t.StandingsView]:
+        """Yields the standings at once and after each change, and reconnects by itself.
+
+        `selection` can have `view`, `from`, `to`, `group`, `organization` and `search`.
+        """
+        board, failures = Scoreboard({"contestId": id, **selection}), 0
+        url = self._url.replace("http", "ws", 1) + "/ws"
+        while True:
+            try:
+                async with connect(
+                    url, additional_headers=self._credentials, max_size=MAX_MESSAGE_BYTES
+                ) as socket:
+                    await socket.send(board.subscription())
+                    async for frame in socket:
+                        if standings := board.receive(frame):
+                            failures = 0
+                            yield standings
+            except InvalidStatus as error:
+                if not is_temporary(error.response.status_code):
+                    raise ApiError(error.response.status_code, {}) from error
+            except (OSError, EOFError, ConnectionClosed, InvalidHandshake):
+                pass
+            await sleep(backoff(failures))
+            failures += 1
+
+    async def list(self, path: str, field: str, **query: QueryValue) -> AsyncIterator[Any]:
+        """Yields the items in `field` of each page of a list."""
+        async for page in self._pages(path, query):
+            for item in page[field]:
+                yield item
+
+    async def request(
+        self, method: str, path: str, body: object = None, **options: Unpack[Options]
+    ) -> Any:
+        """Like `send`, and returns the JSON of the response."""
+        response = await self.send(method, path, body, **options)
+        return response.json() if response.content else None
+
+    async def send(
+        self, method: str, path: str, body: object = None, **options: Unpack[Options]
+    ) -> httpx.Response:
+        """Sends JSON or bytes to a path below `/api/v1/`, and returns a successful response."""
+        request = arguments(method, f"{self._url}/api/v1/{path}", body, options)
+        retries = Retries(self._retry_seconds)
+        while True:
+            try:
+                response = await self._http.request(**request)
+                if response.is_success:
+                    return response
+                error = error_of(response)
+            except (
+                httpx.TimeoutException,
+                httpx.NetworkError,
+                httpx.RemoteProtocolError,
+                httpx.ProxyError,
+            ) as cause:
+                error = ApiError(0, {"message": f"the server cannot be reached: {cause!r}"})
+            await sleep(retries.pause_after(error))
+
+    async def _pages(self, path: str, query: dict[str, QueryValue]) -> AsyncIterator[Any]:
+        while True:
+            page = await self.request("GET", path, query={"limit": PAGE_SIZE, **query})
+            query["cursor"] = page.get("nextCursor")
+            yield page
+            if not query["cursor"]:
+                return
+
+    async def _until_done(self, path: str, body: object, timeout: float, options: Options) -> Any:
+        """Creates something at `path` if there is a body, and reads it until it is done."""
+        deadline = monotonic() + timeout
+        while True:
+            options["query"] = {"wait": max(0, min(self._wait, deadline - monotonic()))}
+            view = await self.request("GET" if body is None else "POST", path, body, **options)
+            if view["status"] == "done":
+                return view
+            if body is not None:
+                path, body = f"{path}/{view['id']}", None
+            if monotonic() >= deadline:
+                raise TimeoutError(f"{path} is not done after {timeout} s")
+            await sleep(POLL_PAUSE_SECONDS)

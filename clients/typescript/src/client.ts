@@ -1,0 +1,227 @@
+/** The common operations of the HTTP API. `request` and `list` reach all others. */
+import { Connection } from "./connection.js";
+import { ApiError, pages, sleep, Transport, type TransportOptions } from "./http.js";
+import { Scoreboard, type BoardTopic, type Standings } from "./scoreboard.js";
+import type * as T from "./types.js";
+
+type Query = Record<string, string | number | boolean | undefined>;
+
+export interface RequestOptions {
+  /** Your id for this write, which makes it safe to repeat after your own crash. The default is random. */
+  idempotencyKey?: string;
+  /** The user on whose behalf a service acts. */
+  user?: string;
+  /** The ETag that the resource must still have. */
+  ifMatch?: string;
+  query?: Query;
+  /** Ends retries and waiting, for example `AbortSignal.timeout(60_000)`. */
+  signal?: AbortSignal;
+}
+
+const PAGE_SIZE = 100;
+/** How long one request waits for a result. Proxies often allow 30 s. */
+const WAIT_SECONDS = 20;
+/** A server that is stopping does not wait. */
+const POLL_PAUSE_MS = 200;
+
+export class Gavel {
+  readonly #url: string;
+  readonly #token?: string;
+  readonly #transport: Transport;
+  readonly #wait: number;
+
+  /** `token` is an API key or a JWT. */
+  constructor(url: string, token?: string, options: TransportOptions = {}) {
+    this.#url = url.replace(/\/+$/, "");
+    this.#token = token;
+    this.#transport = new Transport(options);
+    this.#wait = Math.min(WAIT_SECONDS, (options.timeoutMs ?? Infinity) / 2000);
+  }
+
+  /** Uploads a zip archive. Unless it has a single directory, name the problem with `query.id`. */
+  uploadProblem(archive: Blob | Uint8Array, options?: RequestOptions): Promise<T.UploadedView | T.ProblemImport> {
+    return this.request("POST", "problems", archive, options);
+  }
+
+  /** Creates a problem, or a new version of it. */
+  createProblem(body: T.ProblemBody, options?: RequestOptions): Promise<T.UploadedView> {
+    return this.request("POST", "problems", body, options);
+  }
+
+  getProblem(id: string, options?: RequestOptions): Promise<T.ProblemView> {
+    return this.request("GET", `problems/${segment(id)}`, undefined, options);
+  }
+
+  editProblem(id: string, body: T.ProblemBody, options?: RequestOptions): Promise<T.UploadedView> {
+    return this.request("PATCH", `problems/${segment(id)}`, body, options);
+  }
+
+  addTestcase(id: string, body: T.TestcaseBody, options?: RequestOptions): Promise<T.UploadedView> {
+    return this.request("POST", `problems/${segment(id)}/testcases`, body, options);
+  }
+
+  deleteProblem(id: string, options?: RequestOptions): Promise<void> {
+    return this.request("DELETE", `problems/${segment(id)}`, undefined, options);
+  }
+
+  problems(query?: Query): AsyncGenerator<T.ProblemView> {
+    return this.list("problems", "problems", query);
+  }
+
+  createContest(body: T.ContestBody, options?: RequestOptions): Promise<T.ContestView> {
+    return this.request("POST", "contests", body, options);
+  }
+
+  getContest(id: string, options?: RequestOptions): Promise<T.ContestView> {
+    return this.request("GET", `contests/${segment(id)}`, undefined, options);
+  }
+
+  editContest(id: string, body: T.ContestBody, options?: RequestOptions): Promise<T.ContestView> {
+    return this.request("PATCH", `contests/${segment(id)}`, body, options);
+  }
+
+  extendContest(id: string, body: T.ContestExtension, options?: RequestOptions): Promise<T.ContestView> {
+    return this.request("POST", `contests/${segment(id)}/extend`, body, options);
+  }
+
+  /** Adds a team. The result's `teams` has only that one. */
+  addTeam(id: string, body: T.TeamBody, options?: RequestOptions): Promise<T.ContestView> {
+    return this.request("POST", `contests/${segment(id)}/teams?summary=true`, body, options);
+  }
+
+  deleteContest(id: string, options?: RequestOptions): Promise<void> {
+    return this.request("DELETE", `contests/${segment(id)}`, undefined, options);
+  }
+
+  contests(query?: Query): AsyncGenerator<T.ContestView> {
+    return this.list("contests", "contests", query);
+  }
+
+  getScoreboard(id: string, options?: RequestOptions): Promise<T.StandingsView> {
+    return this.request("GET", `contests/${segment(id)}/scoreboard`, undefined, options);
+  }
+
+  /** Submits a program, and returns as soon as it is stored. */
+  submit(body: T.CreateBody, options?: RequestOptions): Promise<T.Accepted> {
+    return this.request("POST", "submissions", body, options);
+  }
+
+  getSubmission(id: string, options?: RequestOptions): Promise<T.SubmissionView> {
+    return this.request("GET", `submissions/${segment(id)}`, undefined, options);
+  }
+
+  /** Lists submissions, newest first. */
+  submissions(query?: Query): AsyncGenerator<T.SubmissionLine> {
+    return this.list("submissions", "submissions", query);
+  }
+
+  /** Submits a program and waits for its verdict. */
+  judge(body: T.CreateBody, options?: RequestOptions): Promise<T.SubmissionView> {
+    return this.#createAndWait("submissions", body, options);
+  }
+
+  /** Waits for the verdict of a submission. */
+  wait(id: string, options?: RequestOptions): Promise<T.SubmissionView> {
+    return this.#untilDone(`submissions/${segment(id)}`, options);
+  }
+
+  /** Runs a program on its own input and waits for the result. */
+  run(body: T.RunBody, options?: RequestOptions): Promise<T.SnippetView> {
+    return this.#createAndWait("runs", body, options);
+  }
+
+  /** Reads the tenant's verdicts and rejudges, oldest first. Store each page's `resumeCursor` for the next call. */
+  verdictPages(after?: string): AsyncGenerator<T.VerdictPage> {
+    return pages((cursor) => this.request<T.VerdictPage>("GET", "verdicts", undefined, { query: { cursor } }), after);
+  }
+
+  /** Yields the standings at once and after changes, and reconnects by itself. A slow reader skips states. */
+  async *watchScoreboard(topic: BoardTopic, signal?: AbortSignal): AsyncGenerator<Standings> {
+    const latest: { standings?: Standings; error?: ApiError; wake?: () => void } = {};
+    const wake = () => latest.wake?.();
+    const board = new Scoreboard(topic, (standings) => (latest.standings = standings));
+    const connection = new Connection(this.#url, { token: this.#token });
+    connection.follow({
+      topic: board.topic,
+      options: () => board.options(),
+      hear(message) {
+        const { code, message: text } = message.payload as T.ErrorBody;
+        if (message.type === "error") latest.error = Object.assign(new ApiError(text, 400), { code });
+        board.hear(message);
+        wake();
+      },
+    });
+    signal?.addEventListener("abort", wake);
+    try {
+      while (!signal?.aborted) {
+        const { standings, error } = latest;
+        delete latest.standings;
+        if (error) throw error;
+        if (standings) yield standings;
+        else await new Promise<void>((resolve) => (latest.wake = resolve));
+      }
+    } finally {
+      signal?.removeEventListener("abort", wake);
+      connection.close();
+    }
+  }
+
+  /** Yields the items in `field` of each page of a list. */
+  async *list<Item>(path: string, field: string, query?: Query): AsyncGenerator<Item> {
+    type Page = { nextCursor?: string } & Record<string, unknown>;
+    const read = (cursor?: string) =>
+      this.request<Page>("GET", path, undefined, { query: { limit: PAGE_SIZE, ...query, cursor } });
+    for await (const page of pages(read, query?.cursor?.toString())) yield* page[field] as Item[];
+  }
+
+  /** Like `send`, and returns the JSON of the response. */
+  async request<Result>(method: string, path: string, body?: unknown, options?: RequestOptions): Promise<Result> {
+    const text = await (await this.send(method, path, body, options)).text();
+    return text ? JSON.parse(text) : (undefined as Result);
+  }
+
+  /** Sends JSON or a file to a path below `/api/v1/`. Returns a successful response, or throws an `ApiError`. */
+  async send(method: string, path: string, body?: unknown, options: RequestOptions = {}): Promise<Response> {
+    const url = new URL(`${this.#url}/api/v1/${path}`);
+    for (const [name, value] of defined(options.query ?? {})) url.searchParams.set(name, value);
+    const isFile = body instanceof Blob || body instanceof Uint8Array;
+    const headers = defined({
+      Authorization: this.#token && `Bearer ${this.#token}`,
+      "Content-Type": isFile ? "application/octet-stream" : "application/json",
+      "Idempotency-Key": options.idempotencyKey,
+      "If-Match": options.ifMatch,
+      Prefer: "handling=strict",
+      "X-Gavel-User": options.user,
+    });
+    const init = { method, headers, body: isFile ? (body as BodyInit) : JSON.stringify(body), signal: options.signal };
+    const response = await this.#transport.fetch(new Request(url, init));
+    if (!response.ok) throw ApiError.of(response, await response.json().catch(() => undefined));
+    return response;
+  }
+
+  async #createAndWait<View extends { id: string; status: string }>(
+    path: string,
+    body: unknown,
+    options?: RequestOptions,
+  ) {
+    const view = await this.request<View>("POST", path, body, { ...options, query: { wait: this.#wait } });
+    return view.status === "done" ? view : this.#untilDone<View>(`${path}/${view.id}`, options);
+  }
+
+  async #untilDone<View extends { status: string }>(path: string, options?: RequestOptions) {
+    for (;;) {
+      const view = await this.request<View>("GET", path, undefined, { ...options, query: { wait: this.#wait } });
+      if (view.status === "done") return view;
+      await sleep(POLL_PAUSE_MS, options?.signal);
+    }
+  }
+}
+
+function segment(id: string): string {
+  if (["", ".", ".."].includes(id)) throw new TypeError(`"${id}" is not an id`);
+  return encodeURIComponent(id);
+}
+
+function defined(values: Query): [string, string][] {
+  return Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
+}

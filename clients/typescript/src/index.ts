@@ -1,0 +1,6 @@
+export { Gavel, type RequestOptions } from "./client.js";
+export { Connection, type ConnectionOptions, type Follower, type Message } from "./connection.js";
+export { ApiError, isRetryable, pages, Transport, type TransportOptions } from "./http.js";
+export { Scoreboard, type BoardTopic, type Standings } from "./scoreboard.js";
+export type * from "./types.js";
+export { verifyWebhook, WebhookError } from "./webhooks.js";
