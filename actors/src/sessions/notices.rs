@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use contests::records::split_key;
 use contests::{Contest, Phase, Team};
@@ -15,6 +15,10 @@ use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Boards;
 
+/// The pause between two public notices about teams, for each subscriber. All of them fetch the
+/// contest after one, and with open registration teams arrive all the time.
+const TEAMS_PAUSE: Duration = Duration::from_millis(2);
+
 /// The subscribers of all contests.
 #[derive(Default)]
 pub(super) struct Notices {
@@ -25,12 +29,23 @@ pub(super) struct Notices {
 
 struct Subscribers {
     known: Option<Version>,
+    teams_paused_until: Instant,
     /// The version and time limit of each problem. One whose files have not arrived has none.
     problems: HashMap<ProblemId, Option<(ContentHash, Option<Duration>)>>,
     sessions: HashMap<u64, Arc<Outbox>>,
 }
 
 impl Subscribers {
+    /// Returns whether the pause has ended, and then begins the next.
+    fn may_announce_teams(&mut self) -> bool {
+        let now = Instant::now();
+        let has_ended = self.teams_paused_until <= now;
+        if has_ended {
+            self.teams_paused_until = now + TEAMS_PAUSE * self.sessions.len() as u32;
+        }
+        has_ended
+    }
+
     /// Returns a notice for each problem that has changed since the last call. It asks the library,
     /// because a version's record can arrive before its files.
     fn corrections(&mut self, library: &ProblemLibrary) -> Vec<Notice> {
@@ -102,6 +117,7 @@ impl Notices {
             let mut new = Subscribers {
                 known: Version::of(&boards.registry().current(), id, store.clock().now()),
                 problems: HashMap::new(),
+                teams_paused_until: Instant::now(),
                 sessions: HashMap::new(),
             };
             new.corrections(boards.problems());
@@ -142,7 +158,7 @@ impl Notices {
         let (contests, now) = (boards.registry().current(), store.clock().now());
         for (id, subscribers) in &mut self.by_contest {
             let version = Version::of(&contests, id, now);
-            let first = match keys {
+            let mut first = match keys {
                 None => Some(Notice::Everything),
                 Some(_) if version == subscribers.known => None,
                 Some(_) => {
@@ -153,7 +169,18 @@ impl Notices {
                     )
                 }
             };
-            subscribers.known = version;
+            if matches!(
+                first,
+                Some(Notice::Teams {
+                    is_public: true,
+                    ..
+                })
+            ) && !subscribers.may_announce_teams()
+            {
+                first = None;
+            } else {
+                subscribers.known = version;
+            }
             let first = first
                 .into_iter()
                 .chain(subscribers.corrections(boards.problems()));

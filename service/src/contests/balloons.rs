@@ -67,7 +67,7 @@ impl Service {
         let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
         self.contests.boards.prepare(id).await;
-        let mut balloons = self.earned_balloons(id)?;
+        let mut balloons = self.earned_balloons(id, None)?;
         for balloon in &mut balloons {
             let delivery = delivered.get(&format!("{}/{}", balloon.team, balloon.problem));
             balloon.delivered_at = delivery.map(|it| times::iso(it.at));
@@ -96,8 +96,8 @@ impl Service {
         retrying(|| async {
             let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
             self.may_deliver(caller, id, Scope::Judge)?;
-            let mut all = self.earned_balloons(id)?.into_iter();
-            let found = all.find(|it| it.team == team.0 && it.problem == problem);
+            let mut all = self.earned_balloons(id, Some(team))?.into_iter();
+            let found = all.find(|it| it.problem == problem);
             found.ok_or(Refusal::NoSuch("balloon"))?;
             let (key, detail) = (
                 DELIVERED_BALLOONS.key([id, &team, &problem]),
@@ -139,30 +139,36 @@ impl Service {
         caller.needs(scope)
     }
 
-    fn earned_balloons(&self, id: &ContestId) -> Result<Vec<Balloon>, Refusal> {
+    /// Returns the balloons of one team, or of all.
+    fn earned_balloons(
+        &self,
+        id: &ContestId,
+        only: Option<&TeamId>,
+    ) -> Result<Vec<Balloon>, Refusal> {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
         let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
+        let lines = match only {
+            Some(team) => Vec::from_iter(table.standings.get(team)),
+            None => Vec::from_iter(table.standings.all.lines()),
+        };
         let mut balloons = Vec::new();
-        for row in table.rows().filter(|row| !row.is_virtual) {
-            let team = table.contest.teams.get(&row.team_id);
-            let cells = row.problems.iter().zip(&table.contest.problems);
-            balloons.extend(
-                cells
-                    .filter(|(cell, _)| cell.solved)
-                    .map(|(cell, problem)| Balloon {
-                        team: row.team_id.to_string(),
-                        team_name: row.team_name.clone(),
-                        location: team.and_then(|team| team.location.clone()),
-                        problem: problem.id.to_string(),
-                        label: problem.label.clone(),
-                        rgb: problem.rgb.clone(),
-                        color: problem.color.clone(),
-                        minute: cell.time.unwrap_or(0),
-                        first_to_solve: cell.first_to_solve,
-                        delivered_at: None,
-                        delivered_by: None,
-                    }),
-            );
+        for line in lines.into_iter().filter(|it| !it.team.is_virtual) {
+            let team = table.contest.teams.get(&line.team.id);
+            let solved = line.results.cells.iter().filter(|it| it.solved);
+            let cells = solved.map(|it| (it, &table.contest.problems[it.problem]));
+            balloons.extend(cells.map(|(cell, problem)| Balloon {
+                team: line.team.id.to_string(),
+                team_name: line.team.name.clone(),
+                location: team.and_then(|team| team.location.clone()),
+                problem: problem.id.to_string(),
+                label: problem.label.clone(),
+                rgb: problem.rgb.clone(),
+                color: problem.color.clone(),
+                minute: cell.time.unwrap_or(0),
+                first_to_solve: cell.first_to_solve,
+                delivered_at: None,
+                delivered_by: None,
+            }));
         }
         Ok(balloons)
     }
