@@ -58,7 +58,7 @@ fn problems_contests_and_repeated_requests_enable_it() {
 fn by_default_only_contests_start_plainly_even_after_a_health_check() {
     let options = super::Options::default()
         .with("languages.only=python3")
-        .with("pools.health_check=100ms");
+        .with("pools.health_check=1s");
     let server = super::Server::start(options);
     let testcases = vec![json!({"input": "1\n", "output": "True\n"}); 3];
     let problem = json!({"id": "p", "name": "P", "timeLimitMs": 5000, "testcases": testcases});
@@ -70,7 +70,7 @@ fn by_default_only_contests_start_plainly_even_after_a_health_check() {
     let mut body = json!({"problem": "p", "language": "python3", "source": IS_FORKED});
     assert_eq!(judged(&server, &body)["verdict"], "AC");
     // Nothing shows that the waiting sandboxes have been checked.
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    std::thread::sleep(std::time::Duration::from_millis(1500));
     let created = post(server.url(), "/api/v1/runs", &run, &[]).json();
     assert_eq!(
         finished(&server, &created)["results"][0]["stdout"],
