@@ -6,6 +6,7 @@ mod rules;
 use std::sync::LazyLock;
 
 use actix_web::{HttpRequest, HttpResponse, Responder};
+use gavel_service::contests::scoreboards::CompactMessage;
 use serde_json::{Value, json};
 use utoipa::OpenApi;
 
@@ -30,6 +31,8 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         title = "Gavel",
         description = "Compiles and runs programs in sandboxes, and returns verdicts with their resource usage."
     ),
+    // The client libraries take the type of this WebSocket message from here.
+    components(schemas(CompactMessage)),
     paths(
         create::create,
         submissions::list,
@@ -104,6 +107,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contests::own_row,
         contests::problems,
         contests::teams,
+        contests::read_team,
         contests::affiliations,
         contest_editing::clone,
         contest_actions::start,

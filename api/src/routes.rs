@@ -99,6 +99,10 @@ fn of_contests(all: &mut Routes) {
     all.add("GET /api/v1/contests/{id}/problems", contests::problems);
     all.add("GET /api/v1/contests/{id}/teams", contests::teams);
     all.add(
+        "GET /api/v1/contests/{id}/teams/{team}",
+        contests::read_team,
+    );
+    all.add(
         "GET /api/v1/contests/{id}/affiliations",
         contests::affiliations,
     );

@@ -47,7 +47,6 @@ pub use self::clarifications::{
     AnnouncementBody, AnswerBody, ClarificationQuery, ClarificationView, Clarifications,
     EarlierAnswer, QuestionBody,
 };
-pub use self::editing::Precondition;
 pub(crate) use self::editing::check_provisional;
 pub use self::exporting::{Export, ExportFile, ExportQuery};
 pub use self::importing::{ImportOptions, ImportReport, ImportSource, PreparedImport};

@@ -64,7 +64,7 @@ fn steps(guide: &str) -> Vec<Step> {
                 expected: String::new(),
             }),
             ("text", expected) => steps.last_mut().unwrap().expected.push_str(expected),
-            ("console" | "html" | "js" | "toml", _) => {}
+            ("console" | "html" | "js" | "python" | "toml", _) => {}
             (kind, _) => panic!("{guide} has a code block of the unknown kind {kind:?}"),
         }
     }

@@ -5,6 +5,7 @@
 #![cfg(test)]
 
 mod access;
+mod api_rules;
 mod cli;
 mod cluster;
 mod common;

@@ -18,6 +18,7 @@ pub(crate) mod team_members;
 use actix_web::http::header::{HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse, web};
 use actors::scoreboard::View;
+use contests::Team;
 use contests::scoreboards::OwnRow;
 use gavel_service::Service;
 use gavel_service::contests::scoreboards::{AffiliationList, AffiliationQuery, Range};
@@ -226,4 +227,16 @@ pub(crate) async fn own_row(
     let (id, team) = path.into_inner();
     let (id, team) = (ContestId(id), TeamId(team));
     Ok(web::Json(service.own_row(&caller, &id, team).await?))
+}
+
+/// Returns a team.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/teams/{team}", operation_id = "read_team", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id")),
+    responses((status = 200, body = Team), (status = 404, body = crate::error::ErrorBody)))]
+pub(crate) async fn read_team(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(ContestId, TeamId)>,
+) -> Result<web::Json<Team>, ApiError> {
+    Ok(web::Json(service.read_team(&caller, &path.0, &path.1)?))
 }

@@ -109,7 +109,7 @@ impl Wait {
 /// its priority is `low`. It is then cancelled if the client disconnects, unless the request has an
 /// idempotency key or a webhook.
 #[utoipa::path(post, path = "/api/v1/runs", operation_id = "create_run", tag = "runs", request_body = RunBody,
-    params(Wait, ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one run")),
+    params(Wait),
     responses((status = 200, body = SnippetView, description = "the run finished within `wait`"), (status = 202, body = SnippetView),
         (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn create(

@@ -3,10 +3,9 @@
 use contests::{Action, Contest, FinalEntries};
 use judging::ids::ContestId;
 
-use super::Precondition;
 use super::aggregates::Part;
 use super::editing::check_provisional;
-use super::views::ContestView;
+use super::views::{ContestForm, ContestView};
 use crate::commands::retrying;
 use crate::jury::views::rejudgings::OutdatedGroup;
 use crate::views::times;
@@ -21,11 +20,11 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         action: Action,
     ) -> Result<ContestView, Refusal> {
         retrying(|| async {
-            let mut edit = self.begin_any_edit(caller, id, expected, &[]).await?;
+            let mut edit = self.begin_any_edit(caller, id, form, &[]).await?;
             // Results are often finalised before they are revealed.
             if !matches!(action, Action::Thaw | Action::Reopen) {
                 check_provisional(&edit.old)?;

@@ -179,6 +179,7 @@ impl Service {
                 &format!("team {}", team.id),
             );
             tx.write_all([team_write(id, &team)]);
+            tx.set_response(|| Some(ClockView::new(&contest, &team, now)));
             tx.commit().await?;
             Ok(ClockView::new(&contest, &team, now))
         })

@@ -16,10 +16,10 @@ use judging::tenants::OPERATOR;
 use store::records::{RecordError, Records, Transaction};
 
 use super::aggregates::Part;
+use super::changes;
 use super::editing::Editing;
 use super::records::{DELIVERED_BALLOONS, LOGOS, MESSAGES, RESERVED_TRIES};
 use super::views::{ContestForm, ContestView};
-use super::{Precondition, changes};
 use crate::access::random;
 use crate::commands::retrying;
 use crate::identities::Requested;
@@ -93,14 +93,11 @@ impl Service {
     }
 
     /// Deletes a contest that is not running. Its submissions and its audit log are kept.
-    pub async fn delete_contest(
-        &self,
-        caller: &Caller,
-        id: &ContestId,
-        expected: &Precondition,
-    ) -> Result<(), Refusal> {
+    pub async fn delete_contest(&self, caller: &Caller, id: &ContestId) -> Result<(), Refusal> {
         retrying(|| async {
-            let edit = self.begin_edit(caller, id, expected, &Part::ALL).await?;
+            let edit = self
+                .begin_edit(caller, id, ContestForm::WHOLE, &Part::ALL)
+                .await?;
             let uses = self.uses(Object::Contest(id.clone())).await?;
             if !uses.contests.is_empty() {
                 let sentence = "the contest is running; end it first".to_owned();

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use contests::records::writes;
-use contests::{Contest, ContestBody, Phase, TeamBody};
+use contests::{Contest, ContestBody, Phase, Team, TeamBody};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, TeamId};
@@ -16,17 +16,12 @@ use store::records::Transaction;
 
 use super::aggregates::Part;
 use super::views::{ContestForm, ContestView};
-use super::{changes, logos, version};
+use super::{changes, logos};
 use crate::commands::retrying;
 use crate::identities::{Requested, are_bound};
 use crate::operations::audit::{self, Subject};
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
-
-/// The entity tags of `If-Match`, without quotes. `None` matches every version. The form is that
-/// of the response.
-#[derive(Clone, Debug, Default)]
-pub struct Precondition(pub Option<Vec<String>>, pub ContestForm);
 
 /// One attempt to change a contest.
 pub(super) struct Editing {
@@ -35,6 +30,8 @@ pub(super) struct Editing {
     pub(super) new: Contest,
     pub(super) tx: Transaction,
     form: ContestForm,
+    /// Replaces the teams in the response.
+    shown_teams: Option<Vec<Team>>,
 }
 
 impl Editing {
@@ -43,6 +40,7 @@ impl Editing {
         Self {
             old,
             new,
+            shown_teams: None,
             tx,
             form: ContestForm::WHOLE,
         }
@@ -74,14 +72,12 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         body: ContestBody,
     ) -> Result<ContestView, Refusal> {
         let parts = body.teams.as_ref().map(|_| Part::Teams);
         retrying(|| async {
-            let mut edit = self
-                .begin_edit(caller, id, expected, parts.as_slice())
-                .await?;
+            let mut edit = self.begin_edit(caller, id, form, parts.as_slice()).await?;
             let (old, now) = (Arc::clone(&edit.old), times::now());
             let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
             if body.id.as_ref().is_some_and(is_other_id)
@@ -128,10 +124,10 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
-        self.change_teams(caller, id, expected, "team.add", |edit| {
+        self.change_teams(caller, id, form, "team.add", |edit| {
             let team = body.clone().over(&edit.old.teams, 0, "")?.id;
             if edit.old.teams.get(&team).is_some() {
                 return Err(Refusal::Conflict(format!("there is a team {team} already")));
@@ -147,7 +143,7 @@ impl Service {
         &self,
         caller: &Caller,
         (id, team): (&ContestId, &TeamId),
-        expected: &Precondition,
+        form: ContestForm,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
         let contest = self.organised(caller, id)?;
@@ -158,7 +154,7 @@ impl Service {
         let warnings = named
             .over(&contest.teams, 0, "")
             .map(|it| body.warnings(&it, &contest.schedule));
-        self.change_teams(caller, id, expected, "team.edit", |edit| {
+        self.change_teams(caller, id, form, "team.edit", |edit| {
             edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
             let mut body = body.clone();
             if *body.id.get_or_insert_with(|| team.0.clone()) != team.0 {
@@ -179,9 +175,9 @@ impl Service {
         &self,
         caller: &Caller,
         (id, team): (&ContestId, &TeamId),
-        expected: &Precondition,
+        form: ContestForm,
     ) -> Result<ContestView, Refusal> {
-        self.change_teams(caller, id, expected, "team.remove", |edit| {
+        self.change_teams(caller, id, form, "team.remove", |edit| {
             if !edit.new.teams.remove(team) {
                 return Err(Refusal::NoSuch("team"));
             }
@@ -195,23 +191,18 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         action: &str,
         change: impl Fn(&mut Editing) -> Result<(), Refusal>,
     ) -> Result<ContestView, Refusal> {
         retrying(|| async {
-            let mut edit = self
-                .begin_edit(caller, id, expected, &[Part::Teams])
-                .await?;
+            let mut edit = self.begin_edit(caller, id, form, &[Part::Teams]).await?;
             change(&mut edit)?;
             let changes = edit.new.teams.changes_since(&edit.old.teams).into_iter();
             let changed =
                 Vec::from_iter(changes.filter_map(|[_, it]| caller.view_of_team(&edit.new, it?)));
-            let mut view = self.finish_edit(caller, edit, action).await?;
-            if expected.1.summary {
-                view.teams = changed;
-            }
-            Ok(view)
+            edit.shown_teams = form.summary.then_some(changed);
+            self.finish_edit(caller, edit, action).await
         })
         .await
     }
@@ -221,10 +212,10 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         parts: &[Part],
     ) -> Result<Editing, Refusal> {
-        let edit = self.begin_any_edit(caller, id, expected, parts).await?;
+        let edit = self.begin_any_edit(caller, id, form, parts).await?;
         check_provisional(&edit.old)?;
         Ok(edit)
     }
@@ -234,34 +225,17 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        expected: &Precondition,
+        form: ContestForm,
         parts: &[Part],
     ) -> Result<Editing, Refusal> {
         self.organised(caller, id)?;
         self.store_file(id).await?;
         let mut aggregates = vec![Aggregate::contest(id)];
         aggregates.extend(parts.iter().map(|it| it.of(id)));
-        let mut tx = self.contests.records.begin(aggregates).await?;
-        if expected.0.is_some() {
-            // The entity tag covers the teams.
-            tx.rely_on(Part::Teams.of(id))?;
-        }
+        let tx = self.contests.records.begin(aggregates).await?;
         let old = self.organised(caller, id)?;
-        if let Some(tags) = &expected.0 {
-            let is_current = |summary| {
-                let current =
-                    version(&self.contest_view(caller, &old, ContestForm { summary })).to_hex();
-                tags.iter()
-                    .any(|tag| tag.len() >= 32 && current.starts_with(tag.as_str()))
-            };
-            // The tag of a summary cannot protect a change of the teams.
-            let edits_teams = matches!(parts, [Part::Teams]);
-            if (edits_teams || !is_current(true)) && !is_current(false) {
-                return Err(Refusal::Changed);
-            }
-        }
         Ok(Editing {
-            form: expected.1,
+            form,
             ..Editing::new(old, tx)
         })
     }
@@ -284,8 +258,16 @@ impl Service {
             edit.new.teams.note_removals(&edit.old.teams, &used);
         }
         edit.write(caller, action);
+        let view = || {
+            let view = self.contest_view(caller, &edit.new, edit.form);
+            ContestView {
+                teams: edit.shown_teams.clone().unwrap_or(view.teams),
+                ..view
+            }
+        };
+        edit.tx.set_response(|| Some(view()));
         edit.tx.commit().await?;
-        Ok(self.contest_view(caller, &edit.new, edit.form))
+        Ok(view())
     }
 
     /// Checks the problems and languages that are new in a contest, and gives them their usual ids.

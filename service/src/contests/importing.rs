@@ -23,7 +23,8 @@ use self::report::State;
 use super::aggregates::Part;
 use super::creating::{blank, check_length};
 use super::editing::{Editing, check_provisional};
-use super::{Precondition, logos};
+use super::logos;
+use super::views::ContestForm;
 use crate::access::importing::{Passwords, PlannedAccount};
 use crate::commands::retrying;
 use crate::identities::Requested;
@@ -297,7 +298,7 @@ impl Service {
         let requested = || self.contest_requested_as(tenant, body.id.as_deref()?);
         if let Some(old) = prepared.old.clone().or_else(requested) {
             let edit = self
-                .begin_edit(caller, &old.id, &Precondition::default(), &[Part::Teams])
+                .begin_edit(caller, &old.id, ContestForm::WHOLE, &[Part::Teams])
                 .await?;
             return Ok((edit, false));
         }

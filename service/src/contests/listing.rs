@@ -121,6 +121,21 @@ impl Service {
         Ok(list)
     }
 
+    /// Returns a team that the caller may see.
+    pub fn read_team(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        team: &TeamId,
+    ) -> Result<Team, Refusal> {
+        let contest = self.watched(caller, id, View::Public)?;
+        let view = contest
+            .teams
+            .get(team)
+            .and_then(|it| caller.view_of_team(&contest, it));
+        view.ok_or(Refusal::NoSuch("team"))
+    }
+
     /// Lists the teams of a contest.
     pub fn teams(
         &self,

@@ -10,10 +10,9 @@ use contests::{Contest, Team};
 use judging::ids::{ContestId, TeamId};
 use store::records::Transaction;
 
-use super::Precondition;
 use super::editing::Editing;
 use super::records::LOGOS;
-use super::views::ContestView;
+use super::views::{ContestForm, ContestView};
 use crate::{Caller, Refusal, Service};
 
 impl Service {
@@ -40,10 +39,10 @@ impl Service {
         &self,
         caller: &Caller,
         (id, team): (&ContestId, &TeamId),
-        expected: &Precondition,
+        form: ContestForm,
         image: Option<&[u8]>,
     ) -> Result<ContestView, Refusal> {
-        self.change_teams(caller, id, expected, "team.logo", |edit| {
+        self.change_teams(caller, id, form, "team.logo", |edit| {
             let team = edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
             let logo = image.map(Logo::new).transpose().map_err(Refusal::invalid)?;
             edit.new.teams.put(Team {

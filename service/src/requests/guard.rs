@@ -47,7 +47,7 @@ impl WriteGuard {
         command: impl Future<Output = T>,
     ) -> Result<(T, Option<String>), Refusal> {
         // If the caller cannot see the resource, the command has the better error.
-        if self.matches() == Some(false) {
+        if self.matches(None) == Some(false) {
             return Err(self.resource.changed());
         }
         self.key.as_ref().map_or(Ok(()), IdempotencyKey::charge)?;
@@ -72,12 +72,12 @@ impl WriteGuard {
         }
     }
 
-    fn matches(&self) -> Option<bool> {
+    fn matches(&self, tx: Option<&Transaction>) -> Option<bool> {
         if self.expected.is_empty() {
             return Some(true);
         }
         self.service
-            .has_tag(&self.caller, &self.resource, &self.expected)
+            .has_tag(&self.caller, &self.resource, &self.expected, tx)
     }
 
     /// The change of a contest or a team responds with the contest, whose view gives the tag.
@@ -102,7 +102,7 @@ impl CommitHook for WriteGuard {
             for aggregate in self.service.aggregates_of(&self.caller, &self.resource) {
                 tx.rely_on(aggregate)?;
             }
-            if self.matches() != Some(true) {
+            if self.matches(Some(&*tx)) != Some(true) {
                 self.has_mismatch.store(true, Ordering::Relaxed);
                 return Err(RecordError::Prevented);
             }

@@ -3,6 +3,7 @@
 use judging::ids::{ContestId, ProblemId, TeamId};
 use judging::records::Aggregate;
 use serde_json::{Value, json};
+use store::records::Transaction;
 
 use crate::contests::views::ContestForm;
 use crate::contests::{Part, version};
@@ -56,10 +57,7 @@ impl Service {
                     .ok_or(Refusal::NoProblem)?;
                 return Ok(hash.to_string());
             }
-            Resource::Team(id, team) => {
-                let contest = self.organised(caller, id)?;
-                json!(contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?)
-            }
+            Resource::Team(id, team) => json!(self.read_team(caller, id, team)?),
             Resource::Tenant(name) => json!(self.access().read_tenant(caller, name)?),
             Resource::Retention(name) => json!(self.access().read_periods(caller, name)?),
             Resource::Account { tenant, name } => self
@@ -86,11 +84,13 @@ impl Service {
         caller: &Caller,
         resource: &Resource,
         tags: &[String],
+        tx: Option<&Transaction>,
     ) -> Option<bool> {
         let has = |it: &Resource| Some(tags.contains(&self.entity_tag(caller, it).ok()?));
         match resource {
             Resource::Other => Some(false),
-            Resource::Contest(id) => {
+            // The tag of a summary cannot protect a change of the teams.
+            Resource::Contest(id) if !tx.is_some_and(|tx| edits_teams(tx, id)) => {
                 let summary = self
                     .contest_tag(caller, id, ContestForm { summary: true })
                     .ok()?;
@@ -115,4 +115,9 @@ impl Service {
             Resource::Other => Vec::new(),
         }
     }
+}
+
+/// The deletion of a contest changes its other parts too.
+fn edits_teams(tx: &Transaction, id: &ContestId) -> bool {
+    tx.changes(&Part::Teams.of(id)) && !tx.changes(&Part::Questions.of(id))
 }

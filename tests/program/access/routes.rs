@@ -66,6 +66,7 @@ DELETE /api/v1/contests/{id}/teams/{team}            401  403  403  403  404  40
 GET /api/v1/contests/{id}/audit                      404  403  403  200  200  200  404  200  200
 GET /api/v1/contests/{id}/clarifications             404  200  200  200  200  200  404  200  200
 GET /api/v1/contests/{id}/teams                      404  200  200  200  200  200  404  200  200
+GET /api/v1/contests/{id}/teams/{team}               404  404  404  404  404  404  404  404  404
 GET /api/v1/contests/{id}/affiliations               404  200  200  200  200  200  404  200  200
 POST /api/v1/contests/{id}/clarifications            401  403  400  403  400  400  404  403  400
 DELETE /api/v1/contests/{id}/clarifications/{clarification}  404  403  403  404  404  404  404  403  404

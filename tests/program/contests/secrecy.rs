@@ -56,6 +56,7 @@ GET /api/v1/contests/{id}/scoreboard ?view=jury ?to=1 ?team=otters&to=1 ?search=
 GET /api/v1/contests/{id}/teams/{team}/row
 GET /api/v1/contests/{id}/problems ?view=jury
 GET /api/v1/contests/{id}/teams ?search=t ?ids=otters ?limit=1
+GET /api/v1/contests/{id}/teams/{team}
 GET /api/v1/contests/{id}/affiliations ?kind=group ?kind=group&view=jury
 POST /api/v1/contests/{id}/clone
 POST /api/v1/contests/{id}/start

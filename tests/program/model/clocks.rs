@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use actors::scoreboard::View;
 use contests::Action;
-use gavel_service::contests::Precondition;
 use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::views::ContestForm;
 use gavel_service::problems::Source;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft};
@@ -26,8 +26,6 @@ const STEPS: usize = 45;
 const MAX_TRIES: usize = 3;
 /// The members of the two teams, and a spectator.
 const PEOPLE: [&str; 3] = ["ada", "bob", JUDGE];
-static ALWAYS: Precondition =
-    Precondition(None, gavel_service::contests::views::ContestForm::WHOLE);
 
 #[derive(Clone, Copy, Debug)]
 struct Try {
@@ -143,7 +141,7 @@ impl Game {
         world.must(world.service().edit_contest(
             &world.operator(),
             &self.id,
-            &ALWAYS,
+            ContestForm::WHOLE,
             body(request),
         ));
     }
@@ -156,11 +154,12 @@ impl Game {
 
     fn act(&self, action: Action) {
         let world = &self.world;
-        world.must(
-            world
-                .service()
-                .act_on_contest(&world.operator(), &self.id, &ALWAYS, action),
-        );
+        world.must(world.service().act_on_contest(
+            &world.operator(),
+            &self.id,
+            ContestForm::WHOLE,
+            action,
+        ));
         world.count(action.name());
     }
 

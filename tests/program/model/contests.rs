@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contests::Action;
-use gavel_service::contests::{MemberChange, Precondition};
+use gavel_service::contests::MemberChange;
+use gavel_service::contests::views::ContestForm;
 use gavel_service::views::times;
 use judging::ids::{TeamId, Timestamp};
 use serde_json::{Value, json};
@@ -17,8 +18,6 @@ use super::world::{World, body, text};
 
 const IDS: [Name; 3] = ["cup", "open", "quiz"];
 const HOUR_MS: i64 = 3_600_000;
-static ALWAYS: Precondition =
-    Precondition(None, gavel_service::contests::views::ContestForm::WHOLE);
 
 impl World {
     pub(super) fn create_contest(&mut self) -> Option<()> {
@@ -199,7 +198,7 @@ impl World {
     pub(super) fn delete_contest(&mut self) -> Option<()> {
         let (index, contest) = self.pick_contest(&[Upcoming, Over])?;
         let caller = self.caller(admin_of(contest.tenant));
-        let call = self.service().delete_contest(&caller, &contest.id, &ALWAYS);
+        let call = self.service().delete_contest(&caller, &contest.id);
         self.attempt("delete contest", &index.to_string(), call)?;
         self.state.contests[index].phase = Deleted;
         self.callers.take();
@@ -285,7 +284,7 @@ impl World {
         let (caller, id) = (self.caller(who), &self.state.contests[contest].id);
         let call = self
             .service()
-            .edit_contest(&caller, id, &ALWAYS, body(request));
+            .edit_contest(&caller, id, ContestForm::WHOLE, body(request));
         self.attempt(what, &format!("{contest} by {who}: {request}"), call)
     }
 
@@ -294,7 +293,7 @@ impl World {
         let caller = self.caller(admin_of(contest.tenant));
         let call = self
             .service()
-            .act_on_contest(&caller, &contest.id, &ALWAYS, action);
+            .act_on_contest(&caller, &contest.id, ContestForm::WHOLE, action);
         self.attempt(what, &index.to_string(), call)?;
         self.state.contests[index].phase = next;
         Some(())

@@ -10,7 +10,7 @@ use judging::times::parse_length;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use super::contest_editing::{ApiResult, MAX_SMALL_BYTES, precondition, read, respond};
+use super::contest_editing::{ApiResult, MAX_SMALL_BYTES, form_of, read, respond};
 use crate::error::{ApiError, Code, ErrorBody};
 use crate::middleware::identity::Authenticated;
 
@@ -27,7 +27,7 @@ pub(crate) struct ContestExtension {
 macro_rules! action {
     ($name:ident, $action:ident, $path:tt, $operation:tt, $summary:tt) => {
         #[utoipa::path(post, path = $path, operation_id = $operation, summary = $summary, tag = "contests",
-            params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+            params(("id" = String, Path, description = "a contest's id"), ContestForm),
             responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
         pub(crate) async fn $name(
             service: web::Data<Service>,
@@ -99,7 +99,7 @@ action!(
 
 /// Moves the end of a contest. A freeze that has begun stays where it is.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/extend", operation_id = "extend_contest", tag = "contests", request_body = ContestExtension,
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn extend(
     service: web::Data<Service>,
@@ -122,9 +122,7 @@ async fn act(
     id: &ContestId,
     action: Action,
 ) -> ApiResult {
-    let expected = precondition(request)?;
-    let contest = service
-        .act_on_contest(caller, id, &expected, action)
-        .await?;
+    let form = form_of(request)?;
+    let contest = service.act_on_contest(caller, id, form, action).await?;
     Ok(respond(StatusCode::OK, &contest))
 }

@@ -6,11 +6,11 @@
 )]
 
 use actix_web::http::StatusCode;
-use actix_web::http::header::{ETag, IF_MATCH, LOCATION};
+use actix_web::http::header::{ETag, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use contests::{ContestBody, TeamBody, parse_json};
+use gavel_service::contests::version;
 use gavel_service::contests::views::{ContestForm, ContestView};
-use gavel_service::contests::{Precondition, version};
 use gavel_service::{Refusal, Service};
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
@@ -77,7 +77,7 @@ pub(crate) async fn clone(
 
 /// Changes the given fields of a contest.
 #[utoipa::path(patch, path = "/api/v1/contests/{id}", operation_id = "edit_contest", tag = "contests", request_body = ContestBody,
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn edit(
     service: web::Data<Service>,
@@ -87,33 +87,30 @@ pub(crate) async fn edit(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, expected) = (
+    let (body, form) = (
         read(&request, body, MAX_CONTEST_BYTES).await?,
-        precondition(&request)?,
+        form_of(&request)?,
     );
-    let contest = service.edit_contest(&caller, &id, &expected, body).await?;
+    let contest = service.edit_contest(&caller, &id, form, body).await?;
     Ok(respond(StatusCode::OK, &contest))
 }
 
 /// Deletes a contest that is not running. Its submissions are kept.
 #[utoipa::path(delete, path = "/api/v1/contests/{id}", operation_id = "delete_contest", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have")),
+    params(("id" = String, Path, description = "a contest's id")),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
-    request: HttpRequest,
     id: web::Path<ContestId>,
 ) -> ApiResult {
-    service
-        .delete_contest(&caller, &id, &precondition(&request)?)
-        .await?;
+    service.delete_contest(&caller, &id).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
 /// Adds a team, also while the contest is running.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/teams", operation_id = "add_team", tag = "contests", request_body = TeamBody,
-    params(("id" = String, Path, description = "a contest's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ContestForm),
     responses((status = 201, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn add_team(
     service: web::Data<Service>,
@@ -123,17 +120,17 @@ pub(crate) async fn add_team(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, expected) = (
+    let (body, form) = (
         read(&request, body, MAX_SMALL_BYTES).await?,
-        precondition(&request)?,
+        form_of(&request)?,
     );
-    let contest = service.add_team(&caller, &id, &expected, body).await?;
+    let contest = service.add_team(&caller, &id, form, body).await?;
     Ok(respond(StatusCode::CREATED, &contest))
 }
 
 /// Changes the given fields of a team, such as its `status`.
 #[utoipa::path(patch, path = "/api/v1/contests/{id}/teams/{team}", operation_id = "edit_team", tag = "contests", request_body = TeamBody,
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn edit_team(
     service: web::Data<Service>,
@@ -143,19 +140,19 @@ pub(crate) async fn edit_team(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, expected) = (
+    let (body, form) = (
         read(&request, body, MAX_SMALL_BYTES).await?,
-        precondition(&request)?,
+        form_of(&request)?,
     );
     let contest = service
-        .edit_team(&caller, (&path.0, &path.1), &expected, body)
+        .edit_team(&caller, (&path.0, &path.1), form, body)
         .await?;
     Ok(respond(StatusCode::OK, &contest))
 }
 
 /// Removes a team. Its submissions are kept, and count again if it is added again.
 #[utoipa::path(delete, path = "/api/v1/contests/{id}/teams/{team}", operation_id = "remove_team", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn remove_team(
     service: web::Data<Service>,
@@ -163,9 +160,9 @@ pub(crate) async fn remove_team(
     request: HttpRequest,
     path: web::Path<(ContestId, TeamId)>,
 ) -> ApiResult {
-    let expected = precondition(&request)?;
+    let form = form_of(&request)?;
     let contest = service
-        .remove_team(&caller, (&path.0, &path.1), &expected)
+        .remove_team(&caller, (&path.0, &path.1), form)
         .await?;
     Ok(respond(StatusCode::OK, &contest))
 }
@@ -185,23 +182,10 @@ pub(crate) async fn read<T: DeserializeOwned>(
     Ok(parse_json(&body.bytes).map_err(Refusal::from)?)
 }
 
-/// Reads `summary` and `If-Match`. Weak tags are accepted, because the contest's own tag is weak.
-pub(crate) fn precondition(request: &HttpRequest) -> Result<Precondition, ApiError> {
-    let lines = request.headers().get_all(IF_MATCH);
-    let tags = lines.flat_map(|line| line.to_str().unwrap_or_default().split(','));
-    let tags = tags.map(|tag| {
-        tag.trim()
-            .trim_start_matches("W/")
-            .trim_matches('"')
-            .to_owned()
-    });
-    let tags: Vec<String> = tags.collect();
+/// Reads `summary`.
+pub(crate) fn form_of(request: &HttpRequest) -> Result<ContestForm, ApiError> {
     let form = web::Query::<ContestForm>::from_query(request.query_string());
-    let form = form.map_err(|_| Refusal::invalid("summary must be true or false").at("summary"))?;
-    Ok(Precondition(
-        Some(tags).filter(|tags| !tags.is_empty() && *tags != ["*"]),
-        *form,
-    ))
+    Ok(*form.map_err(|_| Refusal::invalid("summary must be true or false").at("summary"))?)
 }
 
 pub(crate) fn respond(status: StatusCode, contest: &ContestView) -> HttpResponse {

@@ -8,7 +8,7 @@ use gavel_service::contests::views::{ContestForm, ContestView};
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
 
-use super::contest_editing::{ApiResult, precondition, respond};
+use super::contest_editing::{ApiResult, form_of, respond};
 use super::contest_imports::read_file;
 use crate::error::ErrorBody;
 use crate::middleware::identity::Authenticated;
@@ -46,7 +46,7 @@ pub(crate) async fn read(
 
 /// Sets the logo of a team.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/teams/{team}/logo", operation_id = "set_team_logo", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ContestForm),
     request_body(content((inline(Archive) = "application/octet-stream")), description = "a PNG, JPEG or WebP image of at most 47 KiB"),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn set(
@@ -57,17 +57,17 @@ pub(crate) async fn set(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, expected) = (
+    let (body, form) = (
         read_file(&request, body, MAX_BODY_BYTES).await?,
-        precondition(&request)?,
+        form_of(&request)?,
     );
-    let contest = service.set_team_logo(&caller, (&path.0, &path.1), &expected, Some(&body.bytes));
+    let contest = service.set_team_logo(&caller, (&path.0, &path.1), form, Some(&body.bytes));
     Ok(respond(StatusCode::OK, &contest.await?))
 }
 
 /// Removes the logo of a team.
 #[utoipa::path(delete, path = "/api/v1/contests/{id}/teams/{team}/logo", operation_id = "remove_team_logo", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ("If-Match" = Option<String>, Header, description = "the ETag that the contest must still have"), ContestForm),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn remove(
     service: web::Data<Service>,
@@ -75,7 +75,7 @@ pub(crate) async fn remove(
     request: HttpRequest,
     path: web::Path<(ContestId, TeamId)>,
 ) -> ApiResult {
-    let expected = precondition(&request)?;
-    let contest = service.set_team_logo(&caller, (&path.0, &path.1), &expected, None);
+    let form = form_of(&request)?;
+    let contest = service.set_team_logo(&caller, (&path.0, &path.1), form, None);
     Ok(respond(StatusCode::OK, &contest.await?))
 }

@@ -37,7 +37,6 @@ pub(crate) struct DecisionsQuery {
 
 /// Overrides a verdict, ignores a submission, adds penalty time or pauses the judging of a problem.
 #[utoipa::path(post, path = "/api/v1/decisions", operation_id = "create_decision", tag = "rejudgings", request_body = DecisionBody,
-    params(("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key decide only once")),
     responses((status = 201, body = DecisionView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn create(
     service: web::Data<Service>,

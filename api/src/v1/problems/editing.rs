@@ -37,7 +37,7 @@ pub(crate) async fn definition(
 
 /// Changes the given fields of a problem, such as a limit or the visibility.
 #[utoipa::path(patch, path = "/api/v1/problems/{id}", operation_id = "edit_problem", tag = "problems", request_body = ProblemBody,
-    params(("id" = String, Path, description = "a problem's id"), ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    params(("id" = String, Path, description = "a problem's id")),
     responses((status = 200, body = UploadedView), (status = 404, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn edit(
     system: web::Data<System>,
@@ -53,7 +53,7 @@ pub(crate) async fn edit(
 
 /// Adds a testcase after the last one of its kind or group.
 #[utoipa::path(post, path = "/api/v1/problems/{id}/testcases", operation_id = "add_testcase", tag = "problems", request_body = TestcaseBody,
-    params(("id" = String, Path, description = "a problem's id"), ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    params(("id" = String, Path, description = "a problem's id")),
     responses((status = 200, body = UploadedView), (status = 404, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn add_testcase(
     system: web::Data<System>,
@@ -90,8 +90,7 @@ pub(crate) async fn read_testcase(
 
 /// Replaces the input of a testcase, its expected output, or both.
 #[utoipa::path(patch, path = "/api/v1/problems/{id}/testcases/{number}", operation_id = "edit_testcase", tag = "problems", request_body = TestcaseBody,
-    params(("id" = String, Path, description = "a problem's id"), ("number" = usize, Path, description = "its position, from 1"),
-        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    params(("id" = String, Path, description = "a problem's id"), ("number" = usize, Path, description = "its position, from 1")),
     responses((status = 200, body = UploadedView), (status = 404, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn edit_testcase(
     system: web::Data<System>,
@@ -113,8 +112,7 @@ pub(crate) async fn edit_testcase(
 
 /// Removes a testcase. The later ones move up by one position.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}/testcases/{number}", operation_id = "delete_testcase", tag = "problems",
-    params(("id" = String, Path, description = "a problem's id"), ("number" = usize, Path, description = "its position, from 1"),
-        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    params(("id" = String, Path, description = "a problem's id"), ("number" = usize, Path, description = "its position, from 1")),
     responses((status = 200, body = UploadedView), (status = 404, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn delete_testcase(
     system: web::Data<System>,

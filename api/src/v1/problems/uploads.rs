@@ -98,7 +98,6 @@ impl From<UploadQuery> for ProblemBody {
 /// An archive may also have Polygon, CMS, TPS, DMOJ or Hydro problems. If their tests must be
 /// built, the request waits for that job for up to five minutes.
 #[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery,
-        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use"),
         ("Prefer" = Option<String>, Header, description = "`respond-async` or `wait=SECONDS` shortens the wait for a job")),
     request_body(content((ProblemBody = "application/json"), (inline(Archive) = "application/octet-stream")),
         description = "the problem or an archive; application/zip and multipart/form-data work too"),

@@ -109,8 +109,7 @@ pub(crate) async fn download(
 }
 
 /// Deletes an uploaded problem with all its versions. Judgements in progress finish normally.
-#[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery,
-        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+#[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete(
     system: web::Data<System>,
@@ -130,8 +129,7 @@ pub(crate) async fn delete(
 /// Deletes one uploaded version of a problem. If it was active, the previous version becomes
 /// active.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}/versions/{hash}", tag = "problems",
-    params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery,
-        ("If-Match" = Option<String>, Header, description = "the hash of the version that must be in use")),
+    params(("id" = String, Path, description = "a problem's id"), ("hash" = String, Path, description = "a content hash"), DeleteQuery),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete_version(
     system: web::Data<System>,

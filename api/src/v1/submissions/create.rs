@@ -68,8 +68,6 @@ pub(crate) struct JudgedSubmission {
     params(
         Wait,
         ("Prefer" = Option<String>, Header, description = "`handling=strict` refuses unknown fields"),
-        ("Idempotency-Key" = Option<String>, Header, description = "makes retries safe: the same user and key create only one submission"),
-        ("X-Gavel-User" = Option<String>, Header, description = "the user on whose behalf a service submits; on a server without accounts any client may set it, and it defaults to the client's IP address"),
     ),
     request_body = CreateBody,
     responses(

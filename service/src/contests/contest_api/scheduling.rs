@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::submitting::check_absent;
 use crate::commands::retrying;
-use crate::contests::Precondition;
+use crate::contests::views::ContestForm;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -38,7 +38,7 @@ impl Service {
     ) -> Result<Option<Value>, Refusal> {
         retrying(|| async {
             let mut edit = self
-                .begin_any_edit(caller, id, &Precondition::default(), &[])
+                .begin_any_edit(caller, id, ContestForm::WHOLE, &[])
                 .await?;
             if patch.id != *id {
                 return Err(Refusal::invalid("id must be the id of the contest"));

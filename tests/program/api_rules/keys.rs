@@ -1,0 +1,83 @@
+//! Idempotency keys with concurrent retries, other callers, a restart and an erasure.
+
+use std::process::Command;
+
+use super::{keyed, ok, send};
+use crate::access::Site;
+use crate::common::http::Response;
+
+const ADD_KEY: &str = r#"POST admin/keys {"name": "new"}"#;
+
+fn at_once(request: impl Fn(usize) -> Response + Sync) -> Vec<Response> {
+    std::thread::scope(|scope| {
+        let request = &request;
+        let all = Vec::from_iter((0..6).map(|n| scope.spawn(move || request(n))));
+        all.into_iter().map(|it| it.join().unwrap()).collect()
+    })
+}
+
+#[test]
+fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
+    let mut site = Site::open(&["pools.judging=false"]).closed();
+    let [admin, stranger] =
+        ["a", "b"].map(|it| site.who(&format!("key add boss --tenant {it} --role admin")));
+    let service = site.who("key add --tenant a").with("x-gavel-user", "boss");
+    let once = keyed(&admin, "once");
+    // A refused request does not use up its key.
+    send(&site, &once, r#"POST admin/keys {"role": 1}"#).refused(400, "invalid_request");
+    let all = at_once(|_| send(&site, &once, ADD_KEY));
+    assert!(
+        all.iter()
+            .all(|it| it.status == 201 && it.text == all[0].text),
+        "{all:?}"
+    );
+    assert_eq!(
+        all.iter()
+            .filter(|it| it.header("idempotent-replayed").is_none())
+            .count(),
+        1
+    );
+    let made = all[0].json();
+    assert_eq!(ok(&site, &keyed(&stranger, "once"), ADD_KEY)["tenant"], "b");
+    send(&site, &keyed(&service, "once"), ADD_KEY).refused(409, "idempotency_conflict");
+    send(&site, &once, &ADD_KEY.replace("new", "old")).refused(409, "idempotency_conflict");
+
+    assert!(site.server.terminate().success());
+    for (field, is_stored) in [("id", true), ("token", false)] {
+        let found = Command::new("grep")
+            .args(["-rqF", "--", made[field].as_str().unwrap()])
+            .arg(site.server.data())
+            .status();
+        assert_eq!(found.unwrap().success(), is_stored, "{field}");
+    }
+    site.server.start_again();
+    assert_eq!(ok(&site, &once, ADD_KEY), made);
+
+    ok(&site, &admin, "POST users/somebody/erase");
+    send(&site, &once, ADD_KEY).refused(409, "already_executed");
+    assert_eq!(
+        ok(&site, &admin, "GET admin/keys")["keys"]
+            .as_array()
+            .unwrap()
+            .len(),
+        3
+    );
+    assert_eq!(ok(&site, &keyed(&stranger, "once"), ADD_KEY)["tenant"], "b");
+
+    // One of several edits with the same tag wins, and its retry is not refused for that tag.
+    site.admin("user add a/ada");
+    let read = send(&site, &admin, "GET admin/users/a/ada");
+    let careful = admin.with("if-match", read.header("etag").unwrap());
+    let edit = |n: usize| {
+        send(
+            &site,
+            &keyed(&careful, &n.to_string()),
+            &format!(r#"PATCH admin/users/a/ada {{"team": "t{n}"}}"#),
+        )
+    };
+    let [mut first, second] =
+        [(); 2].map(|()| Vec::from_iter(at_once(edit).iter().map(|it| it.status)));
+    assert_eq!(first, second);
+    first.sort_unstable();
+    assert_eq!(first, [200, 412, 412, 412, 412, 412]);
+}
