@@ -272,3 +272,43 @@ test("a contest's new problems are private and return to it, and edits name the 
   await expect(page.getByRole("alert")).toContainText("used by the contest exam");
   await look(page, "problem-uses");
 });
+
+test("a design problem with a group is created in the form, and run on custom arguments", async ({ page, server }) => {
+  await server.start();
+  await page.goto(`${server.url}/problems/@new`);
+  await field(page, "Id").fill("counter");
+  await field(page, "A solution is").selectOption("class");
+  await field(page, "Class name").fill("Counter");
+  await field(page, "Method name").fill("after");
+  await field(page, "Return type").fill("long");
+  await button(page, "Add a parameter").last().click();
+  await field(page, "Parameter 1").fill("n");
+  await field(page, "Type of parameter 1").fill("long");
+  await button(page, "Add a group").click();
+  await field(page, "Group name").fill("small");
+  await field(page, "Points").fill("30");
+  await field(page, "Group").selectOption({ label: "small" });
+  const calls = (n: bigint) => `[["Counter", "after"], [[], [${n}]]]`;
+  for (const n of [1n, 2n]) {
+    await field(page, "Arguments (JSON)", `Testcase ${n}`).fill(calls(n));
+    await field(page, "Expected value (JSON)", `Testcase ${n}`).fill(`[null, ${n + 1n}]`);
+  }
+  await look(page, "signature");
+  await button(page, "Create problem").click();
+  await link(page, "Preview").click();
+  await expect(field(page, "Source")).toContainText("def after(self, n: int)");
+  await write(page, "class Counter:\n    def after(self, n): return n + 1");
+  await button(page, "Run samples").click();
+  await expect(named(page, "Arguments")).toContainText(calls(1n));
+  await expect(named(page, "Expected")).toContainText("[null, 2]");
+  await expect(named(page, "Returned value")).toContainText("[null,2]");
+  await look(page, "function-run");
+  await field(page, "Custom arguments").check();
+  await expect(field(page, "Arguments (JSON)")).toHaveValue(calls(1n));
+  await field(page, "Arguments (JSON)").fill(calls(9007199254740993n));
+  await button(page, "Run").click();
+  await expect(named(page, "Returned value")).toContainText("9007199254740994");
+  await expect(named(page, "Runs")).toContainText("Finished");
+  await button(page, "Submit").click();
+  await expect(named(page, "Last submission")).toContainText("Subtask small: 30");
+});

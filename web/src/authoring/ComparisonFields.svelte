@@ -10,9 +10,10 @@
     checkerFiles?: string[];
     /** An archive brings its own checker. */
     isArchive?: boolean;
+    isFunction?: boolean;
   }
 
-  let { settings = $bindable(), checkerFiles = [], isArchive = false }: Props = $props();
+  let { settings = $bindable(), checkerFiles = [], isArchive = false, isFunction = false }: Props = $props();
   const id = $props.id();
   const DESCRIPTIONS: Record<Settings["comparison"], string> = {
     "": "A package keeps its own comparison or checker. A plain folder is compared by tokens.",
@@ -29,9 +30,9 @@
     <label for={id}>{LABELS.comparison}</label>
     <select {id} aria-describedby="{id}-description" bind:value={settings.comparison}>
       {#if isArchive}<option value="">From the archive</option>{/if}
-      <option value="tokens">Tokens</option>
-      <option value="lines">Lines</option>
-      <option value="exact">Exact</option>
+      <option value="tokens">{isFunction ? "Values" : "Tokens"}</option>
+      <option value="lines" disabled={isFunction}>Lines</option>
+      <option value="exact" disabled={isFunction}>Exact</option>
       <option value="tolerance">Tolerance</option>
       {#if !isArchive}<option value="checker">Checker</option>{/if}
     </select>
@@ -62,7 +63,11 @@
     </div>
   {/if}
 </div>
-<small id="{id}-description">{DESCRIPTIONS[settings.comparison]}</small>
+<small id="{id}-description">
+  {isFunction && settings.comparison !== "checker"
+    ? "The values must be equal, but doubles may have a small error."
+    : DESCRIPTIONS[settings.comparison]}
+</small>
 {#if settings.comparison === "checker"}
   {#if checkerFiles.length}
     <p>The current checker is <code>{checkerFiles.join(", ")}</code>. Leave the source empty to keep it.</p>

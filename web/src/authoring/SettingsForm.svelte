@@ -66,7 +66,7 @@
         The current statement cannot be edited here. Leave this field empty to keep it, or enter a replacement.
       </small>
     {/if}
-    <ComparisonFields bind:settings checkerFiles={definition.checkerFiles} />
+    <ComparisonFields bind:settings checkerFiles={definition.checkerFiles} isFunction={Boolean(view.function)} />
   </div>
   {#if settings.groups.length}
     <section class="card stack">

@@ -36,9 +36,11 @@
   const allowed = $derived(isPractice || team === JURY || !contest?.languages.length ? undefined : contest.languages);
   const takesAnswers = $derived(problem.submitAnswer);
   const starterCode = $derived(problem.function ? (problem.starterCode ?? {}) : undefined);
-  /** A run has only the standard streams, and no driver that calls a function. */
-  const takesInput = $derived(!takesAnswers && !starterCode && !problem.inputFile && !problem.outputFile);
   const hasSamples = $derived(!takesAnswers && problem.sampleCount > 0);
+  /** A run has only the standard streams. A function's arguments take the place of a sample. */
+  const takesInput = $derived(
+    problem.function ? hasSamples : !takesAnswers && !problem.inputFile && !problem.outputFile,
+  );
   const draftName = $derived(`problem/${entry?.problem ?? id}`);
   const draft = $derived(new Draft(draftName));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
@@ -48,6 +50,7 @@
   /** The submissions that were made on this page, and the earlier one that the user chose. */
   let sent = $state<{ id: string; isPractice: boolean; team?: string }>();
   let sampleRun = $state<string>();
+  let args = $state<string>();
   let chosen = $state<string>();
   let results = $state<HTMLElement>();
   const fresh = $derived(sent?.isPractice === isPractice && sent.team === team ? sent.id : undefined);
@@ -78,10 +81,15 @@
     results?.firstElementChild?.scrollIntoView({ block: "nearest" });
   }
 
+  function suggestArguments() {
+    if (problem.function) draft.input.value ||= samples[0]?.input?.trim() ?? "";
+  }
+
   async function startRun() {
     [trials.all, sampleRun, submitting.error] = [[], undefined, ""];
-    if (hasOwnInput) await trials.run(draft, [{ name: "Your input", input: draft.input.value }]);
-    else sampleRun = await send({ ...draft.program(), problem: id, samplesOnly: true });
+    args = hasOwnInput ? draft.input.value : undefined;
+    if (hasOwnInput && !problem.function) await trials.run(draft, [{ name: "Your input", input: draft.input.value }]);
+    else sampleRun = await send({ ...draft.program(), problem: id, samplesOnly: true, args });
   }
 
   async function createSubmission() {
@@ -124,12 +132,15 @@
     {:else if team === JURY}<p class="note wait">You submit as the jury. It is on no scoreboard.</p>{/if}
     <Editor {draft} {diagnostics} {takesAnswers} {starterCode} {allowed} {run} {submit} />
     {#if hasOwnInput}<label class="above">
-        Input <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
+        {problem.function ? "Arguments (JSON)" : "Input"}
+        <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
       </label>{/if}
     <div class="row">
       {#if run}<button aria-disabled={running.busy} onclick={run}>{hasOwnInput ? "Run" : "Run samples"}</button>{/if}
       {#if takesInput && hasSamples}<label>
-          <input type="checkbox" bind:checked={wantsOwnInput} /> Custom input
+          <input type="checkbox" bind:checked={wantsOwnInput} onchange={suggestArguments} /> Custom {problem.function
+            ? "arguments"
+            : "input"}
         </label>{/if}
       {#if triesLeft}<small class="push">{triesLeft}</small>{/if}
       <button class={["primary", { push: !triesLeft }]} aria-disabled={submitting.busy} onclick={submit}>Submit</button>
@@ -145,8 +156,13 @@
         </section>{/if}
       {#if tested.view}
         <section class="card stack" aria-label="Runs">
-          <h2 class="eyebrow">Samples only · does not count</h2>
-          {#key sampleRun}<Judgement view={{ ...tested.view, samplesOnly: true }} {samples} />{/key}
+          <h2 class="eyebrow">{args ? "Your arguments" : "Samples only"} · does not count</h2>
+          {#key sampleRun}<Judgement
+              view={{ ...tested.view, samplesOnly: true }}
+              {samples}
+              {args}
+              isFunction={Boolean(problem.function)}
+            />{/key}
         </section>
       {/if}
       {#if view || tries.length}
@@ -157,7 +173,7 @@
               <h2 class="eyebrow">{name}</h2>
               <Alerts />
             </div>
-            {#if view}{#key view.id}<Judgement {view} {samples} />{/key}{/if}
+            {#if view}{#key view.id}<Judgement {view} {samples} isFunction={Boolean(problem.function)} />{/key}{/if}
           </section>
           {#if total != null}<p>Points for this problem over all tries: <b>{points(total)}</b></p>{/if}
           <Tries

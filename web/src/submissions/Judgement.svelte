@@ -6,11 +6,25 @@
   import type { Progress } from "./followed.svelte";
   import Testcase from "./Testcase.svelte";
 
-  const { view, samples = [] }: { view: Progress; samples?: Schemas["Sample"][] } = $props();
+  interface Props {
+    view: Progress;
+    samples?: Schemas["Sample"][];
+    isFunction?: boolean;
+    /** The user's own arguments, on which the function ran. */
+    args?: string;
+  }
+
+  const { view, samples = [], isFunction = false, args }: Props = $props();
   let chosen = $state<number>();
   const runs = $derived(view.runs ?? []);
-  const run = $derived(runs.find((one) => one.ordinal === chosen) ?? runs.find((one) => one.verdict !== "AC"));
-  const { text, tone } = $derived(verdictOf(view));
+  const run = $derived(
+    runs.find((one) => one.ordinal === chosen) ??
+      runs.find((one) => one.verdict !== "AC") ??
+      (isFunction && view.samplesOnly ? runs[0] : undefined),
+  );
+  const sample = $derived(samples.find((one) => one.name === run?.testcase));
+  const isCustom = $derived(runs[0]?.testcase === "sample/(custom)");
+  const { text, tone } = $derived(verdictOf(isCustom && view.verdict === "AC" ? { verdict: "OK" } : view));
   const isSample = (run: Schemas["RunView"]) => run.testcase.startsWith("sample/");
   /** The number of testcases that this user can see, once they have all run. */
   const total = $derived(view.feedback === "verdict" ? runs.length : (view.testcaseCount ?? runs.length));
@@ -26,7 +40,10 @@
 <div class="verdict {tone}">
   <b>{text}</b>
   {#if view.queue && view.status === "queued"}<span>position {view.queue.position} in the queue</span>
-  {:else if runs.length && !(kind === "samples" && view.subtasks?.length)}<span>{passed} of {total} {kind} passed</span>
+  {:else if runs.length && !isCustom && !(kind === "samples" && view.subtasks?.length)}<span>
+      {passed} of {total}
+      {kind} passed
+    </span>
   {:else if view.verdict === "JE"}<span>{view.message}</span>{/if}
 </div>
 {#if view.subtasks?.length}
@@ -43,7 +60,7 @@
 {/if}
 {#if view.verdict === "CE" && !view.compile?.message}<p>{view.message}</p>{/if}
 {#if view.compile?.message}<Text name="Compiler" text={view.compile.message} />{/if}
-{#if runs.length}
+{#if runs.length && !isCustom}
   <div class="row squares">
     {#each runs as one (one.ordinal)}{const result = $derived(verdictOf(one))}
       <button
@@ -64,7 +81,8 @@
     {run}
     isMeasured={!view.feedback || isSample(run)}
     hasVerdict={run.verdict !== view.verdict}
-    expected={samples.find((one) => one.name === run.testcase)?.output}
+    expected={sample?.output}
+    args={isFunction || run.returnValue != null ? (args ?? sample?.input) : undefined}
   />{/if}
 {#if view.staffMessage}<Text name="For staff" text={view.staffMessage} />{/if}
 

@@ -11,15 +11,18 @@
   interface Props {
     run: Schemas["RunView"];
     expected?: string | null;
+    /** The arguments, in a function problem. */
+    args?: string | null;
     /** False if the contest hides the measurements, which the server then sends as zeros. */
     isMeasured?: boolean;
     hasVerdict?: boolean;
   }
 
-  const { run, expected, isMeasured = true, hasVerdict = true }: Props = $props();
+  const { run, expected, args, isMeasured = true, hasVerdict = true }: Props = $props();
   const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
   /** A traceback comes first, because a small pane shows little else. */
   const isCrash = $derived(run.verdict === "RTE");
+  const isCall = $derived(args != null || run.returnValue != null);
   const details = $derived([
     `CPU ${millis(run.cpuMs)}`,
     `wall-clock ${millis(run.wallMs)}`,
@@ -44,17 +47,18 @@
 </div>
 {#if isMeasured && run.message && run.verdict !== "AC"}<p>{run.message}</p>{/if}
 {#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
-{#if run.returnValue != null}
+{#if isCall}
   <Pair>
-    <Text name="Returned value" text={run.returnValue} cut={run.returnValueTruncated} />
-    {#if run.verdict !== "AC" && expected != null}<Text name="Expected" text={expected} />{/if}
+    {#if args != null}<Text name="Arguments" text={args} />{/if}
+    {#if expected != null}<Text name="Expected" text={expected} />{/if}
+    {#if run.returnValue != null}<Text
+        name="Returned value"
+        text={run.returnValue}
+        cut={run.returnValueTruncated}
+      />{/if}
   </Pair>
 {/if}
-<Outputs
-  of={run}
-  hasErrors={!isCrash}
-  expected={run.verdict === "AC" || run.returnValue != null ? undefined : expected}
-/>
+<Outputs of={run} hasErrors={!isCrash} expected={run.verdict === "AC" || isCall ? undefined : expected} />
 {#each run.attachments ?? [] as { name, text, base64 }, at (at)}
   {#if text != null}<Text {name} {text} />
   {:else if /\.(png|jpe?g|gif)$/i.test(name)}<img alt={name} src="data:image/png;base64,{base64}" />
