@@ -8,7 +8,7 @@ check_typos() { "$cache/python/bin/typos"; }
 
 check_scripts() {
   # All shell scripts of the project, and the files that they source.
-  git ls-files -z --cached --others --exclude-standard deploy .ci testdata ':!testdata/hostile' ':!testdata/problems' |
+  git ls-files -z --cached --others --exclude-standard clients deploy .ci testdata ':!testdata/hostile' ':!testdata/problems' |
     xargs -0 grep -lE -m1 '^#!.*(bash|[ /]sh)$' | xargs shellcheck --external-sources deploy/machine.sh workspaces/profiles/*.sh workspaces/src/host/*.sh
   deploy/monitoring/check
   local python=$cache/python-lints/bin sources=(testdata/ordinary src/cli/env/scripts workspaces/profiles testdata/builders/server.py deploy/soak)
@@ -413,6 +413,27 @@ tests_upgrade() {
 check_api() {
   build
   as_root env PATH="$PATH" deploy/api-check "$gavel" "$(if is_full; then echo 200; else echo 20; fi)"
+}
+
+check_clients() {
+  local broker
+  build
+  trap 'as_root deploy/rabbitmq wipe --name test-clients' EXIT
+  mkdir -p "$cache/rabbitmq"
+  broker=$(as_root deploy/rabbitmq start --name test-clients)
+  as_root env PATH="$PATH" clients/check "$gavel" "$broker"
+}
+
+check_client-lints() {
+  build
+  local PATH=$cache/python-lints/bin:$PWD/web/node_modules/.bin:$PATH python=(clients/python clients/tests clients/generate)
+  clients/generate "$gavel" --check
+  ruff check --no-cache "${python[@]}"
+  ruff format --no-cache --check "${python[@]}"
+  mypy --strict --python-version 3.11 --cache-dir "$cache/mypy" "${python[@]}"
+  prettier --print-width 120 --check clients/typescript/src clients/tests '!**/types.ts'
+  eslint --config web/eslint.config.js clients/typescript/src clients/tests
+  tsc --project clients/typescript --noEmit --typeRoots web/node_modules/@types
 }
 
 # The web UI's format, lints and types. The API's types are generated from the built program.

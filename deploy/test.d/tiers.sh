@@ -4,7 +4,7 @@
 
 declare -A TIERS=(
   [core]="unit simulation model end-to-end isolation"
-  [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints
+  [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints client-lints
     judging integration program page broker cluster"
   [shard-docker]="docker hostile"
   [shard-qemu-1]="microvm cgroup-v2"
@@ -19,7 +19,7 @@ declare -A TIERS=(
   [shard-services]="services cluster-s3 api benches doctests"
   [shard-matrix-1]="matrix-1 sensitivity"
   [shard-matrix-2]="matrix-2 chaos"
-  [shard-matrix-3]="matrix-3"
+  [shard-matrix-3]="matrix-3 clients"
   [shard-matrix-4]="slow-failures"
   [shard-release]="upgrade install"
 )

@@ -5,7 +5,8 @@
 PNPM_VERSION=10.34.10
 UV_VERSION=0.12.21
 TYPOS_VERSION=1.52.0
-PYTHON_LINTS=(ruff==0.17.8 mypy==2.5.0)
+# mypy also needs the dependencies of the client library.
+PYTHON_LINTS=(ruff==0.17.8 mypy==2.5.0 httpx==0.29.0 websockets==17.4)
 # A version that conda-forge has too.
 DENY_VERSION=0.19.0
 SEAWEEDFS_VERSION=4.18
@@ -22,23 +23,23 @@ CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgr
 NEXTEST="$CLUSTERS judging integration program services microvm microvm-servers docker toolchains languages backends builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
-  [root]="$NEXTEST hostile page api packages benches broker cgroup-v2 install"
+  [root]="$NEXTEST hostile page api clients packages benches broker cgroup-v2 install"
   [rust-lints]="format lints documentation tidy"
   [all-languages]="languages packages"
   [frameworks]=builders
   [kotlin]=jury-solutions
   [typos]=typos
-  [python-lints]=scripts
+  [python-lints]="scripts client-lints"
   [deny]="dependencies advisories"
-  [scripts]="scripts page-lints"
-  [web]="page-lints page api program broker cluster install"
+  [scripts]="scripts page-lints client-lints"
+  [web]="page-lints client-lints clients page api program broker cluster install"
   [browser]=page
   [builders]=builders
   [services]="services cluster-s3"
   [images]="microvm microvm-servers docker hostile install"
   [qemu]="microvm microvm-servers cgroup-v2 install"
   [docker]="docker hostile install"
-  [broker]="$CLUSTERS broker benches"
+  [broker]="$CLUSTERS broker clients benches"
 )
 
 # needs GROUP STAGE...: succeeds if one of the stages needs the group.

@@ -1,0 +1,69 @@
+/** Gets 100 verdicts. */
+import { Gavel, verifyWebhook, WebhookError } from "gavel-client";
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type IncomingHttpHeaders } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+
+async function all<T>(items: AsyncIterable<T>) {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+const idsOf = (items: { id: string }[]) => items.map((it) => it.id).sort();
+
+const gavel = new Gavel(process.env.GAVEL_URL ?? "", process.env.GAVEL_KEY);
+assert((await gavel.createProblem({ id: "one", timeLimitMs: 5000, testcases: [{ input: "", output: "1" }] })).created);
+const ifMatch = (await gavel.send("GET", "problems/one")).headers.get("ETag") ?? "";
+assert.equal((await gavel.addTestcase("one", { input: "2", output: "1" }, { ifMatch })).testcases, 2);
+const archive = await (await gavel.send("GET", "problems/one/package")).blob();
+assert.equal((await gavel.uploadProblem(archive, { query: { id: "copy" } })).id, "copy");
+await gavel.deleteProblem("copy");
+await assert.rejects(gavel.submit({ problem: "one", language: "none", source: "" }), { field: "/language" });
+await assert.rejects(gavel.watchScoreboard({ contestId: "none" }).next(), { code: "contest_not_found" });
+
+const receiver = createServer().listen(0, "127.0.0.1");
+await once(receiver, "listening");
+const received = new Promise<[IncomingHttpHeaders, string]>((resolve) =>
+  receiver.on("request", async (request, response) => {
+    resolve([request.headers, await text(request)]);
+    response.end(() => receiver.close());
+  }),
+);
+const secret = `whsec_${randomBytes(32).toString("base64")}`;
+const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+const run = await gavel.run({ language: "bash", source: "echo é", webhook: { url, secret } });
+assert.equal(run.stdout, "é\n");
+const [headers, body] = await received;
+assert.equal((await verifyWebhook(secret, headers, body)).data.id, run.id);
+await assert.rejects(verifyWebhook(secret, headers, `${body} `), WebhookError);
+
+const numbers = [...Array(100).keys()];
+const { id: contest } = await gavel.createContest({
+  name: "Round",
+  startTime: "now",
+  duration: "1h",
+  problems: [{ id: "one" }],
+  medals: { gold: 1, silver: 1, bronze: 1 },
+  teams: numbers.map((n) => ({ id: `t${n}`, name: `T${n}`, groups: [String(n % 3)] })),
+});
+const judged = Promise.all(
+  numbers.map((n) =>
+    gavel.judge({ problem: "one", language: "bash", source: `echo ${n % 2}`, contest, team: `t${n}`, metadata: { n } }),
+  ),
+);
+for await (const { rows } of gavel.watchScoreboard({ contestId: contest })) {
+  if (!rows.every((row) => row.problems[0].numJudged)) continue;
+  assert.deepEqual(rows, (await gavel.getScoreboard(contest)).rows);
+  break;
+}
+const results = await judged;
+assert.deepEqual(
+  results.map((it) => [it.metadata, it.verdict]),
+  numbers.map((n) => [{ n }, n % 2 ? "AC" : "WA"]),
+);
+assert.deepEqual(idsOf(await all(gavel.submissions({ limit: 30 }))), idsOf(results));
+assert.deepEqual(idsOf((await all(gavel.verdictPages())).flatMap((page) => page.verdicts)), idsOf(results));
+assert.deepEqual(idsOf(await all(gavel.contests())), [contest]);

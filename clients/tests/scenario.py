@@ -1,0 +1,107 @@
+"""Gets 100 verdicts with the blocking client, or with the other if there is an argument."""
+
+import asyncio
+import base64
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from queue import Queue
+from threading import Thread
+from unittest import TestCase
+
+from gavel_client import ApiError, AsyncGavel, Gavel, WebhookError, verify_webhook
+from gavel_client.types import CreateBody, ProblemBody, StandingsView, SubmissionView
+
+SERVER = os.environ["GAVEL_URL"], os.environ["GAVEL_KEY"]
+SECRET = "whsec_" + base64.b64encode(os.urandom(32)).decode()
+PROBLEM: ProblemBody = {
+    "id": "one",
+    "timeLimitMs": 5000,
+    "testcases": [{"input": "", "output": "1"}],
+}
+VERDICTS = {n: "AC" if n % 2 else "WA" for n in range(100)}
+raises = TestCase().assertRaises
+received: Queue[tuple[dict[str, str], bytes]] = Queue()
+
+
+class Receiver(BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        received.put((dict(self.headers), self.rfile.read(int(self.headers["content-length"]))))
+        self.send_response_only(204)
+        self.end_headers()
+
+
+def attempt(n: int) -> CreateBody:
+    return {
+        "problem": "one",
+        "language": "bash",
+        "source": f"echo {n % 2}",
+        "contest": contest,
+        "team": f"t{n}",
+        "metadata": {"n": n},
+    }
+
+
+def is_final(standings: StandingsView) -> bool:
+    return all(row["problems"][0]["numJudged"] for row in standings["rows"])
+
+
+def judge_blocking() -> tuple[StandingsView, list[SubmissionView]]:
+    with ThreadPoolExecutor(25) as pool:
+        results = pool.map(lambda n: gavel.judge(attempt(n)), VERDICTS)
+        return next(filter(is_final, gavel.watch_scoreboard(contest))), list(results)
+
+
+async def judge_async() -> tuple[StandingsView, list[SubmissionView]]:
+    async with AsyncGavel(*SERVER) as client:
+        await client.create_problem(PROBLEM)
+
+        async def judge(n: int) -> SubmissionView:
+            return await client.wait((await client.submit(attempt(n)))["id"])
+
+        results = asyncio.gather(*map(judge, VERDICTS))
+        return await anext(
+            it async for it in client.watch_scoreboard(contest) if is_final(it)
+        ), await results
+
+
+gavel = Gavel(*SERVER)
+assert gavel.create_problem(PROBLEM)["created"]
+tag = gavel.send("GET", "problems/one").headers["ETag"]
+assert gavel.add_testcase("one", {"input": "2", "output": "1"}, if_match=tag)["testcases"] == 2
+with raises(ApiError) as refused:
+    gavel.submit({"problem": "one", "language": "none", "source": ""})
+assert (refused.exception.code, refused.exception.field) == ("unknown_language", "/language")
+with raises(ApiError):
+    next(gavel.watch_scoreboard("none"))
+
+receiver = HTTPServer(("127.0.0.1", 0), Receiver)
+Thread(target=receiver.serve_forever, daemon=True).start()
+url = f"http://127.0.0.1:{receiver.server_port}/"
+run = gavel.run({"language": "bash", "source": "echo é", "webhook": {"url": url, "secret": SECRET}})
+assert run["stdout"] == "é\n"
+headers, body = received.get(timeout=60)
+assert verify_webhook(SECRET, headers, body)["data"]["id"] == run["id"]
+with raises(WebhookError):
+    verify_webhook(SECRET, headers, body + b" ")
+
+contest = gavel.create_contest(
+    {
+        "name": "Round",
+        "startTime": "now",
+        "duration": "1h",
+        "problems": [{"id": "one"}],
+        "medals": {"gold": 1, "silver": 1, "bronze": 1},
+        "teams": [{"id": f"t{n}", "name": f"T{n}", "groups": [str(n % 3)]} for n in VERDICTS],
+    }
+)["id"]
+standings, results = asyncio.run(judge_async()) if sys.argv[1:] else judge_blocking()
+assert [(it["metadata"], it["verdict"]) for it in results] == [
+    ({"n": n}, it) for n, it in VERDICTS.items()
+]
+ids = sorted(it["id"] for it in results)
+assert sorted(it["id"] for it in gavel.submissions(limit=30)) == ids
+assert sorted(it["id"] for page in gavel.verdict_pages() for it in page["verdicts"]) == ids
+assert standings["rows"] == gavel.get_scoreboard(contest)["rows"]
+assert [it["id"] for it in gavel.contests()] == [contest]
