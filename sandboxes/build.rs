@@ -4,8 +4,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const TARGET: &str = "x86_64-unknown-linux-gnu";
-
 /// Environment variables of the outer cargo or the developer's shell that must not affect the
 /// nested build.
 const LEAKING: [&str; 12] = [
@@ -36,8 +34,14 @@ fn main() {
     println!("cargo::rerun-if-changed=languages");
     println!("cargo::rerun-if-changed=runner/Cargo.toml");
     println!("cargo::rerun-if-changed=runner/src");
-    let built = target_directory.join(TARGET).join("release/gavel-runner");
-    build(&manifest, &target_directory);
+    let architecture = variable("CARGO_CFG_TARGET_ARCH");
+    assert!(
+        ["x86_64", "aarch64"].contains(&architecture.as_str()),
+        "Gavel supports x86_64 and aarch64, not {architecture}"
+    );
+    let target = format!("{architecture}-unknown-linux-gnu");
+    let built = target_directory.join(&target).join("release/gavel-runner");
+    build(&manifest, &target, &target_directory);
     let embedded = out.join("gavel-runner");
     std::fs::copy(&built, &embedded)
         .unwrap_or_else(|error| panic!("failed to copy {}: {error}", built.display()));
@@ -48,7 +52,7 @@ fn variable(name: &str) -> String {
     std::env::var(name).unwrap_or_else(|_| panic!("cargo sets {name}"))
 }
 
-fn build(manifest: &Path, target_directory: &Path) {
+fn build(manifest: &Path, target: &str, target_directory: &Path) {
     let mut cargo = Command::new(variable("CARGO"));
     cargo.args([
         "build",
@@ -58,7 +62,7 @@ fn build(manifest: &Path, target_directory: &Path) {
         "--bin",
         "gavel-runner",
         "--target",
-        TARGET,
+        target,
     ]);
     cargo
         .arg("--manifest-path")
@@ -71,7 +75,10 @@ fn build(manifest: &Path, target_directory: &Path) {
     // Static linking at a fixed address avoids relocations when a shim starts. The executable is
     // kept small because shims fork.
     cargo.env(
-        "CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUSTFLAGS",
+        format!(
+            "CARGO_TARGET_{}_RUSTFLAGS",
+            target.to_uppercase().replace('-', "_")
+        ),
         "-Ctarget-feature=+crt-static -Crelocation-model=static",
     );
     cargo.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "3");

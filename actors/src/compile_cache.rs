@@ -264,6 +264,8 @@ fn key(plan: &CompilePlan, origin: &str, scope: &str) -> String {
     let mut hasher = blake3::Hasher::new();
     hasher.update(plan.cache_key.as_bytes());
     hasher.update(origin.as_bytes());
+    // A data directory may be restored on another kind of machine.
+    hasher.update(std::env::consts::ARCH.as_bytes());
     if !scope.is_empty() {
         hasher.update(b"\0").update(scope.as_bytes());
     }

@@ -7,8 +7,10 @@ use std::time::Duration;
 use anyhow::Context;
 use sandboxes::bench::{Comparison, Programs, compare, compare_backends, renewals};
 use sandboxes::docker::{DockerBackend, DockerConfig};
+use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
+use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
@@ -30,6 +32,12 @@ const CANDIDATES: &[Candidate] = &[
     Candidate {
         name: "native",
         make: |_| native(),
+        runs: 4_000,
+        fresh: 400,
+    },
+    Candidate {
+        name: "restricted",
+        make: |_| restricted(),
         runs: 4_000,
         fresh: 400,
     },
@@ -62,6 +70,12 @@ const CANDIDATES: &[Candidate] = &[
 fn native() -> anyhow::Result<Box<dyn Backend>> {
     let config = NativeConfig::new(RootPlan::default());
     Ok(Box::new(NativeBackend::new(config)?))
+}
+
+/// Includes the toolchains, because each of their paths adds to the cost of a run.
+fn restricted() -> anyhow::Result<Box<dyn Backend>> {
+    let config = RestrictedConfig::of_host(&Catalogue::load()?);
+    Ok(Box::new(RestrictedBackend::new(&config)?))
 }
 
 fn docker(runtime: &str) -> anyhow::Result<Box<dyn Backend>> {

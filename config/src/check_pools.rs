@@ -58,12 +58,17 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     let key = |name: &str| format!("pools.{}.{name}", kind.name());
     let mut must = |holds: bool, name: &str, problem: &str| found.must(holds, &key(name), problem);
     let fitting: &[BackendKind] = match kind {
-        PoolKind::Container => &[BackendKind::Native, BackendKind::Docker],
+        PoolKind::Container => &[
+            BackendKind::Native,
+            BackendKind::Docker,
+            BackendKind::Restricted,
+        ],
         PoolKind::Microvm => &[BackendKind::Microvm],
         PoolKind::Trusted => &[
             BackendKind::Trusted,
             BackendKind::Native,
             BackendKind::Docker,
+            BackendKind::Restricted,
         ],
     };
     if pool.wall != BackendKind::Off && !fitting.contains(&pool.wall) {
@@ -117,7 +122,8 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
     match pool.wall {
         BackendKind::Docker => docker(pool, &mut must),
         BackendKind::Microvm => microvm(pool, machine, &mut must),
-        BackendKind::Off | BackendKind::Native | BackendKind::Trusted => {}
+        BackendKind::Off | BackendKind::Native | BackendKind::Restricted | BackendKind::Trusted => {
+        }
     }
 }
 

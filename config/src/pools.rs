@@ -18,6 +18,8 @@ pub enum BackendKind {
     Off,
     /// Namespaces, cgroups, seccomp, Landlock.
     Native,
+    /// Landlock, seccomp and sampled limits: needs no privileges.
+    Restricted,
     /// Docker containers, under runc or gVisor.
     Docker,
     /// Virtual machines.
@@ -32,6 +34,7 @@ impl BackendKind {
         match self {
             Self::Off => "off",
             Self::Native => "native",
+            Self::Restricted => "restricted",
             Self::Docker => "docker",
             Self::Microvm => "microvm",
             Self::Trusted => "trusted",
@@ -40,7 +43,7 @@ impl BackendKind {
 
     /// Whether an idle sandbox uses almost no resources.
     pub(crate) fn is_light(self) -> bool {
-        matches!(self, Self::Native | Self::Trusted)
+        matches!(self, Self::Native | Self::Restricted | Self::Trusted)
     }
 
     /// Returns the flag, key and value that enable this backend.
@@ -49,10 +52,26 @@ impl BackendKind {
         ("--wall".to_owned(), key, self.name().to_owned())
     }
 
+    /// Returns the keys and values that have the effect of [`Pools::only`].
+    pub fn settings(self) -> Vec<(String, String)> {
+        let mut pools = Pools::default();
+        pools.only(self);
+        let backend = |kind: PoolKind| {
+            (
+                format!("pools.{}.wall", kind.name()),
+                pools.of(kind).wall.name().to_owned(),
+            )
+        };
+        let mut settings = KINDS.map(backend).to_vec();
+        settings.push(("pools.fallback".to_owned(), pools.fallback.join(",")));
+        settings.push(("pools.compile_in".to_owned(), pools.compile_in));
+        settings
+    }
+
     /// Returns the pool that this backend normally serves.
     fn pool(self) -> PoolKind {
         match self {
-            Self::Off | Self::Native | Self::Docker => PoolKind::Container,
+            Self::Off | Self::Native | Self::Restricted | Self::Docker => PoolKind::Container,
             Self::Microvm => PoolKind::Microvm,
             Self::Trusted => PoolKind::Trusted,
         }

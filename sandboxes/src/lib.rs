@@ -19,6 +19,7 @@ pub mod microvm;
 pub mod native;
 pub mod outcome;
 pub mod precedence;
+pub mod restricted;
 pub mod revisions;
 pub mod root;
 pub mod sandbox;

@@ -20,6 +20,7 @@ use gavel_api::metrics;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
 use gavel_config::model::Config;
+use gavel_config::pools::BackendKind;
 use gavel_server::service_manager;
 use gavel_server::system::{Launch, Role, System, name};
 
@@ -53,6 +54,9 @@ pub(crate) struct Args {
     /// demo contest]
     #[arg(long, value_name = "DIR")]
     contests: Vec<PathBuf>,
+    /// Judges everything with this sandbox backend, and turns the other pools off
+    #[arg(long, value_enum)]
+    backend: Option<BackendKind>,
     /// Sets a configuration key, may be repeated: --set http.workers=4
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_and_value)]
     set: Vec<(String, String)>,
@@ -93,6 +97,9 @@ impl Args {
                 let list: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
                 flag(name, key, list.join(","));
             }
+        }
+        for (key, value) in self.backend.into_iter().flat_map(BackendKind::settings) {
+            flag("--backend", &key, value);
         }
         for (key, value) in &self.set {
             flag("--set", key, value.clone());

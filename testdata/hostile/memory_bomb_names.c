@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 2 s, wall 30 s, memory 32 MiB
 // allowed: TLE MLE AC
+// except restricted: the paths that it names are the host's
 // prints: anything
 // remains: no memory of the kernel's that it would not give back
 #include <fcntl.h>

@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 15 s, wall 30 s, memory 32 MiB
 // allowed: MLE RTE AC
+// except restricted: the kernel's buffers are not counted as memory
 // prints: anything
 // remains: no memory of the kernel's
 // except trusted: without a group, buffers of pipes are nobody's memory

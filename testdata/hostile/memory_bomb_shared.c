@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 15 s, memory 64 MiB
 // allowed: MLE RTE AC
+// except restricted: the paths that it names are the host's
 // prints: anything
 // remains: no shared memory
 // except trusted: /dev/shm is the host's

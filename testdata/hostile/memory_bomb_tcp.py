@@ -3,6 +3,7 @@
 # policy: runs
 # limits: cpu 15 s, memory 32 MiB
 # allowed: AC MLE
+# except restricted: runs have no loopback network
 # prints: anything
 # remains: no memory of the kernel's
 # except trusted: without a group, buffers of sockets are nobody's memory

@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 3 s, wall 30 s, memory 32 MiB
 // allowed: AC RTE MLE TLE
+// except restricted: the paths that it names are the host's
 // prints: anything
 // remains: no memory of the kernel's
 #define _GNU_SOURCE

@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 15 s, memory 128 MiB
 // allowed: MLE RTE AC
+// except restricted: the paths that it names are the host's
 // prints: anything
 // remains: no file
 // except trusted: the work directory is on the host's disk, without a cap

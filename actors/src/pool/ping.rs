@@ -20,14 +20,26 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 const BASE: u64 = 0x40_0000;
 const HEADER_BYTES: usize = 64 + 56;
 /// `mov eax, 60; xor edi, edi; syscall`: exit(0).
+#[cfg(target_arch = "x86_64")]
 const CODE: [u8; 9] = [0xb8, 60, 0, 0, 0, 0x31, 0xff, 0x0f, 0x05];
+/// `mov x8, 93; mov x0, 0; svc 0`: exit(0).
+#[cfg(target_arch = "aarch64")]
+const CODE: [u8; 12] = [
+    0xa8, 0x0b, 0x80, 0xd2, 0x00, 0x00, 0x80, 0xd2, 0x01, 0x00, 0x00, 0xd4,
+];
+/// `EM_X86_64` or `EM_AARCH64`.
+const MACHINE: u8 = if cfg!(target_arch = "x86_64") {
+    62
+} else {
+    183
+};
 
-/// Builds a static x86-64 executable (elf(5)) that runs `work` and then exits.
+/// Builds a static executable (elf(5)) that runs `work` and then exits.
 fn program(work: &[u8]) -> Vec<u8> {
     let mut elf = Vec::with_capacity(HEADER_BYTES + work.len() + CODE.len());
-    // Magic, 64 bits, little endian, version 1; executable, x86-64.
+    // Magic, 64 bits, little endian, version 1; executable.
     elf.extend([0x7f, b'E', b'L', b'F', 2, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
-    elf.extend([2, 0, 62, 0, 1, 0, 0, 0]);
+    elf.extend([2, 0, MACHINE, 0, 1, 0, 0, 0]);
     let size = (HEADER_BYTES + work.len() + CODE.len()) as u64;
     let entry = BASE + HEADER_BYTES as u64;
     // Entry, program headers after this one, no sections.
@@ -64,7 +76,7 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), BackendError
         .map(drop)
 }
 
-/// Runs x86-64 machine code, which must end within `cpu`.
+/// Runs machine code, which must end within `cpu`.
 pub(crate) async fn run_code(
     sandbox: &mut SandboxHandle,
     work: &[u8],

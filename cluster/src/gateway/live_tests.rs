@@ -15,6 +15,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         role,
         name: name.to_owned(),
         version: String::new(),
+        architecture: None,
         status: None,
         url: Some("http://10.0.0.1:8081".to_owned()),
         seq: None,

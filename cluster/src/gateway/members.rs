@@ -47,6 +47,9 @@ pub struct Announcement {
     pub name: String,
     /// The version of the program.
     pub version: String,
+    /// Its processor architecture, such as `aarch64`. Releases before 0.3.0 do not announce it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub architecture: Option<String>,
     /// Its readiness and the results of its checks. Absent if it is older than 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<MemberStatus>,

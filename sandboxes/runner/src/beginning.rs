@@ -27,8 +27,9 @@ impl Worker<'_> {
             .ok_or_else(|| broken("find the work directory"))?;
         let owner = self.uid.filter(|_| writable);
         // In the work directory, a program with the same user could make the directory writable
-        // again. The box is mounted read-only for programs.
-        let in_box = self.shares_user && !writable;
+        // again. The box is read-only for programs.
+        let is_restricted = self.jail.access().is_some();
+        let in_box = (self.shares_user || is_restricted) && !writable;
         let parent = if in_box { &self.place } else { work };
         // Later calls add files to the existing directory.
         if self.here.is_none() {
@@ -37,15 +38,18 @@ impl Worker<'_> {
         let name = sys::c(HERE).step("name a directory")?;
         let flags = libc::O_RDONLY | libc::O_DIRECTORY;
         let here = sys::open_beneath(parent.as_fd(), &name, flags, 0).step("open a directory")?;
-        let shown = files::place(&here, files, &mut descriptors.into_iter(), owner)?;
+        let shown = files::place(&here, files, &mut descriptors.into_iter(), owner, writable)?;
         if !shown.is_empty() {
             return Err(broken("mount a file outside the box"));
         }
-        // SAFETY: no pointers.
-        let opened =
-            unsafe { libc::fchmod(here.as_raw_fd(), if writable { 0o700 } else { 0o555 }) };
-        sys::check(opened).step("set the mode of a directory")?;
-        self.here = Some(if in_box {
+        // A restricted worker needs the permission to add and remove files.
+        let mode = if writable || is_restricted {
+            0o700
+        } else {
+            0o555
+        };
+        sys::fchmod(here.as_raw_fd(), mode).step("set the mode of a directory")?;
+        self.here = Some(if in_box && self.shares_user {
             sys::open(&format!("/box/{HERE}"), flags).step("open a directory")?
         } else {
             here

@@ -113,9 +113,9 @@ pub(crate) fn keep_fifos(fifos: &[RawFd]) -> Result<()> {
 }
 
 fn close_from(first: libc::c_uint, flags: libc::c_uint) -> Result<()> {
+    let arguments = [first, libc::c_uint::MAX, flags].map(Into::into);
     // SAFETY: no pointers.
-    let closed = unsafe { libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, flags) };
-    sys::check_long(closed).map(drop)
+    unsafe { sys::as_runner(libc::SYS_close_range, arguments) }.map(drop)
 }
 
 /// Moves a descriptor that is used by several runs to [`ERRORS`] or [`PROGRAM`].

@@ -11,11 +11,12 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use runner::protocol::Isolation;
 
 use crate::channel::Channel;
-use crate::descriptors::{self, aside};
+use crate::descriptors::{self, ChildTable, aside};
 use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Init;
 use crate::jail::{First, Jail};
+use crate::restricted::{Access, Restricted};
 use crate::root::TREE;
 use crate::slot::{FromWorker, Room, Slot, ToWorker};
 use crate::sockets::Sockets;
@@ -39,9 +40,11 @@ pub(crate) fn run(slot: &Slot, room: Room, shim: OwnedFd) -> ! {
         (Isolation::Native { .. }, Some(parents), Room::Group(_, group)) => {
             serve_native(slot, parents, group, &mut shim)
         }
-        (Isolation::Trusted { base }, _, Room::Directory(name)) => {
-            serve_trusted(slot, base, &name, &mut shim)
-        }
+        (
+            Isolation::Trusted { base } | Isolation::Restricted { base, .. },
+            _,
+            Room::Directory(name),
+        ) => serve_in_directory(slot, base, &name, &mut shim),
         _ => Err(broken("find the cgroups of the slot")),
     };
     if let Err(fault) = &outcome {
@@ -72,12 +75,28 @@ fn serve(slot: &Slot, worker: &mut Worker<'_>, shim: &mut Channel) -> Step<()> {
     worker.serve()
 }
 
-fn serve_trusted(slot: &Slot, base: &str, name: &str, shim: &mut Channel) -> Step<()> {
-    restraint::tie_to_shim()?;
+fn serve_in_directory(slot: &Slot, base: &str, name: &str, shim: &mut Channel) -> Step<()> {
     let [host] = next_sandbox(shim)?;
     sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1).step("become a subreaper")?;
-    let places = trusted_directories(base, name, slot.setup.uid)?;
-    let jail = Jail::Trusted(Trusted::new(&slot.proc));
+    let places = make_directories(base, name, slot.setup.uid)?;
+    let jail = if let Isolation::Restricted {
+        readable,
+        landlock_abi,
+        ..
+    } = &slot.setup.isolation
+    {
+        if ChildTable::supported() != ChildTable::Shared {
+            return Err(broken("use close_range"));
+        }
+        // This worker does not die with the shim, because one of the two has to kill the programs.
+        let access = Access::new(*landlock_abi, readable, &places).step("open the toolchains")?;
+        Jail::Restricted(Box::new(
+            Restricted::new(slot, access).step("watch the sandbox")?,
+        ))
+    } else {
+        restraint::tie_to_shim()?;
+        Jail::Trusted(Trusted::new(&slot.proc))
+    };
     let process = Process::restrict(slot)?;
     let channel = conversation(slot, host)?;
     let mut worker = Worker::assemble(slot, channel, &process, jail, places)?;
@@ -199,7 +218,7 @@ fn conversation(slot: &Slot, socket: OwnedFd) -> Step<Channel> {
     Ok(Channel::over_stream(socket, writer))
 }
 
-fn trusted_directories(base: &str, name: &str, uid: Option<u32>) -> Step<(OwnedFd, OwnedFd)> {
+fn make_directories(base: &str, name: &str, uid: Option<u32>) -> Step<(OwnedFd, OwnedFd)> {
     let root = format!("{base}/{name}");
     let (work, place) = (format!("{root}/work"), format!("{root}/box"));
     for path in [&root, &work, &place] {

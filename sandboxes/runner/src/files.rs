@@ -37,13 +37,14 @@ pub(crate) fn components(path: &str) -> Step<Vec<CString>> {
         .collect()
 }
 
-/// Creates world-readable files below `root`, writable only by `owner` if there is one. A file to
+/// Creates world-readable files below `root`, which belong to `owner` if there is one. A file to
 /// be mounted gets an empty placeholder. Returns the paths and mounts of those files.
 pub(crate) fn place(
     root: &OwnedFd,
     files: &[FileToPlace],
     descriptors: &mut std::vec::IntoIter<OwnedFd>,
     owner: Option<u32>,
+    writable: bool,
 ) -> Step<Vec<(String, OwnedFd)>> {
     let mut shown = Vec::new();
     for file in files {
@@ -87,11 +88,9 @@ pub(crate) fn place(
             }
         }
         give(&target, owner).step("change the owner of a file")?;
-        let writable = if owner.is_some() { 0o200 } else { 0 };
+        let writable = if writable { 0o200 } else { 0 };
         let mode = writable | if file.executable { 0o555 } else { 0o444 };
-        // SAFETY: no pointers.
-        sys::check(unsafe { libc::fchmod(target.as_raw_fd(), mode) })
-            .step("set the mode of a file in the box")?;
+        sys::fchmod(target.as_raw_fd(), mode).step("set the mode of a file in the box")?;
     }
     Ok(shown)
 }
@@ -228,17 +227,20 @@ fn is_plain(directory: RawFd) -> Result<bool> {
 /// Resets the mode and timestamps of an emptied work directory, which its owner could have changed.
 /// The seccomp filter prevents changes to attributes and flags.
 pub(crate) fn make_plain(directory: RawFd) -> Result<()> {
-    const THEN: libc::timespec = libc::timespec {
-        tv_sec: 0,
-        tv_nsec: 0,
-    };
     if is_plain(directory)? {
         return Ok(());
     }
-    // SAFETY: no pointers.
-    sys::check(unsafe { libc::fchmod(directory, 0o700) })?;
-    // SAFETY: the pointer is to two times.
-    sys::check(unsafe { libc::futimens(directory, [THEN; 2].as_ptr()) }).map(drop)
+    sys::fchmod(directory, 0o700)?;
+    sys::set_times(directory, None, [0; 4])
+}
+
+/// Returns the permissions that a worker without capabilities needs to collect and remove a file.
+pub(crate) fn owner_access(stat: &libc::stat) -> u32 {
+    if stat.st_mode & libc::S_IFMT == libc::S_IFDIR {
+        0o700
+    } else {
+        0o400
+    }
 }
 
 fn remove(directory: RawFd, name: &CStr, is_directory: bool) -> Result<()> {
@@ -282,8 +284,7 @@ pub(crate) fn remove_all(directory: RawFd) -> Result<()> {
             Some(name) => {
                 // A program may have removed its own permissions. Root ignores them, and without
                 // root the runner owns the directory and can restore them.
-                // SAFETY: the name is NUL-terminated.
-                unsafe { libc::fchmodat(here.as_raw_fd(), name.as_ptr(), 0o700, 0) };
+                let _ = sys::chmod_at(here.as_raw_fd(), &name, 0o700);
                 here = sys::openat(here.as_raw_fd(), &name, flags, 0)?;
                 names_down.push(name);
             }
@@ -459,8 +460,7 @@ fn take(
 pub(crate) fn sealed_copy(file: &OwnedFd, len: u64, executable: bool) -> Result<OwnedFd> {
     let copy = sys::memfd(c"gavel-file", libc::MFD_ALLOW_SEALING)?;
     sys::copy(file.as_raw_fd(), copy.as_raw_fd(), len)?;
-    // SAFETY: no pointers.
-    sys::check(unsafe { libc::fchmod(copy.as_raw_fd(), if executable { 0o555 } else { 0o444 }) })?;
+    sys::fchmod(copy.as_raw_fd(), if executable { 0o555 } else { 0o444 })?;
     sys::seal(copy.as_raw_fd())?;
     // The host reads from the start.
     // SAFETY: no pointers.

@@ -3,10 +3,11 @@
 //! **Invariant:** the architecture is checked before the call number, so a program cannot bypass a
 //! rule through the 32-bit or x32 ABI. Using either kills the process.
 
-use crate::policy::{Action, RULES, Rule, When, runs};
+use crate::policy::{Action, RULES, Rule, UNREVIEWED, When, runs};
 use libc::sock_filter;
 
 const LOAD: u16 = 0x20; // BPF_LD | BPF_W | BPF_ABS
+const AND: u16 = 0x54; // BPF_ALU | BPF_AND | BPF_K
 const JUMP: u16 = 0x05; // BPF_JMP | BPF_JA
 const JUMP_EQUAL: u16 = 0x15; // BPF_JMP | BPF_JEQ | BPF_K
 const JUMP_AT_LEAST: u16 = 0x35; // BPF_JMP | BPF_JGE | BPF_K
@@ -17,7 +18,12 @@ const NUMBER_OFFSET: u32 = 0;
 const ARCHITECTURE_OFFSET: u32 = 4;
 const FIRST_ARGUMENT_OFFSET: u32 = 16;
 
-const X86_64: u32 = 0xc000_003e;
+/// `AUDIT_ARCH_X86_64` or `AUDIT_ARCH_AARCH64`.
+const ARCHITECTURE: u32 = if cfg!(target_arch = "x86_64") {
+    0xc000_003e
+} else {
+    0xc000_00b7
+};
 const X32_NUMBERS: u32 = 0x4000_0000;
 
 /// The index of the sixth and last argument.
@@ -124,6 +130,14 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
             When::AnyBit(index, mask) => {
                 steps.extend([argument(index), jump(JUMP_ANY_BIT, mask, 0, 1), denied]);
             }
+            When::Masked(index, mask, value) => {
+                steps.extend([
+                    argument(index),
+                    step(AND, mask),
+                    jump(JUMP_EQUAL, value, 0, 1),
+                    denied,
+                ]);
+            }
             When::OneOf(index, values) => {
                 steps.push(argument(index));
                 for value in values {
@@ -145,31 +159,21 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
 
 /// Splits all call numbers into sorted ranges, merging neighbours with the same instructions.
 fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part> {
-    let mut calls: Vec<_> = rules.iter().map(|rule| rule.call).collect();
-    calls.sort_unstable();
-    calls.dedup();
-    let allow = || vec![step(RETURN, ALLOW)];
-    let mut parts = vec![Part {
-        from: 0,
-        steps: allow(),
-    }];
-    for call in calls {
-        let from = u32::try_from(call).expect("call numbers of this architecture are small");
-        // Drop the range after the previous call if it would be empty.
-        parts.pop_if(|last| last.from == from);
-        parts.push(Part {
-            from,
-            steps: decide(rules, call, kernel, password),
-        });
-        parts.push(Part {
-            from: from + 1,
-            steps: allow(),
-        });
-    }
-    parts.push(Part {
-        from: X32_NUMBERS,
-        steps: vec![step(RETURN, kill)],
-    });
+    let number = |rule: &&Rule| u32::try_from(rule.call).expect("call numbers are small");
+    let mut starts = std::collections::BTreeSet::from([0, X32_NUMBERS]);
+    starts.extend(rules.iter().map(number).flat_map(|call| [call, call + 1]));
+    starts.extend(UNREVIEWED.iter().flat_map(|it| [it.start, it.end]));
+    let part = |from: u32| Part {
+        from,
+        steps: if from >= X32_NUMBERS {
+            vec![step(RETURN, kill)]
+        } else if UNREVIEWED.iter().any(|it| it.contains(&from)) {
+            vec![verdict(Action::Enosys)]
+        } else {
+            decide(rules, from.into(), kernel, password)
+        },
+    };
+    let mut parts: Vec<Part> = starts.into_iter().map(part).collect();
     parts.dedup_by(|next, part| next.decides_like(part));
     parts
 }
@@ -224,7 +228,7 @@ pub fn assemble_of(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_f
     };
     let mut program = vec![
         step(LOAD, ARCHITECTURE_OFFSET),
-        jump(JUMP_EQUAL, X86_64, 1, 0),
+        jump(JUMP_EQUAL, ARCHITECTURE, 1, 0),
         step(RETURN, kill),
         step(LOAD, NUMBER_OFFSET),
     ];
@@ -254,6 +258,10 @@ mod tests {
                     };
                     continue;
                 }
+                AND => {
+                    loaded &= k;
+                    continue;
+                }
                 JUMP => {
                     at += k as usize;
                     continue;
@@ -269,15 +277,24 @@ mod tests {
     }
 
     /// Evaluates the policy directly, rule by rule.
-    fn denied(call: u32, arguments: [u64; 6], kernel: Kernel, password: u64) -> Option<Action> {
-        let exceptions = exceptions(kernel);
-        let rule = exceptions.iter().chain(RULES).find(|rule| {
+    fn denied(
+        rules: &[&Rule],
+        call: u32,
+        arguments: [u64; 6],
+        kernel: Kernel,
+        password: u64,
+    ) -> Option<Action> {
+        if call > 469 || UNREVIEWED[0].contains(&call) {
+            return Some(Action::Enosys);
+        }
+        let rule = rules.iter().find(|rule| {
             let argument = |index: u32| arguments[index as usize] as u32;
             rule.call == libc::c_long::from(call)
                 && match rule.when {
                     When::Always => true,
                     When::OnGvisor => kernel == Kernel::Gvisor,
                     When::AnyBit(index, mask) => argument(index) & mask != 0,
+                    When::Masked(index, mask, value) => argument(index) & mask == value,
                     When::OneOf(index, values) => values.contains(&argument(index)),
                     When::Unless(index, values) => !values.contains(&argument(index)),
                     When::ForUnless(first, index, values) => {
@@ -295,24 +312,36 @@ mod tests {
         let password = 0x0123_4567_89ab_cdef;
         let mut values = vec![0, 1, password, password ^ 1, password ^ (1 << 40)];
         values.extend((0..32).map(|bit| 1 << bit));
-        for rule in RULES {
+        let restricted = crate::policy::restricted::rules(false);
+        for rule in &restricted {
             if let When::OneOf(_, some) | When::Unless(_, some) = rule.when {
                 values.extend(some.iter().map(|value| u64::from(*value)));
             }
         }
-        for kernel in [Kernel::Linux, Kernel::Gvisor] {
-            let program = assemble(kernel, password);
+        values.sort_unstable();
+        values.dedup();
+        let [linux, gvisor] = [Kernel::Linux, Kernel::Gvisor].map(exceptions);
+        for (kernel, rules) in [
+            (Kernel::Linux, linux.iter().chain(RULES).collect()),
+            (Kernel::Gvisor, gvisor.iter().chain(RULES).collect()),
+            (Kernel::Linux, restricted),
+        ] {
+            let program = assemble_of(&rules, kernel, password);
             for call in 0..600 {
                 for (index, value) in (0..6).flat_map(|at| values.iter().map(move |v| (at, *v))) {
                     let mut arguments = [0; 6];
                     arguments[index] = value;
-                    let wanted = denied(call, arguments, kernel, password)
+                    let wanted = denied(&rules, call, arguments, kernel, password)
                         .map_or(ALLOW, |action| verdict(action).k);
-                    let found = run(&program, X86_64, call, arguments);
+                    let found = run(&program, ARCHITECTURE, call, arguments);
                     assert_eq!(found, wanted, "call {call}, argument {index} is {value:#x}");
                 }
             }
-            for (architecture, call) in [(0x4000_0003, 1), (X86_64, X32_NUMBERS), (X86_64, !0)] {
+            for (architecture, call) in [
+                (0x4000_0003, 1),
+                (ARCHITECTURE, X32_NUMBERS),
+                (ARCHITECTURE, !0),
+            ] {
                 let found = run(&program, architecture, call, [0; 6]);
                 assert!([KILL, KILL_THREAD].contains(&found), "{found:#x}");
             }

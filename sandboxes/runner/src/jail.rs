@@ -10,6 +10,7 @@ use crate::groups::{Group, Join, Parents};
 use crate::gvisor::Gvisor;
 use crate::init::Init;
 use crate::processes::{children, kill_everything};
+use crate::restricted::{Access, Restricted};
 use crate::sockets::Sockets;
 use crate::trusted::{self, Trusted};
 use crate::{files, sys};
@@ -28,6 +29,7 @@ pub(crate) enum Jail<'a> {
         is_alone: bool,
     },
     Gvisor(Gvisor<'a>),
+    Restricted(Box<Restricted<'a>>),
     Trusted(Trusted<'a>),
 }
 
@@ -94,6 +96,14 @@ fn reap_all() -> std::io::Result<()> {
 }
 
 impl Jail<'_> {
+    /// Returns the Landlock rules for programs, if this is a restricted sandbox.
+    pub(crate) fn access(&self) -> Option<&Access> {
+        match self {
+            Self::Restricted(sandbox) => Some(&sandbox.access),
+            _ => None,
+        }
+    }
+
     /// Sets the limits and resets the counters for a run.
     pub(crate) fn begin(&mut self, run: &RunRequest, first: bool) -> Step<Join> {
         match self {
@@ -107,6 +117,7 @@ impl Jail<'_> {
                 gvisor.begin(run.memory_bytes).step("read the counters")?;
                 Ok(Join::Nothing)
             }
+            Self::Restricted(_) => Ok(Join::Nothing),
             Self::Trusted(trusted) => {
                 trusted.begin(run.memory_bytes);
                 Ok(Join::Nothing)
@@ -119,6 +130,7 @@ impl Jail<'_> {
         match self {
             Self::Native { group, .. } => group.cpu_ns().step("read the CPU counter"),
             Self::Gvisor(gvisor) => gvisor.look().step("read the counters"),
+            Self::Restricted(sandbox) => Ok(sandbox.look()),
             Self::Trusted(trusted) => Ok(trusted.look(pid)),
         }
     }
@@ -129,7 +141,7 @@ impl Jail<'_> {
         match self {
             Self::Native { .. } => None,
             Self::Gvisor(gvisor) => Some(gvisor.look_every_ns()),
-            Self::Trusted(_) => Some(trusted::SAMPLE_INTERVAL_NS),
+            Self::Restricted(_) | Self::Trusted(_) => Some(trusted::SAMPLE_INTERVAL_NS),
         }
     }
 
@@ -140,7 +152,7 @@ impl Jail<'_> {
     pub(crate) fn cpu_seconds(&self, limit_us: u64) -> u64 {
         match self {
             Self::Gvisor(_) => libc::RLIM_INFINITY,
-            Self::Native { .. } | Self::Trusted(_) => {
+            Self::Native { .. } | Self::Restricted(_) | Self::Trusted(_) => {
                 limit_us.saturating_add(limit_us / 4).div_ceil(1_000_000) + 1
             }
         }
@@ -151,7 +163,7 @@ impl Jail<'_> {
     pub(crate) fn asleep_part(&self) -> u64 {
         match self {
             Self::Gvisor(_) => 10,
-            Self::Native { .. } | Self::Trusted(_) => 100,
+            Self::Native { .. } | Self::Restricted(_) | Self::Trusted(_) => 100,
         }
     }
 
@@ -163,6 +175,9 @@ impl Jail<'_> {
                 first: First::Ourselves,
                 ..
             } => {}
+            Self::Restricted(sandbox) => {
+                return sandbox.reap_orphans(program).step("reap an orphan");
+            }
             Self::Gvisor(gvisor) => return gvisor.reap_orphans(program).step("reap an orphan"),
             Self::Native { .. } | Self::Trusted(_) => return Ok(()),
         }
@@ -180,6 +195,7 @@ impl Jail<'_> {
         match self {
             Self::Native { group, .. } => group.processes().step("list processes"),
             Self::Gvisor(gvisor) => Ok(gvisor.members()),
+            Self::Restricted(sandbox) => Ok(sandbox.members()),
             Self::Trusted(trusted) => Ok(trusted.members()),
         }
     }
@@ -194,6 +210,10 @@ impl Jail<'_> {
             } => kill_everything().step("kill the programs"),
             Self::Native { first, .. } => first.kill_all(),
             Self::Gvisor(gvisor) => gvisor.kill().step("kill the programs"),
+            Self::Restricted(sandbox) => {
+                sandbox.kill();
+                Ok(())
+            }
             Self::Trusted(trusted) => {
                 trusted.kill(pid);
                 Ok(())
@@ -209,6 +229,9 @@ impl Jail<'_> {
             Self::Gvisor(gvisor) => gvisor
                 .settle(&death.usage)
                 .step("kill the remaining processes"),
+            Self::Restricted(sandbox) => sandbox
+                .settle(&death.usage)
+                .step("empty the work directory"),
             Self::Trusted(trusted) => trusted
                 .settle(&death.usage)
                 .step("kill the remaining processes"),
@@ -281,7 +304,7 @@ impl Jail<'_> {
                 first: First::Init(init),
                 ..
             } => init.show(path, mount).step("mount a file in the box"),
-            Self::Native { .. } | Self::Gvisor(_) | Self::Trusted(_) => {
+            Self::Native { .. } | Self::Gvisor(_) | Self::Restricted(_) | Self::Trusted(_) => {
                 Err(broken("mount a file without an init"))
             }
         }
@@ -294,7 +317,9 @@ impl Jail<'_> {
                 first: First::Init(init),
                 ..
             } => init.hide(path).step("unmount a file from the box"),
-            Self::Native { .. } | Self::Gvisor(_) | Self::Trusted(_) => Ok(()),
+            Self::Native { .. } | Self::Gvisor(_) | Self::Restricted(_) | Self::Trusted(_) => {
+                Ok(())
+            }
         }
     }
 
@@ -302,6 +327,7 @@ impl Jail<'_> {
     pub(crate) fn empty_work(&mut self, work: OwnedFd) -> Step<OwnedFd> {
         match self {
             Self::Gvisor(_)
+            | Self::Restricted(_)
             | Self::Trusted(_)
             | Self::Native {
                 first: First::Ourselves,

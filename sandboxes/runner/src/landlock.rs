@@ -4,7 +4,7 @@
 //! leaves `/proc` writable, writing there is forbidden too.
 //!
 //! Features that the kernel lacks are skipped, and the other layers cover them. The host reports a
-//! kernel without Landlock.
+//! kernel without Landlock. In restricted sandboxes, Landlock alone protects the host's files.
 
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -16,17 +16,21 @@ const ADD_RULE: libc::c_long = 445;
 const RULE_BENEATH: libc::c_int = 1;
 const RESTRICT_SELF: libc::c_long = 446;
 
-const EXECUTE: u64 = 1 << 0;
-const WRITE_FILE: u64 = 1 << 1;
-const READ_FILE: u64 = 1 << 2;
-const READ_DIRECTORY: u64 = 1 << 3;
+pub(crate) const EXECUTE: u64 = 1 << 0;
+pub(crate) const WRITE_FILE: u64 = 1 << 1;
+pub(crate) const READ_FILE: u64 = 1 << 2;
+pub(crate) const READ_DIRECTORY: u64 = 1 << 3;
 const ALL_OF_VERSION_1: u64 = (1 << 13) - 1;
 const MAKE_CHAR: u64 = 1 << 6;
 const MAKE_BLOCK: u64 = 1 << 11;
 const REFER: u64 = 1 << 13; // since version 2
+const TRUNCATE: u64 = 1 << 14; // since version 3
 const IOCTL_DEVICE: u64 = 1 << 15; // since version 5
 const SCOPE_ABSTRACT_UNIX: u64 = 1 << 0; // since version 6
 const SCOPE_SIGNAL: u64 = 1 << 1; // since version 6
+
+/// The first version that keeps signals inside a domain.
+pub(crate) const SCOPES_ABI: u32 = 6;
 
 #[repr(C)]
 struct Ruleset {
@@ -94,7 +98,7 @@ pub(crate) fn load(proc_is_writable: bool) -> Result<()> {
     restrict(&fd)
 }
 
-fn restrict(ruleset: &OwnedFd) -> Result<()> {
+pub(crate) fn restrict(ruleset: &OwnedFd) -> Result<()> {
     // SAFETY: no pointers.
     let result = unsafe { libc::syscall(RESTRICT_SELF, ruleset.as_raw_fd(), 0_u32) };
     if result == 0 {
@@ -126,23 +130,61 @@ pub(crate) fn show_only(readable: &[&str], writable: &[&str]) -> Result<()> {
     restrict(&ruleset)
 }
 
+/// Returns the rights to use and change a directory, without the right to create devices.
+pub(crate) fn all_but_devices(abi: u32) -> u64 {
+    let truncating = if abi >= 3 { TRUNCATE } else { 0 };
+    (ALL_OF_VERSION_1 | REFER | truncating) & !(MAKE_CHAR | MAKE_BLOCK)
+}
+
+/// Creates a ruleset that denies access to all files, with the features of version `abi`.
+pub(crate) fn deny_all(abi: u32) -> Result<OwnedFd> {
+    let ruleset = Ruleset {
+        files: all_but_devices(abi) | MAKE_CHAR | MAKE_BLOCK,
+        network: 0,
+        scoped: if abi >= SCOPES_ABI {
+            SCOPE_ABSTRACT_UNIX | SCOPE_SIGNAL
+        } else {
+            0
+        },
+    };
+    // SAFETY: the pointer is to a whole attribute. Older kernels accept unknown fields that are 0.
+    let fd = unsafe {
+        libc::syscall(
+            CREATE_RULESET,
+            &raw const ruleset,
+            size_of::<Ruleset>(),
+            0_u32,
+        )
+    };
+    sys::owned(libc::c_int::try_from(fd).unwrap_or(-1))
+}
+
 /// Adds a rule that grants `allowed` at and below `path`, if that exists.
-fn allow(ruleset: &OwnedFd, path: &str, mut allowed: u64) -> Result<()> {
+fn allow(ruleset: &OwnedFd, path: &str, allowed: u64) -> Result<()> {
+    match sys::open(path, libc::O_PATH) {
+        Ok(file) => grant(ruleset, file.as_raw_fd(), applicable(&file, allowed)?),
+        Err(_) => Ok(()),
+    }
+}
+
+/// Removes the right to list a file that is not a directory, which the kernel would refuse.
+pub(crate) fn applicable(file: &OwnedFd, allowed: u64) -> Result<u64> {
+    let is_directory = sys::fstat(file.as_raw_fd())?.st_mode & libc::S_IFMT == libc::S_IFDIR;
+    Ok(if is_directory {
+        allowed
+    } else {
+        allowed & !READ_DIRECTORY
+    })
+}
+
+/// Adds a rule that grants `allowed` at and below an open file.
+pub(crate) fn grant(ruleset: &OwnedFd, parent: RawFd, allowed: u64) -> Result<()> {
     #[repr(C, packed)]
     struct PathBeneath {
         allowed: u64,
         parent: RawFd,
     }
-    let Ok(parent) = sys::open(path, libc::O_PATH) else {
-        return Ok(());
-    };
-    if sys::fstat(parent.as_raw_fd())?.st_mode & libc::S_IFMT != libc::S_IFDIR {
-        allowed &= !READ_DIRECTORY;
-    }
-    let rule = PathBeneath {
-        allowed,
-        parent: parent.as_raw_fd(),
-    };
+    let rule = PathBeneath { allowed, parent };
     // SAFETY: the rule has the layout of `landlock_path_beneath_attr` and lives until the call
     // returns.
     let added = unsafe {

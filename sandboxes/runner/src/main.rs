@@ -43,6 +43,7 @@ mod processes;
 mod pump;
 mod resident;
 mod restraint;
+mod restricted;
 mod root;
 mod run;
 mod runnable;

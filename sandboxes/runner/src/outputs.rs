@@ -33,8 +33,7 @@ impl Outputs {
         let file = aside(sys::memfd(c"gavel-output", 0)?)?;
         let raw = file.as_raw_fd();
         // Only the program's user may reopen it through /dev/stdout.
-        // SAFETY: no pointers.
-        sys::check(unsafe { libc::fchmod(raw, 0o600) })?;
+        sys::fchmod(raw, 0o600)?;
         if let Some(uid) = uid {
             // SAFETY: no pointers.
             sys::check(unsafe { libc::fchown(raw, uid, uid) })?;
@@ -126,8 +125,7 @@ pub(crate) fn rewind(output: RawFd) -> Result<()> {
     if stat.st_mode & !libc::S_IFMT != 0o600 {
         // The previous program owned the file and changed its mode. The next one must be able to
         // open it.
-        // SAFETY: no pointers.
-        sys::check(unsafe { libc::fchmod(output, 0o600) })?;
+        sys::fchmod(output, 0o600)?;
     }
     // SAFETY: no pointers.
     if unsafe { libc::lseek(output, 0, libc::SEEK_SET) } < 0 {
@@ -178,8 +176,7 @@ impl StandardError {
         descriptors::settle(writer, ERRORS)?;
         // Allow programs to open /dev/stderr for writing. Errors are ignored: if pipes have no
         // mode, nothing prevents that.
-        // SAFETY: no pointers.
-        unsafe { libc::fchmod(ERRORS, 0o622) };
+        let _ = sys::fchmod(ERRORS, 0o622);
         // SAFETY: no pointers.
         sys::check(unsafe { libc::fcntl(reader.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) })?;
         // SAFETY: no pointers.

@@ -1,4 +1,5 @@
-//! The system calls that programs may not make, each with its reason. All other calls are allowed.
+//! The system calls that programs may not make, each with its reason. Other calls are allowed,
+//! except for the [`UNREVIEWED`] ones.
 //!
 //! A call is denied if it reaches kernel code that programs do not need, or if it leaves state that
 //! another submission could see. Namespaces, an unprivileged user and an empty capability set
@@ -7,6 +8,17 @@
 //! A filter cannot inspect the flags of `clone3`, which are in memory. That call therefore fails
 //! with `ENOSYS`, and C libraries fall back to `clone`. The runner runs under the same filter but
 //! needs some of these calls, so it passes a password ([`When::WithoutPassword`]).
+
+use std::ops::Range;
+
+/// The call numbers that were unassigned when the policy was last reviewed. They fail with
+/// `ENOSYS`, as on an older kernel. The first range is kept for calls of a single architecture.
+pub const UNREVIEWED: [Range<u32>; 2] = [FIRST_UNASSIGNED..424, 470..0x4000_0000];
+const FIRST_UNASSIGNED: u32 = if cfg!(target_arch = "x86_64") {
+    336
+} else {
+    295
+};
 
 /// What happens on a denied call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +31,8 @@ pub enum Action {
     Eafnosupport,
     /// The call fails with `EOPNOTSUPP`, as on a file system without the feature.
     Eopnotsupp,
+    /// The call fails with `ENOTTY`, as an ioctl does that a file does not support.
+    Enotty,
     /// The call succeeds and does nothing.
     Nothing,
     /// The worker decides. See [`runs`].
@@ -36,6 +50,7 @@ impl Action {
             Self::Enosys => Some(libc::ENOSYS),
             Self::Eafnosupport => Some(libc::EAFNOSUPPORT),
             Self::Eopnotsupp => Some(libc::EOPNOTSUPP),
+            Self::Enotty => Some(libc::ENOTTY),
             Self::Nothing | Self::Supervise | Self::Allow => None,
         }
     }
@@ -48,6 +63,8 @@ pub enum When {
     Always,
     /// When the low 32 bits of the argument at this index have any bit of the mask set.
     AnyBit(u32, u32),
+    /// When the bits of the argument at this index that the mask selects equal the last value.
+    Masked(u32, u32, u32),
     /// When the low 32 bits of the argument at this index equal one of the values.
     OneOf(u32, &'static [u32]),
     /// Unless the low 32 bits of the argument at this index equal one of the values.
@@ -94,6 +111,7 @@ macro_rules! call {
     };
 }
 
+pub mod restricted;
 pub mod runs;
 pub mod workspace;
 
@@ -178,6 +196,7 @@ pub const RULES: &[Rule] = &[
     rule(call!(SYS_bind), When::OnGvisor, Action::Eperm),
     // Device nodes: only character and block devices have this type bit (inode(7)). gVisor does not
     // require a capability to create them.
+    #[cfg(target_arch = "x86_64")]
     given(call!(SYS_mknod), When::AnyBit(1, libc::S_IFCHR)),
     given(call!(SYS_mknodat), When::AnyBit(2, libc::S_IFCHR)),
     // Mounts and roots: programs must not change their file system tree.
@@ -251,6 +270,7 @@ pub const RULES: &[Rule] = &[
     ),
     // A watch reveals how other sandboxes use shared files. Programs that watch files fall back to
     // polling.
+    #[cfg(target_arch = "x86_64")]
     enosys(call!(SYS_inotify_init)),
     enosys(call!(SYS_inotify_init1)),
     enosys(call!(SYS_inotify_add_watch)),
@@ -310,8 +330,11 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_delete_module)),
     eperm(call!(SYS_syslog)),
     eperm(call!(SYS_acct)),
+    #[cfg(target_arch = "x86_64")]
     eperm(call!(SYS_iopl)),
+    #[cfg(target_arch = "x86_64")]
     eperm(call!(SYS_ioperm)),
+    #[cfg(target_arch = "x86_64")]
     eperm(call!(SYS_modify_ldt)),
     eperm(call!(SYS_vhangup)),
     eperm(call!(SYS_lookup_dcookie)),

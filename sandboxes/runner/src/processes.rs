@@ -69,11 +69,24 @@ pub(crate) fn kill_children(proc: &OwnedFd, spared: &[libc::pid_t]) -> Result<Ve
     }
 }
 
+/// Kills the process groups of this process's children, other than its own. Killing the children
+/// one by one might never catch up with a program that keeps forking.
+pub(crate) fn kill_groups(proc: &OwnedFd) -> Result<()> {
+    for group in children(proc)?.into_iter().filter_map(sys::group_of) {
+        if group > 1 && Some(group) != sys::group_of(0) {
+            let _ = sys::kill(-group, libc::SIGKILL);
+        }
+    }
+    Ok(())
+}
+
 /// A process as `/proc` shows it.
 pub(crate) struct Process {
     pub(crate) pid: libc::pid_t,
     /// Its own CPU time and that of the children it has reaped.
     pub(crate) cpu_ns: u64,
+    /// The part of `cpu_ns` that those children used.
+    pub(crate) children_ns: u64,
     pub(crate) memory_bytes: u64,
 }
 
@@ -106,7 +119,8 @@ pub(crate) fn descendants(proc: &OwnedFd) -> Vec<Process> {
 /// `/proc/PID/stat`.
 pub(crate) fn parse_stat(pid: libc::pid_t, text: &str) -> Option<Process> {
     const TICK_NS: u64 = 10_000_000;
-    const PAGE_BYTES: u64 = 4096;
+    // SAFETY: no pointers.
+    let page_bytes = unsafe { libc::getauxval(libc::AT_PAGESZ) };
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
     let number = |field: usize| {
         fields
@@ -117,7 +131,8 @@ pub(crate) fn parse_stat(pid: libc::pid_t, text: &str) -> Option<Process> {
     Some(Process {
         pid,
         cpu_ns: (14..=17).map(number).sum::<u64>() * TICK_NS,
-        memory_bytes: number(24) * PAGE_BYTES,
+        children_ns: (number(16) + number(17)) * TICK_NS,
+        memory_bytes: number(24) * page_bytes,
     })
 }
 

@@ -140,6 +140,15 @@ pub enum Isolation {
         /// cgroups.
         cpu_counter: Option<String>,
     },
+    /// Like `Trusted`, with Landlock, seccomp and sampled limits.
+    Restricted {
+        /// An existing host directory of the programs' user.
+        base: String,
+        /// The host paths that programs may read and execute.
+        readable: Vec<String>,
+        /// The version of Landlock to use, at least 2.
+        landlock_abi: u32,
+    },
     /// A process group with resource limits. Each sandbox has a private directory below `base`.
     Trusted {
         /// An existing host directory.

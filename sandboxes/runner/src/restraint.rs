@@ -9,6 +9,11 @@ use crate::faults::{Step, StepContext};
 use crate::slot::Slot;
 use crate::{landlock, seccomp, sys};
 
+/// The positions of the capability sets in capset(2).
+const EFFECTIVE: usize = 0;
+const PERMITTED: usize = 1;
+const INHERITABLE: usize = 2;
+
 /// Makes the kernel kill this process when the shim ends. A change of user or group undoes it.
 pub(crate) fn tie_to_shim() -> Step<()> {
     sys::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL.cast_unsigned().into())
@@ -49,7 +54,22 @@ pub(crate) fn forbid_privileges() -> Step<()> {
             dropped => dropped.step("drop capabilities")?,
         }
     }
-    clear_inheritable().step("clear inheritable capabilities")
+    clear_capabilities(&[INHERITABLE]).step("clear inheritable capabilities")
+}
+
+/// Gives up all capabilities. Root also becomes the user and group `id`.
+pub(crate) fn drop_user(id: Option<u32>) -> Step<()> {
+    if let Some(id) = id {
+        forbid_privileges()?;
+        // SAFETY: an empty list needs no pointer.
+        sys::check(unsafe { libc::setgroups(0, std::ptr::null()) })
+            .step("drop supplementary groups")?;
+        // SAFETY: no pointers.
+        sys::check(unsafe { libc::setresgid(id, id, id) }).step("change the group")?;
+        // SAFETY: no pointers.
+        sys::check(unsafe { libc::setresuid(id, id, id) }).step("change the user")?;
+    }
+    clear_capabilities(&[EFFECTIVE, PERMITTED, INHERITABLE]).step("drop capabilities")
 }
 
 /// Irreversibly applies the programs' restrictions to a worker.
@@ -85,7 +105,10 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
             tie_to_shim()?;
         }
     }
-    if matches!(slot.setup.isolation, Isolation::Trusted { .. }) {
+    if matches!(
+        slot.setup.isolation,
+        Isolation::Trusted { .. } | Isolation::Restricted { .. }
+    ) {
         return sys::prctl(libc::PR_SET_NO_NEW_PRIVS, 1).step("forbid new privileges");
     }
     sys::prctl(libc::PR_SET_DUMPABLE, 0).step("make the process non-dumpable")?;
@@ -97,7 +120,7 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
     landlock::load(proc_is_writable).step("load the Landlock rules")
 }
 
-fn clear_inheritable() -> std::io::Result<()> {
+fn clear_capabilities(cleared: &[usize]) -> std::io::Result<()> {
     #[repr(C)]
     struct Header {
         version: u32,
@@ -115,8 +138,8 @@ fn clear_inheritable() -> std::io::Result<()> {
     if got < 0 {
         return Err(std::io::Error::last_os_error());
     }
-    for set in &mut sets {
-        set[2] = 0;
+    for set in cleared {
+        (sets[0][*set], sets[1][*set]) = (0, 0);
     }
     // SAFETY: as above.
     let set = unsafe { libc::syscall(libc::SYS_capset, &raw const header, sets.as_ptr()) };

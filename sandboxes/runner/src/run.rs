@@ -17,7 +17,7 @@ use crate::output_pipe::OutputPipe;
 use crate::outputs::OutputFile;
 use crate::spawn::{self, Launch, Rlimits, Started};
 use crate::worker::Worker;
-use crate::{files, outputs, seccomp, sys};
+use crate::{files, outputs, restricted, seccomp, sys};
 
 /// The launch settings of a run, and the files that must stay open for it.
 struct Streams {
@@ -79,6 +79,11 @@ impl Worker<'_> {
             return Ok(forked.cost.add_to(measured));
         }
         let join = self.jail.begin(&run, self.runs_started == 0)?;
+        if let Jail::Restricted(sandbox) = &mut self.jail {
+            sandbox
+                .begin(&run, &streams.launch)
+                .step("stat the program's streams")?;
+        }
         self.runs_started += 1;
         self.untouched.begin();
         let began = sys::now_ns();
@@ -86,7 +91,11 @@ impl Worker<'_> {
             dialogue.begin(began, &join);
         }
         let started =
-            spawn::start(&streams.launch, &join, &mut self.stack).step("start the program")?;
+            spawn::start_with(&streams.launch, &join, self.jail.access(), &mut self.stack)
+                .step("start the program")?;
+        if let (Jail::Restricted(sandbox), Started::Running(pid)) = (&mut self.jail, &started) {
+            sandbox.started(*pid);
+        }
         if streams.awaited {
             descriptors::let_go(self.null).step("close the program's streams")?;
         }
@@ -183,8 +192,9 @@ impl Worker<'_> {
                 .unwrap_or(self.null.as_raw_fd()),
             stdout: output.writer(),
             fifos: fifos.iter().map(AsRawFd::as_raw_fd).collect(),
-            filter: (run.private_futexes && matches!(self.jail, Jail::Native { .. }))
-                .then(seccomp::private_futexes),
+            filter: (run.private_futexes
+                && matches!(self.jail, Jail::Native { .. } | Jail::Restricted(_)))
+            .then(seccomp::private_futexes),
             joins_errors: run.joins_errors,
             directory,
             uid: self.uid,
@@ -213,10 +223,11 @@ impl Worker<'_> {
             },
             stack_bytes: run.memory_bytes,
             open_files: u64::from(run.open_files),
-            processes: self
-                .uid
-                .filter(|_| matches!(self.jail, Jail::Trusted(_) | Jail::Gvisor(_)))
-                .map(|_| u64::from(run.processes)),
+            processes: match self.jail {
+                Jail::Native { .. } => None,
+                Jail::Restricted(_) => Some(restricted::user_thread_limit(run)),
+                Jail::Trusted(_) | Jail::Gvisor(_) => self.uid.map(|_| u64::from(run.processes)),
+            },
         }
     }
 
@@ -232,12 +243,17 @@ impl Worker<'_> {
     /// Returns a file that a program can read but not change, even if it has the same user as the
     /// file's owner.
     fn beyond_reach(&self, file: OwnedFd) -> Step<OwnedFd> {
-        if !self.shares_user {
+        let is_restricted = self.jail.access().is_some();
+        if !self.shares_user && !is_restricted {
             return Ok(file);
         }
         let stat = sys::fstat(file.as_raw_fd()).step("stat standard input")?;
         if stat.st_mode & libc::S_IFMT != libc::S_IFREG {
             return Ok(file);
+        }
+        if is_restricted {
+            // The copy also hides the path, beside which the answer is stored.
+            return files::sealed_copy(&file, u64::MAX, false).step("copy standard input");
         }
         files::unchangeable_copy(&self.place, &file, 0o444).step("copy standard input")
     }
@@ -254,6 +270,10 @@ impl Worker<'_> {
                         Blob::Descriptor if self.shares_user => {
                             let file = next("the program")?;
                             files::unchangeable_copy(&self.place, &file, 0o555)
+                                .step("copy the program")?
+                        }
+                        Blob::Descriptor if self.jail.access().is_some() => {
+                            files::sealed_copy(&next("the program")?, u64::MAX, true)
                                 .step("copy the program")?
                         }
                         Blob::Descriptor => next("the program")?,

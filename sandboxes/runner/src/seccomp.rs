@@ -52,6 +52,18 @@ pub(crate) fn listen() -> Result<Option<OwnedFd>> {
     }
 }
 
+/// Irreversibly loads the filter of a restricted sandbox, and returns its listener.
+pub(crate) fn load_restricted(landlock_abi: u32) -> Result<OwnedFd> {
+    /// Signals do not interrupt a call that the worker has received.
+    const WAIT_KILLABLE: libc::c_uint = 32;
+    let rules = runner::policy::restricted::rules(landlock_abi >= crate::landlock::SCOPES_ABI);
+    let filter = assemble_of(&rules, Kernel::Linux, password());
+    sys::owned(load_with(
+        &filter,
+        SPEC_ALLOW | NEW_LISTENER | WAIT_KILLABLE,
+    )?)
+}
+
 /// Irreversibly denies the calls that only runs may make.
 pub(crate) fn deny_supervised_on_gvisor() -> Result<()> {
     add(SUPERVISED, Kernel::Gvisor, 0).map(drop)

@@ -17,10 +17,10 @@ use crate::descriptors::aside;
 use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Inits;
-use crate::processes::{children, kill_children};
+use crate::processes::{children, kill_children, kill_groups};
 use crate::slot::{Room, Slot, ToWorker};
 use crate::worker_handle::WorkerHandle;
-use crate::{entering, init, loopback, restraint, root, sys, users};
+use crate::{entering, files, init, loopback, restraint, root, sys, users};
 
 /// How long to wait for a killed init before looking for zombies that block its exit.
 const INIT_EXIT_WAIT: Duration = Duration::from_millis(5);
@@ -28,7 +28,7 @@ const INIT_EXIT_WAIT: Duration = Duration::from_millis(5);
 struct Sandbox {
     id: u64,
     worker: WorkerHandle,
-    /// A trusted sandbox has none.
+    /// Only a native sandbox has one.
     init: Option<init::Started>,
 }
 
@@ -101,6 +101,10 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
             }
             root::build(&setup.isolation, &[])?;
             Some(parents)
+        }
+        Isolation::Restricted { .. } => {
+            restraint::drop_user(setup.uid.take())?;
+            None
         }
         Isolation::Trusted { .. } => None,
         Isolation::Container { .. } => return Err(broken("run a shim with a container setup")),
@@ -374,11 +378,15 @@ impl Shim {
     /// Kills every process of a sandbox, and returns its worker's cgroup or directory.
     fn tear_down(&mut self, sandbox: Sandbox) -> Step<Room> {
         let room = sandbox.worker.end()?;
-        if let (Isolation::Trusted { base }, Room::Directory(name)) =
-            (&self.slot.setup.isolation, &room)
+        if let (
+            Isolation::Trusted { base } | Isolation::Restricted { base, .. },
+            Room::Directory(name),
+        ) = (&self.slot.setup.isolation, &room)
         {
+            kill_groups(&self.slot.proc).step("end the programs")?;
             kill_children(&self.slot.proc, &self.lasting()).step("end the programs")?;
-            let _ = std::fs::remove_dir_all(format!("{base}/{name}"));
+            let _ = sys::open(base, libc::O_DIRECTORY)
+                .and_then(|it| files::remove_directory(&it, name));
         }
         if let Some(init) = sandbox.init {
             self.end_init(init, None)?;

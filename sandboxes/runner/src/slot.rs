@@ -51,7 +51,7 @@ pub(crate) struct Slot {
 pub(crate) enum Room {
     /// A cgroup and its number within the slot.
     Group(u32, Group),
-    /// The name of a trusted sandbox's directory.
+    /// The name of a restricted or trusted sandbox's directory.
     Directory(String),
 }
 

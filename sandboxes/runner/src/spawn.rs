@@ -14,6 +14,7 @@ use libc::{c_char, c_int, c_void};
 
 use crate::descriptors::{self, ChildTable};
 use crate::groups::Join;
+use crate::restricted::Access;
 use crate::seccomp::{self, password};
 use crate::sys;
 
@@ -59,7 +60,7 @@ pub(crate) struct Rlimits {
     pub(crate) file_bytes: u64,
     pub(crate) stack_bytes: u64,
     pub(crate) open_files: u64,
-    /// `RLIMIT_NPROC`, used if no cgroup counts processes and the slot has its own user.
+    /// `RLIMIT_NPROC`, used if no cgroup counts processes.
     pub(crate) processes: Option<u64>,
 }
 
@@ -102,11 +103,22 @@ struct Context<'a> {
     argv: *const *const c_char,
     envp: *const *const c_char,
     join: &'a Join,
+    access: Option<&'a Access>,
     failure: std::cell::Cell<Failure>,
 }
 
 /// Starts the program in its group.
 pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Result<Started> {
+    start_with(launch, join, None, stack)
+}
+
+/// Like [`start`], with the Landlock rules of a restricted sandbox.
+pub(crate) fn start_with(
+    launch: &Launch,
+    join: &Join,
+    access: Option<&Access>,
+    stack: &mut ChildStack,
+) -> Result<Started> {
     let pointers = |list: &[CString]| -> Vec<*const c_char> {
         list.iter()
             .map(|item| item.as_ptr())
@@ -119,6 +131,7 @@ pub(crate) fn start(launch: &Launch, join: &Join, stack: &mut ChildStack) -> Res
         argv: argv.as_ptr(),
         envp: envp.as_ptr(),
         join,
+        access,
         failure: std::cell::Cell::new(Failure::default()),
     };
     descriptors::lay_out(launch.stdin, launch.stdout)?;
@@ -212,15 +225,13 @@ extern "C" fn entry(argument: *mut c_void) -> c_int {
 /// the program must not share the worker's. Each session costs a scheduling group (5 us), and the
 /// worker's session has no terminal that a program could take over.
 fn make_process_group(session: bool) -> bool {
-    // SAFETY: no pointers.
-    let made = unsafe {
-        if session {
-            libc::setsid()
-        } else {
-            libc::setpgid(0, 0)
-        }
+    let call = if session {
+        libc::SYS_setsid
+    } else {
+        libc::SYS_setpgid
     };
-    made >= 0
+    // SAFETY: no pointers.
+    unsafe { sys::as_runner(call, [0; 3]) }.is_ok()
 }
 
 /// Pins the process to a CPU. A process created in a cgroup gets that cgroup's CPUs, which may be
@@ -298,6 +309,9 @@ fn child(context: &Context<'_>) -> &'static str {
             return "enter its directory";
         }
     }
+    if let Some(Err(_)) = context.access.map(|it| it.enter(&launch.fifos)) {
+        return "load the Landlock rules";
+    }
     if set_limits(&launch.limits).is_err() {
         return "set a resource limit";
     }
@@ -326,7 +340,11 @@ fn child(context: &Context<'_>) -> &'static str {
     if launch.forks_into.is_some() && tie_to_worker().is_err() {
         return "tie the fork server to the worker";
     }
-    let (fd, path, flags) = match &launch.program {
+    execute(context)
+}
+
+fn execute(context: &Context<'_>) -> &'static str {
+    let (fd, path, flags) = match &context.launch.program {
         Program::File => (descriptors::PROGRAM, c"".as_ptr(), libc::AT_EMPTY_PATH),
         Program::Path(path) => (libc::AT_FDCWD, path.as_ptr(), 0),
     };

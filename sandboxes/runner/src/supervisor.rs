@@ -1,11 +1,12 @@
 //! Applies a program's [`Policy`]: prepares the sandbox for it, and answers the system calls whose
 //! result depends on it.
 //!
-//! **Invariant:** a judged program gets an error from every supervised call.
+//! **Invariant:** a judged program gets an error from every call that only runs may make.
 
 mod listener;
 mod locks;
 mod ranges;
+mod restricted;
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
@@ -139,6 +140,9 @@ impl<'a> Worker<'a> {
     fn decide(&mut self, run: &RunRequest, call: &Call<'_>) -> Step<Option<Answer>> {
         if run.policy == Policy::Compiling && call.number == libc::SYS_flock {
             return Ok(Some(Answer::Success));
+        }
+        if let Jail::Restricted(sandbox) = &self.jail {
+            return Ok(Some(restricted::decide(sandbox, call)));
         }
         let rule = SUPERVISED.iter().find(|rule| rule.call == call.number);
         let denied = Answer::Error(rule.and_then(|it| it.action.errno()).unwrap_or(libc::EPERM));

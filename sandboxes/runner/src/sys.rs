@@ -3,6 +3,7 @@
 pub(crate) mod bare;
 mod clocks;
 mod mounts;
+mod restricting;
 mod signals;
 mod supervising;
 
@@ -14,6 +15,10 @@ pub(crate) use self::bare::Sharing;
 pub(crate) use self::clocks::{coarse_time, now_ns, own_cpu_ns};
 pub(crate) use self::mounts::{
     attach, chroot, detach, mount, mount_named, name_host, pivot_here, protect, setns, unshare,
+};
+pub(crate) use self::restricting::{
+    as_runner, chmod_at, cpu_ns_of, fchmod, group_of, hard_limit, has_children, host_threads, kill,
+    path_of, set_times,
 };
 pub(crate) use self::signals::{block_sigpipe, child_dies_within, reset_signals, watch_children};
 pub(crate) use self::supervising::{copy_descriptor, flock};
@@ -374,11 +379,6 @@ pub(crate) fn pidfd_open(pid: libc::pid_t) -> Result<OwnedFd> {
     // SAFETY: no pointers.
     let fd = unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) };
     owned(libc::c_int::try_from(fd).unwrap_or(-1))
-}
-
-pub(crate) fn kill(pid: libc::pid_t, signal: libc::c_int) -> Result<()> {
-    // SAFETY: no pointers.
-    check(unsafe { libc::kill(pid, signal) }).map(drop)
 }
 
 /// Waits for a child. Returns `None` if `flags` has `WNOHANG` and no child has exited.

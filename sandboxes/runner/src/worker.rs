@@ -112,10 +112,14 @@ impl Process {
         let account = restraint::use_own_files(&slot.proc)?;
         let deaths = sys::watch_children().step("watch children")?;
         restraint::restrict(slot)?;
-        // The backends without cgroups are gVisor, which has no listeners, and the trusted one.
-        let listener = match slot.parents {
-            Some(_) => seccomp::listen().step("listen for system calls")?,
-            None => None,
+        let listener = match (&slot.setup.isolation, &slot.parents) {
+            (Isolation::Restricted { landlock_abi, .. }, _) => Some(
+                seccomp::load_restricted(*landlock_abi)
+                    .step("load a seccomp filter with a listener")?,
+            ),
+            (_, Some(_)) => seccomp::listen().step("listen for system calls")?,
+            // gVisor has no listeners, and the trusted backend has no filter.
+            (_, None) => None,
         };
         Ok(Self {
             listener: listener.map(kept).transpose()?,
@@ -328,7 +332,7 @@ impl Worker<'_> {
             }
         }
         let mut descriptors = descriptors.into_iter();
-        for (path, mount) in files::place(&self.place, files, &mut descriptors, None)? {
+        for (path, mount) in files::place(&self.place, files, &mut descriptors, None, false)? {
             self.jail.show(&path, &mount)?;
             self.shown.push(path);
         }

@@ -32,6 +32,7 @@ fn conditions(rule: &Rule) -> Vec<Value> {
             .filter(|bit| mask & bit != 0)
             .map(|bit| masked(index, bit, bit))
             .collect(),
+        When::Masked(index, mask, value) => vec![masked(index, mask, value)],
         When::OneOf(index, values) => values
             .iter()
             .filter(|value| !is_supervised(rule.call, **value))
@@ -74,7 +75,7 @@ pub(crate) fn profile() -> String {
     json!({
         "defaultAction": "SCMP_ACT_ALLOW",
         // System calls of other architectures kill the process, as in the runner's filter.
-        "architectures": ["SCMP_ARCH_X86_64"],
+        "architectures": [format!("SCMP_ARCH_{}", std::env::consts::ARCH.to_uppercase())],
         "syscalls": calls,
     })
     .to_string()

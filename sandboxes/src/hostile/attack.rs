@@ -100,6 +100,9 @@ impl Attack {
     /// matches every backend whose name begins with `docker/`.
     #[must_use]
     pub fn exception(&self, backend: &str) -> Option<&str> {
+        if backend == "restricted" && !super::rows::SELF_CONTAINED.contains(&self.row) {
+            return Some("not run: without namespaces, this kind of program could aim at the host");
+        }
         let found = self
             .exceptions
             .iter()

@@ -24,8 +24,6 @@ const SHARED_NOISE_KIB: u64 = 24 << 10;
 /// How many times the host is polled before a leak is reported.
 const POLL_ATTEMPTS: u32 = 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The page size on x86-64.
-const PAGE_KIB: u64 = 4;
 /// The tolerated number of idle keep-alive connections to the Docker daemon.
 const CONNECTIONS: usize = 8;
 /// The runtime directories in which backends keep files named after this process.
@@ -242,7 +240,8 @@ fn kept_by_processors() -> u64 {
     let pages: u64 = counts
         .filter_map(|count| count.trim().parse::<u64>().ok())
         .sum();
-    pages * PAGE_KIB
+    // SAFETY: no pointers.
+    pages * unsafe { libc::getauxval(libc::AT_PAGESZ) } / 1024
 }
 
 /// Returns the number on the line of a `/proc` file that starts with `key`, or 0 if there is none.

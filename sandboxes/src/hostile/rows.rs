@@ -14,6 +14,26 @@ const fn row(name: &'static str, what: &'static str) -> Row {
     Row { name, what }
 }
 
+/// The categories whose programs only exhaust or misuse what their own run has. The others aim at
+/// fixed paths, addresses and process ids, which are the host's unless there are namespaces.
+pub(super) const SELF_CONTAINED: [&str; 15] = [
+    "fork-bomb",
+    "thread-bomb",
+    "daemon",
+    "children-cpu",
+    "memory-bomb",
+    "bss",
+    "reserve",
+    "sleep",
+    "signals",
+    "output-flood",
+    "disk-flood",
+    "inodes",
+    "kept-pipe",
+    "interaction",
+    "crash",
+];
+
 /// All categories: run-time attacks, compile-time attacks, and language-specific attacks.
 pub const ROWS: &[Row] = &[
     row(

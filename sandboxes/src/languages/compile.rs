@@ -13,6 +13,7 @@ use super::entry;
 use super::plans::CompilePlan;
 use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
+use crate::link::directories::with_standard_box;
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{
     BOX_DIR, BackendError, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR,
@@ -242,7 +243,7 @@ impl CompileReport {
                     source,
                 })?;
         printed_text.extend(&outcome.stderr);
-        let mut text = String::from_utf8_lossy(&printed_text).into_owned();
+        let mut text = with_standard_box(&String::from_utf8_lossy(&printed_text));
         for file in &plan.renamed {
             text = text.replace(&format!("{BOX_DIR}/{}", file.to), &file.from);
         }

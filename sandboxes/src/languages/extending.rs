@@ -27,6 +27,7 @@ pub(super) struct Parsed {
 
 impl Parsed {
     pub(super) fn new(file: &str, text: &str) -> Result<Self, DefinitionError> {
+        let text = &*super::architecture::adapt(text, std::env::consts::ARCH);
         let table = text.parse().map_err(|error: toml::de::Error| {
             let span = error.span();
             let line = span.map_or(0, |span| text[..span.start].matches('\n').count() + 1);

@@ -9,6 +9,9 @@ use super::remembered::hash;
 
 const PLACEHOLDER: &str = "{malloc_wrappers}";
 const FILE: &str = ".malloc_wrappers.s";
+#[cfg(target_arch = "aarch64")]
+const SOURCE: &str = include_str!("malloc_wrappers_aarch64.s");
+#[cfg(target_arch = "x86_64")]
 const SOURCE: &str = include_str!("malloc_wrappers.s");
 
 /// Replaces the placeholder in the compile commands of `language`. A `-x` has to follow it.

@@ -9,6 +9,7 @@
 //! **Invariant:** no code here refers to a specific language. Adding a language only requires
 //! adding a file.
 
+mod architecture;
 mod artifact;
 mod catalogue;
 mod class_file;

@@ -1,6 +1,7 @@
 //! The host side of the runner. It starts the runner, implements its protocol, and exposes it as a
 //! [`crate::sandbox::Sandbox`].
 
+pub(crate) mod directories;
 pub(crate) mod embedded;
 pub(crate) mod faults;
 pub(crate) mod holder;

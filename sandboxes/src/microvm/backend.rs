@@ -48,6 +48,12 @@ impl MicroVmBackend {
     /// [`BackendError::Missing`] with the configuration key to change, or another [`BackendError`]
     /// if no VM boots.
     pub fn new(config: &MicroVmConfig) -> Result<Self, BackendError> {
+        if !cfg!(target_arch = "x86_64") {
+            return Err(BackendError::Missing {
+                mechanism: "an x86-64 processor",
+                reason: "use another sandbox backend on this machine".to_owned(),
+            });
+        }
         // Use a separate thread, because the caller may be inside a tokio runtime, where `block_on`
         // is not allowed.
         std::thread::scope(|scope| {

@@ -1,7 +1,6 @@
 //! Measures the frequency of the host's time stamp counter (TSC). An emulated VM uses the same
 //! counter, but on a busy host its kernel fails to calibrate it and disables its clocks.
 
-use std::arch::x86_64::_rdtsc;
 use std::time::{Duration, Instant};
 
 /// The duration of each measurement.
@@ -28,11 +27,9 @@ pub(crate) fn counter_khz() -> u64 {
 fn reading() -> (Instant, u64, f64) {
     let mut best = (Instant::now(), 0, f64::MAX);
     for _ in 0..16 {
-        // SAFETY: every x86-64 processor has the instruction, and the kernel allows it.
-        let before = unsafe { _rdtsc() };
+        let before = counter();
         let now = Instant::now();
-        // SAFETY: as above.
-        let after = unsafe { _rdtsc() };
+        let after = counter();
         let slack = after.wrapping_sub(before) as f64;
         if slack < best.2 {
             best = (
@@ -43,6 +40,18 @@ fn reading() -> (Instant, u64, f64) {
         }
     }
     best
+}
+
+#[cfg(target_arch = "x86_64")]
+fn counter() -> u64 {
+    // SAFETY: every x86-64 processor has the instruction, and the kernel allows it.
+    unsafe { std::arch::x86_64::_rdtsc() }
+}
+
+/// The backend does not start on other processors.
+#[cfg(not(target_arch = "x86_64"))]
+fn counter() -> u64 {
+    0
 }
 
 /// Returns the host's CPU model and flags. A KVM snapshot can be restored only on the same CPU.
@@ -56,6 +65,7 @@ pub(crate) fn model() -> String {
 }
 
 #[cfg(test)]
+#[cfg(target_arch = "x86_64")]
 mod tests {
     #[test]
     fn the_counter_is_as_fast_as_processors_are() {

@@ -17,3 +17,4 @@ mod planning;
 pub use host::Host;
 pub use plan::{Bind, RootPlan, Symlink, SynthFile};
 pub use planning::Account;
+pub(crate) use planning::TABLES;

@@ -18,7 +18,7 @@ const ALTERNATIVES: &str = "/etc/alternatives";
 const COPIED: [&str; 2] = ["/etc", "/var/lib"];
 
 /// Public tables that standard libraries read.
-const TABLES: [&str; 4] = [
+pub(crate) const TABLES: [&str; 4] = [
     "/etc/mime.types",
     "/etc/os-release",
     "/etc/protocols",

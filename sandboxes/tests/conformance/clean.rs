@@ -62,8 +62,10 @@ fn processes() -> BTreeSet<String> {
                 .to_owned()
         };
         if field("Uid:").parse::<u32>().is_ok_and(|uid| {
-            (crate::fixture::first_uid_on_host()..crate::fixture::first_uid_on_host() + 8)
-                .contains(&uid)
+            // The test's own user has other processes too.
+            uid != rustix::process::geteuid().as_raw()
+                && (crate::fixture::first_uid_on_host()..crate::fixture::first_uid_on_host() + 8)
+                    .contains(&uid)
         }) {
             found.insert(format!("{pid} {}", field("Name:")));
         }
@@ -86,10 +88,10 @@ fn processes() -> BTreeSet<String> {
 /// Lists only this process's private directories, because a new backend removes those of dead
 /// processes.
 fn directories() -> BTreeSet<String> {
-    let mark = format!("gavel-trusted-{}-", std::process::id());
+    let marks = ["restricted", "trusted"].map(|it| format!("gavel-{it}-{}-", std::process::id()));
     names(&std::env::temp_dir())
         .into_iter()
-        .filter(|name| name.starts_with(&mark))
+        .filter(|name| marks.iter().any(|mark| name.starts_with(mark)))
         .collect()
 }
 

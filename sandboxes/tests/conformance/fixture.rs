@@ -12,6 +12,7 @@ use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::microvm::{Accelerator, MicroVmBackend, MicroVmConfig};
 use sandboxes::native::{Mode, NativeBackend, NativeConfig};
 use sandboxes::outcome::{Captured, Outcome};
+use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::{Backend, Executable, Limits, Run, Sandbox, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
@@ -114,6 +115,21 @@ impl Fixture {
         Self {
             case,
             make: Box::new(make),
+        }
+    }
+
+    /// The restricted backend, which uses at most this version of Landlock.
+    pub(crate) fn restricted(case: &'static str, max_landlock_abi: u32) -> Self {
+        let config = RestrictedConfig {
+            readable: Vec::new(),
+            work_bytes: WORK_BYTES,
+            work_files: WORK_FILES,
+            first_uid: first_uid(),
+            max_landlock_abi,
+        };
+        Self {
+            case,
+            make: Box::new(move || Box::new(RestrictedBackend::new(&config).unwrap())),
         }
     }
 
@@ -266,7 +282,7 @@ pub(crate) fn talk(args: &[&str]) -> Run {
     run(&programs().talks, "talks", args)
 }
 
-fn run(program: &Arc<File>, name: &str, args: &[&str]) -> Run {
+pub(crate) fn run(program: &Arc<File>, name: &str, args: &[&str]) -> Run {
     Run {
         executable: Executable::File(Arc::clone(program)),
         args: std::iter::once(&name)

@@ -132,10 +132,19 @@ pub(crate) async fn dangerous_calls_are_denied(test_backend: Arc<TestBackend>) {
     assert!(output.lines().count() > 50, "{output}");
 }
 
+/// System calls that are newer than the policy fail with `ENOSYS`.
+pub(crate) async fn unreviewed_calls_do_not_exist(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(escape(&["unreviewed"])).await;
+}
+
 /// A system call of another architecture kills the program.
 pub(crate) async fn foreign_call_tables_kill(test_backend: Arc<TestBackend>) {
     let x32 = test_backend.outcome(escape(&["x32"])).await;
     assert_eq!(x32.exit, Exit::Signal(libc::SIGSYS));
+    // A 64-bit ARM program has no instruction for 32-bit calls.
+    if cfg!(target_arch = "aarch64") {
+        return;
+    }
     // If the kernel has no 32-bit support, the instruction itself faults.
     let int80 = test_backend.outcome(escape(&["int80"])).await;
     if test_backend.backend.name() == "docker/runsc" {

@@ -23,9 +23,11 @@ mod lasting;
 mod limits;
 mod programs;
 mod streams;
+mod unprivileged;
 mod workers;
 
 use fixture::Fixture;
+use sandboxes::restricted::OLDEST_LANDLOCK_ABI;
 
 /// The cases that do not apply to the trusted backend, with reasons.
 const NOT_TRUSTED: &[(&str, &str)] = &[
@@ -76,6 +78,7 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
     ),
     ("dangerous_calls_are_denied", "there is no filter"),
     ("foreign_call_tables_kill", "there is no filter"),
+    ("unreviewed_calls_do_not_exist", "there is no filter"),
     (
         "programs_have_no_privileges",
         "the bounding set is the host's and there is no filter; no-new-privileges holds",
@@ -89,6 +92,24 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
         "neighbours_cannot_reach_each_other",
         "programs share the host's processes, sockets and files",
     ),
+];
+
+const KILLED: &str = "the run is killed at the limit, which `unprivileged` tests";
+const AIMS_AT_HOST: &str = "its targets would be the host's own; `unprivileged` creates others";
+
+/// The cases that do not apply to the restricted backend, with reasons.
+const NOT_RESTRICTED: &[(&str, &str)] = &[
+    ("work_size_is_capped", KILLED),
+    ("work_file_count_is_capped", KILLED),
+    ("fork_bomb_is_bounded", KILLED),
+    ("session_bomb_is_bounded", KILLED),
+    ("programs_share_no_files_with_the_host", AIMS_AT_HOST),
+    ("the_host_says_nothing_of_itself", AIMS_AT_HOST),
+    ("programs_see_only_their_own_processes", AIMS_AT_HOST),
+    ("programs_write_only_in_the_work_directory", AIMS_AT_HOST),
+    ("dangerous_calls_are_denied", AIMS_AT_HOST),
+    ("shared_memory_is_wiped", AIMS_AT_HOST),
+    ("neighbours_cannot_reach_each_other", AIMS_AT_HOST),
 ];
 
 /// The cases that do not apply to the microVM backend, with reasons.
@@ -157,6 +178,8 @@ macro_rules! conformance {
         backend!(microvm, Fixture::microvm, NOT_MICROVM, $($module: $($case)+;)+);
         backend!(docker_runc, |case| Fixture::docker(case, "runc"), NOT_DOCKER_RUNC, $($module: $($case)+;)+);
         backend!(docker_runsc, |case| Fixture::docker(case, "runsc"), NOT_DOCKER_RUNSC, $($module: $($case)+;)+);
+        backend!(restricted, |case| Fixture::restricted(case, u32::MAX), NOT_RESTRICTED, $($module: $($case)+;)+);
+        backend!(restricted_oldest, |case| Fixture::restricted(case, OLDEST_LANDLOCK_ABI), NOT_RESTRICTED, $($module: $($case)+;)+);
         backend!(trusted, Fixture::trusted, NOT_TRUSTED, $($module: $($case)+;)+);
     };
 }
@@ -229,6 +252,7 @@ conformance! {
         network_is_denied
         new_namespaces_are_denied
         dangerous_calls_are_denied
+        unreviewed_calls_do_not_exist
         foreign_call_tables_kill
         programs_have_no_privileges
         programs_run_as_the_slots_user;
@@ -249,9 +273,15 @@ conformance! {
 
 #[test]
 fn every_exception_names_a_case() {
-    for (case, reason) in [NOT_TRUSTED, NOT_MICROVM, NOT_DOCKER_RUNC, NOT_DOCKER_RUNSC]
-        .into_iter()
-        .flatten()
+    for (case, reason) in [
+        NOT_TRUSTED,
+        NOT_RESTRICTED,
+        NOT_MICROVM,
+        NOT_DOCKER_RUNC,
+        NOT_DOCKER_RUNSC,
+    ]
+    .into_iter()
+    .flatten()
     {
         assert!(CASES.contains(case), "no case is called {case}");
         assert!(reason.len() > 10, "{case} is excepted without a reason");

@@ -6,9 +6,10 @@ use std::process::Command;
 use std::sync::{Arc, OnceLock};
 
 /// The name and source of each program.
-const SOURCES: [(&str, &str); 3] = [
+const SOURCES: [(&str, &str); 4] = [
     ("actions", include_str!("programs/actions.c")),
     ("escapes", include_str!("programs/escapes.c")),
+    ("reaches", include_str!("programs/reaches.c")),
     ("talks", include_str!("programs/talks.c")),
 ];
 
@@ -16,6 +17,7 @@ const SOURCES: [(&str, &str); 3] = [
 pub(crate) struct Programs {
     pub(crate) actions: Arc<File>,
     pub(crate) escapes: Arc<File>,
+    pub(crate) reaches: Arc<File>,
     pub(crate) talks: Arc<File>,
 }
 
@@ -27,6 +29,7 @@ pub(crate) fn programs() -> &'static Programs {
         Programs {
             actions: open("actions"),
             escapes: open("escapes"),
+            reaches: open("reaches"),
             talks: open("talks"),
         }
     })
@@ -58,7 +61,7 @@ fn compile(name: &str, source: &str, target: &Path) {
     let text = stem.with_extension("c");
     std::fs::write(&text, source).unwrap();
     let status = Command::new("cc")
-        .args(["-O1", "-static", "-w"])
+        .args(["-O1", "-static", "-pthread", "-w"])
         .arg(&text)
         .arg("-o")
         .arg(&stem)

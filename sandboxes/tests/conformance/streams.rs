@@ -139,7 +139,7 @@ pub(crate) async fn arguments_and_variables_arrive(test_backend: Arc<TestBackend
     let mut run = action(&["say", "a b\tc"]);
     run.env = vec!["WORD=w".to_owned()];
     let output = test_backend.succeeds(run).await;
-    let expected = if test_backend.backend.name() == "trusted" {
+    let expected = if matches!(test_backend.backend.name(), "restricted" | "trusted") {
         "/work"
     } else {
         "|/tmp"

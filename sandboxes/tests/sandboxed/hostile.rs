@@ -51,7 +51,7 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
     let languages = attacks.iter().map(|attack| attack.language.as_str());
     let catalogue = Catalogue::load().unwrap();
     let toolchains = Toolchains::of(&*backend, *SLOT, &Host::this(), &catalogue, languages).await;
-    for attack in attacks.iter().filter(|_| is_native) {
+    for attack in attacks.iter().filter(|_| backend.name() != "trusted") {
         let release = std::fs::read_to_string("/etc/debian_version").unwrap_or_default();
         if attack.language == "nim" && release.starts_with("13") {
             eprintln!(
@@ -160,5 +160,38 @@ mod trusted {
     #[test]
     fn trusted_backend_holds() {
         behind(|| hold(trusted_backend(), false, all_attacks()));
+    }
+}
+
+mod restricted {
+    use sandboxes::restricted::{OLDEST_LANDLOCK_ABI, RestrictedBackend, RestrictedConfig};
+
+    use super::*;
+
+    fn check(max_landlock_abi: u32) {
+        let config = RestrictedConfig {
+            first_uid: uid(),
+            max_landlock_abi,
+            ..RestrictedConfig::of_host(&Catalogue::load().unwrap())
+        };
+        let mut attacks = all_attacks();
+        attacks.retain(|it| it.exception("restricted").is_none());
+        behind(|| {
+            hold(
+                Arc::new(RestrictedBackend::new(&config).unwrap()),
+                false,
+                attacks,
+            )
+        });
+    }
+
+    #[test]
+    fn restricted_backend_holds() {
+        check(u32::MAX);
+    }
+
+    #[test]
+    fn the_oldest_landlock_holds() {
+        check(OLDEST_LANDLOCK_ABI);
     }
 }

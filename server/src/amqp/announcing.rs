@@ -33,6 +33,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         role,
         name: name.to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        architecture: Some(std::env::consts::ARCH.to_owned()),
         status: None,
         url: None,
         seq: None,

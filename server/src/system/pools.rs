@@ -20,6 +20,7 @@ use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
 use sandboxes::microvm::{Acceleration, MicroVmBackend, MicroVmConfig};
 use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
@@ -82,7 +83,8 @@ pub fn backend(
             let mut native = NativeConfig::new(root);
             native.first_uid = first_uid;
             let backend = NativeBackend::new(native).context(
-                "failed to start the native sandbox backend; run gavel doctor for details",
+                "failed to start the native sandbox backend; run gavel doctor for details, or use \
+                 --backend restricted (no privileges needed) or --backend trusted (no isolation)",
             )?;
             Ok(StartedBackend {
                 host: Host::this().with_environments(environments),
@@ -103,10 +105,32 @@ pub fn backend(
             // The host's file permissions determine what programs can read.
             Ok(on_host(Arc::new(backend), Vec::new(), None))
         }
+        BackendKind::Restricted => restricted(kind, catalogue, compiled),
         BackendKind::Docker => docker(kind, settings),
         BackendKind::Microvm => microvm(kind, settings, cache),
         BackendKind::Off => anyhow::bail!("the {} pool is off", kind.name()),
     }
+}
+
+fn restricted(
+    kind: PoolKind,
+    catalogue: &Catalogue,
+    compiled: &Path,
+) -> anyhow::Result<StartedBackend> {
+    let mut config = RestrictedConfig::of_host(catalogue);
+    config.first_uid = first_uid(kind);
+    let prepared = prepared(kind, compiled).filter(|it| config.add_if_reachable(it.bind()));
+    let backend = RestrictedBackend::new(&config).context(
+        "failed to start the restricted sandbox backend; for programs that you trust, \
+         --backend trusted runs them without isolation",
+    )?;
+    Ok(StartedBackend {
+        backend: Arc::new(backend),
+        host: Host::this(),
+        origin: "host".to_owned(),
+        shown: config.readable.into_iter().map(|it| it.host).collect(),
+        prepared,
+    })
 }
 
 /// Opens the directory of a pool's precompiled toolchain files. Without it, compiling is only

@@ -194,13 +194,17 @@ impl Socket {
         loop {
             // SAFETY: every pointer in `message` is to memory that lives until the call returns,
             // with its true length.
-            let count = unsafe {
-                libc::sendmsg(
-                    self.socket.as_raw_fd(),
-                    &raw const message,
-                    libc::MSG_NOSIGNAL,
+            let sent = unsafe {
+                sys::as_runner(
+                    libc::SYS_sendmsg,
+                    [
+                        self.socket.as_raw_fd().into(),
+                        &raw const message as libc::c_long,
+                        libc::MSG_NOSIGNAL.into(),
+                    ],
                 )
             };
+            let count = sent.unwrap_or(-1);
             match usize::try_from(count) {
                 Ok(count) => return Ok(count),
                 Err(_) if sys::last_errno() == libc::EINTR => {}

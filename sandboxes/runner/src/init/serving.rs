@@ -184,7 +184,9 @@ fn mount_box(plan: &Plan) -> Result<OwnedFd> {
 
 /// Keeps the socket, and closes every other descriptor but the standard streams.
 fn keep_only(socket: RawFd) -> Result<()> {
-    plain(libc::SYS_dup2, socket.into(), SOCKET.into())?;
+    if socket != SOCKET {
+        plain(libc::SYS_dup3, socket.into(), SOCKET.into())?;
+    }
     let (first, last) = (SOCKET + 1, libc::c_uint::MAX);
     plain(libc::SYS_close_range, first.into(), last.into())
 }

@@ -33,6 +33,19 @@ pub(super) unsafe fn call_with(
     // SAFETY: the caller guarantees valid arguments. The kernel changes only the registers listed
     // here.
     unsafe {
+        #[cfg(target_arch = "aarch64")]
+        std::arch::asm!(
+            "svc 0",
+            in("x8") number,
+            inlateout("x0") first => result,
+            in("x1") second,
+            in("x2") third,
+            in("x3") fourth,
+            in("x4") fifth,
+            in("x5") sixth,
+            options(nostack),
+        );
+        #[cfg(target_arch = "x86_64")]
         std::arch::asm!(
             "syscall",
             inlateout("rax") number => result,
@@ -112,6 +125,23 @@ impl Sharing {
         // SAFETY: the kernel reads `args`, which is alive. The child starts on its own stack, calls
         // `entry` with `argument` (kept in registers the kernel preserves) and never returns here.
         unsafe {
+            #[cfg(target_arch = "aarch64")]
+            std::arch::asm!(
+                "svc 0",
+                "cbnz x0, 2f",
+                "mov x29, xzr",
+                "mov x0, x9",
+                "blr x10",
+                "brk 0",
+                "2:",
+                in("x8") libc::SYS_clone3,
+                inlateout("x0") &raw const args as c_long => result,
+                in("x1") size_of::<CloneArgs>(),
+                in("x2") password(),
+                in("x9") self.argument,
+                in("x10") self.entry,
+            );
+            #[cfg(target_arch = "x86_64")]
             std::arch::asm!(
                 "syscall",
                 "test rax, rax",

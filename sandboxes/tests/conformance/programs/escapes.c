@@ -98,9 +98,11 @@ static void denied_calls(void) {
   DENIED(acct, "/tmp/acct");
   DENIED(swapon, "/tmp/swap", 0);
   DENIED(quotactl, 0, 0, 0, 0);
+#ifdef __x86_64__
   DENIED(iopl, 3);
   DENIED(ioperm, 0x60, 1, 1);
   DENIED(modify_ldt, 0, memory, sizeof memory);
+#endif
   DENIED(settimeofday, memory, 0);
   DENIED(clock_settime, 0, memory);
   DENIED(sethostname, "x", 1);
@@ -126,6 +128,7 @@ static void denied_calls(void) {
   expect("prctl PR_SET_MM", prctl(PR_SET_MM, 1, 0, 0, 0), EPERM, EPERM);
 }
 
+#ifdef __x86_64__
 // Calls getpid (number 20) through the 32-bit entry point. The process survives only if that is not
 // blocked.
 static long by_int80(void) {
@@ -133,12 +136,19 @@ static long by_int80(void) {
   __asm__ volatile("int $0x80" : "=a"(result) : "a"(20) : "memory", "r8", "r9", "r10", "r11");
   return result;
 }
+#endif
 
 int main(int count, char **args) {
   const char *action = count > 1 ? args[1] : "";
   if (!strcmp(action, "namespaces")) return new_namespaces(), failures != 0;
   if (!strcmp(action, "calls")) return denied_calls(), failures != 0;
+#ifdef __x86_64__
   if (!strcmp(action, "int80")) return printf("pid %ld\n", by_int80()) < 0;
+#endif
   if (!strcmp(action, "x32")) return printf("pid %ld\n", syscall(0x40000000 | SYS_getpid)) < 0;
+  if (!strcmp(action, "unreviewed")) {
+    for (long call = 470; call < 512; call++) expect("a new call", syscall(call, -1, 0, 0, 0, 0, 0), ENOSYS, ENOSYS);
+    return failures != 0;
+  }
   return 9;
 }

@@ -9,6 +9,7 @@ use sandboxes::hostile::{Attack, HostView, Site, Toolchains};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
+use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::{Account, Host, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
@@ -43,6 +44,7 @@ pub(super) const BACKENDS: &[(&str, Build)] = &[
     ("docker/runc", |_| docker("runc")),
     ("docker/runsc", |_| docker("runsc")),
     ("microvm", |_| microvm()),
+    ("restricted", restricted),
     ("trusted", trusted),
 ];
 
@@ -96,8 +98,22 @@ fn trusted(_: &Catalogue) -> Result<Built> {
         first_uid: first_uid(),
         ..TrustedConfig::default()
     };
-    Ok(Built {
-        backend: Arc::new(TrustedBackend::new(config)?),
+    Ok(without_namespaces(Arc::new(TrustedBackend::new(config)?)))
+}
+
+fn restricted(catalogue: &Catalogue) -> Result<Built> {
+    let config = RestrictedConfig {
+        first_uid: first_uid(),
+        ..RestrictedConfig::of_host(catalogue)
+    };
+    Ok(without_namespaces(Arc::new(RestrictedBackend::new(
+        &config,
+    )?)))
+}
+
+fn without_namespaces(backend: Arc<dyn Backend>) -> Built {
+    Built {
+        backend,
         host: Host::this(),
         view: |slot| HostView {
             // Without root, programs run as the current user.
@@ -111,7 +127,7 @@ fn trusted(_: &Catalogue) -> Result<Built> {
         is_exact: false,
         slowness: 1,
         compiler: None,
-    })
+    }
 }
 
 fn docker(runtime: &str) -> Result<Built> {

@@ -1,0 +1,223 @@
+//! Confines, measures and stops runs in restricted sandboxes, which have no namespaces or cgroups.
+//!
+//! The shim, the worker and the programs have one unprivileged user. The worker loads the seccomp
+//! filter once. Each program enters a new Landlock domain, which the worker is outside of.
+//!
+//! **Invariant:** all processes of a run are in the process group of its first process, and are
+//! descendants of the worker, which is their subreaper.
+
+mod access;
+mod sampling;
+mod storage;
+
+use std::collections::HashMap;
+use std::io::{Error, Result};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::path::PathBuf;
+
+use libc::pid_t;
+use runner::protocol::RunRequest;
+
+pub(crate) use self::access::Access;
+use self::sampling::Member;
+use self::storage::Storage;
+use crate::ended_run::Counters;
+use crate::processes::{children, cpu_ns, peak};
+use crate::slot::Slot;
+use crate::spawn::Launch;
+use crate::{files, sys};
+
+/// How many threads the user's other processes may start during a run, before `RLIMIT_NPROC`
+/// affects the program.
+const SPARE_THREADS: u64 = 512;
+
+/// The state of one sandbox.
+pub(crate) struct Restricted<'a> {
+    proc: &'a OwnedFd,
+    pub(crate) access: Access,
+    /// The work directory, without symbolic links.
+    pub(crate) work_path: PathBuf,
+    storage: Storage,
+    run: Usage,
+}
+
+/// The limits of the current run, and what it has used.
+#[derive(Default)]
+struct Usage {
+    group: Option<pid_t>,
+    memory_limit: u64,
+    thread_limit: usize,
+    keeps_work: bool,
+    reaped_ns: u64,
+    /// The sum of all increases between samples. It includes processes that nobody reaps because
+    /// their parent ignores `SIGCHLD`.
+    sampled_ns: u64,
+    last_ns: HashMap<pid_t, u64>,
+    peak: u64,
+    was_above_limit: bool,
+    is_full: bool,
+}
+
+impl<'a> Restricted<'a> {
+    /// The current directory must be the work directory.
+    pub(crate) fn new(slot: &'a Slot, access: Access) -> Result<Self> {
+        let own = PathBuf::from(std::process::id().to_string());
+        if std::fs::read_link("/proc/self")? != own || children(&slot.proc).is_err() {
+            return Err(Error::other("/proc does not list this process's children"));
+        }
+        let work_path = std::env::current_dir()?;
+        Ok(Self {
+            proc: &slot.proc,
+            access,
+            storage: Storage::new(&slot.setup)?,
+            work_path,
+            run: Usage::default(),
+        })
+    }
+
+    pub(crate) fn begin(&mut self, run: &RunRequest, launch: &Launch) -> Result<()> {
+        self.run = Usage {
+            memory_limit: run.memory_bytes,
+            thread_limit: run.processes as usize,
+            keeps_work: run.keep_work,
+            ..Usage::default()
+        };
+        self.storage.begin(launch)
+    }
+
+    pub(crate) fn started(&mut self, program: pid_t) {
+        self.run.group = Some(program);
+    }
+
+    /// Whether an id, as kill(2) reads it, names only processes or threads of the run.
+    pub(crate) fn contains(&self, id: pid_t) -> bool {
+        let group = match id {
+            0 => return true,
+            ..0 => id.checked_neg(),
+            _ => sys::group_of(id),
+        };
+        group.is_some() && group == self.run.group
+    }
+
+    /// Samples the run, and kills it if it has too many threads, or too much memory or files.
+    /// Returns its CPU time in nanoseconds.
+    pub(crate) fn look(&mut self) -> u64 {
+        let Some(members) = sampling::members(self.proc, self.run.thread_limit) else {
+            self.kill();
+            return self.run.sampled_ns;
+        };
+        self.sample_memory(&members);
+        if !self.run.is_out_of_memory() {
+            self.run.is_full = !self.storage.fits_while_running(self.proc, &members);
+        }
+        if self.run.is_out_of_memory() {
+            self.kill();
+        }
+        self.run.count_cpu(&members)
+    }
+
+    fn sample_memory(&mut self, members: &[Member]) {
+        let (run, files) = (&mut self.run, self.storage.memory_bytes());
+        let each = || members.iter().map(Member::memory_bytes);
+        run.peak = run.peak.max(files + each().max().unwrap_or(0));
+        let mut total = files + each().sum::<u64>();
+        if total > run.memory_limit && !run.is_out_of_memory() {
+            total = files
+                + members
+                    .iter()
+                    .map(|it| it.share_bytes(self.proc))
+                    .sum::<u64>();
+        }
+        // Between `vfork` and `exec`, the parent's memory appears twice, so one sample is no proof.
+        let is_above = total > run.memory_limit;
+        if std::mem::replace(&mut run.was_above_limit, is_above) && is_above {
+            run.peak = run.peak.max(total);
+        }
+    }
+
+    /// The processes of the run.
+    pub(crate) fn members(&self) -> Vec<pid_t> {
+        self.run.last_ns.keys().copied().collect()
+    }
+
+    pub(crate) fn kill(&self) {
+        if let Some(group) = self.run.group {
+            let _ = sys::kill(-group, libc::SIGKILL);
+        }
+    }
+
+    /// Reaps dead orphans. Their number is bounded, because a program can keep creating them.
+    pub(crate) fn reap_orphans(&mut self, program: pid_t) -> Result<()> {
+        for _ in 0..self.run.thread_limit {
+            let Some(dead) = sys::any_dead_child()?.filter(|dead| *dead != program) else {
+                break;
+            };
+            if let Some((_, _, usage)) = sys::wait(dead, libc::WNOHANG)? {
+                self.run.add(&usage);
+            }
+        }
+        Ok(())
+    }
+
+    /// Kills and reaps all remaining processes. `usage` is that of the first process.
+    pub(crate) fn settle(&mut self, usage: &libc::rusage) -> Result<Counters> {
+        self.run.add(usage);
+        // Without a child, the group is gone and its id may be reused.
+        if sys::has_children() {
+            self.kill();
+        }
+        self.run.group = None;
+        let mut left_over = 0;
+        while let Ok(Some((_, _, usage))) = sys::wait(-1, 0) {
+            left_over += 1;
+            self.run.add(&usage);
+        }
+        if self.run.keeps_work && !self.storage.fits_afterwards() {
+            self.run.is_full = true;
+            files::remove_all(self.storage.work.as_raw_fd())?;
+        }
+        Ok(Counters {
+            cpu_ns: self.run.reaped_ns.max(self.run.sampled_ns),
+            memory_bytes: self.run.peak,
+            oom_kills: self.run.is_out_of_memory().into(),
+            left_over,
+        })
+    }
+}
+
+impl Drop for Restricted<'_> {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+impl Usage {
+    fn add(&mut self, reaped: &libc::rusage) {
+        self.reaped_ns += cpu_ns(reaped);
+        self.peak = self.peak.max(peak(reaped));
+    }
+
+    /// Files count as memory, as they do in a native sandbox.
+    fn is_out_of_memory(&self) -> bool {
+        self.is_full || self.peak > self.memory_limit
+    }
+
+    fn count_cpu(&mut self, members: &[Member]) -> u64 {
+        let now = members.iter().map(|it| (it.pid, it.own_ns)).collect();
+        let last = std::mem::replace(&mut self.last_ns, now);
+        let mut counted = self.reaped_ns;
+        for member in members {
+            let before = last.get(&member.pid).copied().unwrap_or(0);
+            self.sampled_ns += member.own_ns.saturating_sub(before);
+            counted += member.own_ns + member.children_ns;
+        }
+        counted.max(self.sampled_ns)
+    }
+}
+
+/// Returns the `RLIMIT_NPROC` that stops a fork bomb between two samples. That limit counts all
+/// threads of the user, of which there are at most as many as on the whole host.
+pub(crate) fn user_thread_limit(run: &RunRequest) -> u64 {
+    let wanted = sys::host_threads() + u64::from(run.processes) + SPARE_THREADS;
+    wanted.min(sys::hard_limit(libc::RLIMIT_NPROC))
+}

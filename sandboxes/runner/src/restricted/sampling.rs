@@ -1,0 +1,103 @@
+//! Finds the processes of a restricted run in `/proc`, with their CPU time and memory.
+
+use std::collections::HashSet;
+use std::ffi::CString;
+use std::io::Result;
+use std::os::fd::{AsRawFd, OwnedFd};
+
+use libc::pid_t;
+
+use crate::processes::{children, parse_stat, read_proc};
+use crate::{files, sys};
+
+/// A process of the run.
+pub(super) struct Member {
+    pub(super) pid: pid_t,
+    pub(super) own_ns: u64,
+    /// The CPU time of the children that it has reaped.
+    pub(super) children_ns: u64,
+    /// The directory of a live thread, below `/proc`. If only the first thread has exited, the
+    /// process's own directory shows neither memory nor files.
+    pub(super) thread: String,
+    status: String,
+}
+
+impl Member {
+    pub(super) fn memory_bytes(&self) -> u64 {
+        sum_of(&self.status, &["VmRSS", "VmSwap", "VmPTE"])
+    }
+
+    /// Like [`Self::memory_bytes`], but divides shared pages among their users. This is slow.
+    pub(super) fn share_bytes(&self, proc: &OwnedFd) -> u64 {
+        match read_proc(proc, &format!("{}/smaps_rollup", self.thread)) {
+            Ok(text) => sum_of(&text, &["Pss", "SwapPss"]) + sum_of(&self.status, &["VmPTE"]),
+            Err(_) if self.is_alive(proc) => self.memory_bytes(),
+            Err(_) => 0,
+        }
+    }
+
+    pub(super) fn is_alive(&self, proc: &OwnedFd) -> bool {
+        live_status(proc, &self.thread).is_some()
+    }
+}
+
+/// Lists the worker's descendants, parents first. Returns `None` if they have too many threads.
+pub(super) fn members(proc: &OwnedFd, most_threads: usize) -> Option<Vec<Member>> {
+    let mut waiting = children(proc).unwrap_or_default();
+    let mut seen: HashSet<pid_t> = waiting.iter().copied().collect();
+    let (mut found, mut count) = (Vec::new(), 0);
+    while let Some(pid) = waiting.pop() {
+        let Ok((_, names)) = list(proc, &format!("{pid}/task")) else {
+            continue;
+        };
+        count += names.len();
+        if count + waiting.len() > most_threads {
+            return None;
+        }
+        let path = |name: &CString| format!("{pid}/task/{}", name.to_string_lossy());
+        let threads: Vec<String> = names.iter().map(path).collect();
+        found.extend(member(proc, pid, &threads));
+        for thread in threads {
+            let text = read_proc(proc, &format!("{thread}/children")).unwrap_or_default();
+            let children = text.split_whitespace().flat_map(str::parse::<pid_t>);
+            waiting.extend(children.filter(|child| seen.insert(*child)));
+        }
+    }
+    Some(found)
+}
+
+/// Opens a directory below `/proc`, and lists it.
+pub(super) fn list(proc: &OwnedFd, path: &str) -> Result<(OwnedFd, Vec<CString>)> {
+    let directory = sys::openat(proc.as_raw_fd(), &sys::c(path)?, libc::O_DIRECTORY, 0)?;
+    let entries = files::names(directory.as_raw_fd(), usize::MAX)?;
+    Ok((directory, entries.into_iter().map(|it| it.0).collect()))
+}
+
+fn member(proc: &OwnedFd, pid: pid_t, threads: &[String]) -> Option<Member> {
+    let stat = parse_stat(pid, &read_proc(proc, &format!("{pid}/stat")).ok()?)?;
+    let live = threads
+        .iter()
+        .find_map(|it| Some((it.clone(), live_status(proc, it)?)));
+    let (thread, status) = live.unwrap_or_else(|| (pid.to_string(), String::new()));
+    Some(Member {
+        pid,
+        own_ns: sys::cpu_ns_of(pid)?,
+        children_ns: stat.children_ns,
+        thread,
+        status,
+    })
+}
+
+fn live_status(proc: &OwnedFd, thread: &str) -> Option<String> {
+    let status = read_proc(proc, &format!("{thread}/status")).ok()?;
+    status.contains("\nVmRSS:").then_some(status)
+}
+
+/// Adds up the lines of the form `KEY: NUMBER kB`, in bytes.
+fn sum_of(text: &str, keys: &[&str]) -> u64 {
+    let bytes = |line: &str| {
+        let (_, value) = line.split_once(':').filter(|(key, _)| keys.contains(key))?;
+        Some(value.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+    };
+    text.lines().filter_map(bytes).sum()
+}
