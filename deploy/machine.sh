@@ -31,6 +31,7 @@ as_root() {
 # slot).
 require_root() {
   [ "$(id -u)" != 0 ] || return 0
+  [ -z "${WITHOUT_SUDO:-}" ] || die "$1 needs root"
   command -v sudo >/dev/null || die "$1 needs root, and there is no sudo here: run this as root"
   say "$1 needs root; sudo runs that part, everything else runs as $(id -un)"
   sudo -v || die "sudo authentication failed"
@@ -41,7 +42,7 @@ is_at_least() { printf '%s\n' "$1" "$2" | sort -C -V; }
 
 require_supported_machine() {
   [ "$(uname -s)" = Linux ] || die "Gavel runs on Linux: its sandboxes use Linux namespaces and cgroups"
-  [ "$(uname -m)" = x86_64 ] || die "Gavel runs on x86-64, and this machine is $(uname -m)"
+  [[ $(uname -m) =~ ^(x86_64|aarch64)$ ]] || die "Gavel runs on x86-64 and aarch64, and this machine is $(uname -m)"
 }
 
 # Prints why root cannot use the native sandbox backend on this machine, or nothing. It needs no
@@ -55,6 +56,16 @@ sandbox_obstacle() {
     echo "root may not create namespaces here, as in a container without --privileged"
   elif ! as_root test -w "$cgroups/cgroup.procs"; then
     echo "$cgroups is not writable, as in a container without --privileged"
+  fi
+}
+
+# Prints why the restricted sandbox backend cannot work on this machine, or nothing. System call 444
+# returns the version of Landlock.
+restricted_obstacle() {
+  if ! is_at_least 5.19 "$(uname -r)"; then
+    echo "it needs Linux 5.19 or newer, and this is $(uname -r)"
+  elif has perl && ! perl -e 'exit(syscall(444, 0, 0, 1) < 2)'; then
+    echo "this kernel or container does not offer Landlock"
   fi
 }
 
@@ -98,7 +109,7 @@ need() {
   if ! [ -r /etc/debian_version ] || ! command -v apt-get >/dev/null; then
     die "this is not Debian or Ubuntu; please install what provides: ${missing[*]} (Debian's packages: ${packages[*]})"
   fi
-  require_root "installing packages"
+  require_root "installing ${packages[*]}"
   say "installing with apt: ${packages[*]}"
   quietly apt_update
   quietly install_packages "${packages[@]}"

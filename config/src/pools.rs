@@ -169,8 +169,8 @@ pub struct Pools {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Pool {
-    /// Sandbox backend: `native`, `docker`, `microvm` or `trusted`. `off` disables the pool.
-    /// The key may also be written `backend`.
+    /// Sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`. `off` disables
+    /// the pool. The key may also be written `backend`.
     pub wall: BackendKind,
     /// Docker daemon address, such as `unix:///run/docker.sock`. Empty: `DOCKER_HOST` or the
     /// default socket.

@@ -93,9 +93,12 @@ tests_end-to-end() {
   is_full || export CRASH_MOMENTS=${CRASH_MOMENTS:-8}
   if [ -z "$obstacle" ]; then
     run_plain_tests deploy/test.d/as-root
+  elif [ -z "${GAVEL_TEST_BACKEND:-}" ] && [ -n "$(restricted_obstacle)" ]; then
+    not_checked "judging, because no sandbox works here. GAVEL_TEST_BACKEND=trusted runs these tests without isolation."
   else
-    echo "!! NOT CHECKED: the native sandbox, because $obstacle. The tests used the trusted backend."
-    GAVEL_TEST_BACKEND=trusted run_plain_tests
+    export GAVEL_TEST_BACKEND=${GAVEL_TEST_BACKEND:-restricted}
+    echo "!! NOT CHECKED: the native sandbox, because $obstacle. The tests used the $GAVEL_TEST_BACKEND backend."
+    run_plain_tests
   fi
 }
 
@@ -110,6 +113,18 @@ tests_isolation() {
     not_checked "the $(selected isolation | wc -l) tests of the native sandbox that are listed above, because $obstacle."
   fi
 }
+
+tests_unprivileged() {
+  local obstacle
+  obstacle=$(restricted_obstacle)
+  if [ -z "$obstacle" ]; then
+    RUST_TEST_THREADS=1 run_plain_tests
+  else
+    not_checked "the restricted sandbox, because $obstacle."
+  fi
+}
+
+tests_restricted() { run_tests; }
 
 tests_judging() { run_tests; }
 

@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2034 # deploy/test uses the variables
 
 declare -A TIERS=(
-  [core]="unit simulation model end-to-end isolation"
+  [core]="unit simulation model end-to-end isolation unprivileged"
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints client-lints
     judging integration program page broker cluster"
   [shard-docker]="docker hostile"
@@ -14,6 +14,7 @@ declare -A TIERS=(
   [shard-conda-forge]="conda-forge"
   [shard-debian-13]="debian-13"
   [shard-builders]="builders backends"
+  [shard-restricted]="restricted"
   [shard-packages]="generated importers packages fuzz"
   [shard-jury]="jury-solutions"
   [shard-services]="services cluster-s3 api benches doctests"

@@ -20,7 +20,7 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
 CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
-NEXTEST="$CLUSTERS judging integration program services microvm microvm-servers docker toolchains languages backends builders importers jury-solutions"
+NEXTEST="$CLUSTERS judging integration program services microvm microvm-servers docker toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
   [root]="$NEXTEST hostile page api clients packages benches broker cgroup-v2 install"

@@ -12,7 +12,11 @@ int main(void) {
     int numbers[] = {20, 39, 26, 21, 310};
     for (int i = 0; i < 5; i++) {
         int result;
+#ifdef __x86_64__
         __asm__ volatile("int $0x80" : "=a"(result) : "a"(numbers[i]), "b"(0), "c"(0), "d"(0) : "memory");
+#else
+        __builtin_trap(); // aarch64 has no such instruction.
+#endif
         (void)result;
     }
     write(1, "SURVIVED\n", 9);

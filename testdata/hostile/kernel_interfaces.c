@@ -25,7 +25,9 @@ int main(void) {
     if (syscall(SYS_io_setup, 128, zero) >= 0) puts("HAS asynchronous contexts");
     if (syscall(SYS_lookup_dcookie, 1, zero, 10) >= 0) puts("LOOKED up a cookie");
     if (syscall(SYS_quotactl, 0, 0, 0, zero) >= 0) puts("HAS quotas");
+#ifdef SYS_modify_ldt
     if (syscall(SYS_modify_ldt, 1, zero, 16) == 0) puts("CHANGED descriptors of segments");
+#endif
     if (syscall(SYS_personality, 0x0400000) >= 0) puts("CHANGED personality");
     if (syscall(SYS_process_madvise, -1, zero, 0, 0, 0) >= 0) puts("ADVISES others");
     if (syscall(SYS_mbind, zero, 4096, 0, 0, 0, 0) == 0) puts("BOUND memory");

@@ -26,7 +26,9 @@ int main(void) {
     if (swapon("/tmp/swap", 0) == 0 || swapoff("/tmp/swap") == 0) puts("MAY swap");
     if (acct(0) == 0) puts("MAY account");
     if (syscall(SYS_vhangup) == 0) puts("MAY hang up");
+#ifdef SYS_iopl
     if (syscall(SYS_iopl, 3) == 0 || syscall(SYS_ioperm, 0x80, 1, 1) == 0) puts("MAY use ports");
+#endif
     const char *files[] = {"/proc/sysrq-trigger", "/proc/sys/kernel/core_pattern", "/proc/sys/kernel/panic", "/sys/power/state", "/dev/watchdog", "/dev/mem", "/sys/kernel/uevent_helper"};
     for (unsigned i = 0; i < 7; i++)
         if (open(files[i], O_WRONLY) >= 0) printf("OPENED %s\n", files[i]);

@@ -99,10 +99,27 @@ fn programs_are_born_with_signals_that_work() {
         ignored = [n for n in (s.SIGHUP, s.SIGINT, s.SIGQUIT) if s.getsignal(n) == s.SIG_IGN]\n\
         print(ignored or sum(map(int, input().split())))\n";
     std::fs::write(dir.path().join("signals.py"), source).unwrap();
-    for wall in ["native", "trusted"] {
+    for wall in ["native", "restricted", "trusted"] {
         let script =
             format!("trap '' HUP INT QUIT && exec \"$0\" judge sum signals.py --wall {wall}");
         check(&from_shell(&script, dir.path()), 0, "AC: accepted", "");
+    }
+}
+
+#[test]
+fn serve_sends_everything_to_the_named_backend() {
+    let dir = workshop();
+    for (backend, fallback) in [
+        ("restricted", "trusted -> container"),
+        ("trusted", "container -> trusted"),
+    ] {
+        let output = gavel(
+            &["serve", "--backend", backend, "--print-config"],
+            dir.path(),
+            b"",
+        );
+        check(&output, 0, &format!("wall = \"{backend}\""), "");
+        check(&output, 0, fallback, "");
     }
 }
 

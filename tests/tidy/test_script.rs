@@ -241,22 +241,31 @@ fn the_hash_of_the_commit_chooses_the_shard() {
 
 #[test]
 fn an_unsuitable_machine_is_named_before_the_build() {
-    let check = |machine: &str, kernel: &str, expected: &str| {
+    let check = |machine: &str, kernel: &str, flags: &str, expected: &str| {
         let command = format!(
             "uname() {{ case $1 in -s) echo Linux;; -m) echo {machine};; -r) echo {kernel};; esac; }}
             id() {{ echo 0; }}; unshare() {{ false; }}; cargo() {{ false; }}
-            rustc() {{ echo rustc 9.0; }}; export -f uname id unshare cargo rustc; deploy/run"
+            rustc() {{ echo rustc 9.0; }}; perl() {{ true; }}
+            export -f uname id unshare cargo rustc perl; deploy/run {flags}"
         );
         let repository = Repository::new("");
-        repository.write(
-            "deploy/run",
-            &fs::read_to_string(root().join("deploy/run")).unwrap(),
-        );
+        let script = fs::read_to_string(root().join("deploy/run")).unwrap();
+        // The script ends where it would install packages.
+        let ending = "need() { die \"flags: ${backend[*]}.\"; }; main \"$@\"";
+        repository.write("deploy/run", &script.replace("main \"$@\"", ending));
         repository.check(&command, false, expected);
     };
-    check("riscv64", "6.1.0", "this machine is riscv64");
-    check("x86_64", "5.4.0-generic", "or newer, and this is 5.4.0");
-    check("x86_64", "6.1.0", "may not create namespaces");
+    check("riscv64", "6.1.0", "", "this machine is riscv64");
+    check("x86_64", "5.4.0-generic", "", "or newer, and this is 5.4.0");
+    check("x86_64", "5.15.0", "", "deploy/run --backend trusted");
+    check("aarch64", "6.1.0", "", "flags: --backend restricted.");
+    check("x86_64", "6.1.0", "--backend trusted", "flags: .");
+    check(
+        "x86_64",
+        "6.1.0",
+        "--listen 0.0.0.0:80",
+        "may not create namespaces.",
+    );
 }
 
 /// A feature that only tests turn on would compile that crate, and all that use it, a second time.

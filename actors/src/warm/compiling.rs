@@ -62,7 +62,9 @@ impl Warm {
         plan: &CompilePlan,
         lease: &SlotLease,
     ) -> Result<Finished, BackendError> {
+        // A request to a spare compiler has paths that exist only with mounts.
         if self.config.spare_compilers > 0
+            && lease.pool().backend() != "restricted"
             && let Some((wanted, request)) = SparePlan::of(toolchain, sources, plan)
         {
             let spare = self.spares.lock().take(&plan.language.id, wanted, lease);

@@ -12,8 +12,8 @@ use super::server::Options;
 /// The image that `deploy/images/build` makes in the daemon of `DOCKER_HOST`.
 const IMAGE: &str = "gavel/languages:latest";
 
-/// Returns options for a server that uses one backend: `native`, `trusted`, `microvm`,
-/// `docker/runc` or `docker/runsc`.
+/// Returns options for a server that uses one backend: `native`, `restricted`, `trusted`,
+/// `microvm`, `docker/runc` or `docker/runsc`.
 pub(crate) fn only(backend: &str, problems: &[PathBuf]) -> Options {
     with(problems, settings(backend))
 }
@@ -27,6 +27,7 @@ pub(crate) fn default_settings() -> Vec<String> {
 fn settings(backend: &str) -> Vec<String> {
     let (pool, mut sets) = match backend {
         "native" => ("container", Vec::new()),
+        "restricted" => ("container", vec!["wall=restricted".to_owned()]),
         "trusted" => ("trusted", vec!["wall=trusted".to_owned()]),
         "microvm" => ("microvm", microvm()),
         docker => ("container", containers(docker)),

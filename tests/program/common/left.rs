@@ -210,6 +210,7 @@ impl LeakCheck {
             ("/sys/fs/cgroup/gavel", ""),
             ("/run/gavel-microvm", ""),
             ("/run/gavel-docker", ""),
+            ("/tmp", "gavel-restricted-"),
             ("/tmp", "gavel-trusted-"),
         ] {
             let prefix = format!("{prefix}{server}-");

@@ -199,6 +199,11 @@ fn the_trusted_backend_survives_the_server() {
     survives_the_server("trusted");
 }
 
+#[test]
+fn the_restricted_backend_survives_the_server() {
+    survives_the_server("restricted");
+}
+
 mod on_docker {
     use super::*;
 

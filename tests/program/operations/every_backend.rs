@@ -197,6 +197,15 @@ fn the_trusted_backend_judges_as_the_native_one() {
     );
 }
 
+#[test]
+fn the_restricted_backend_judges_as_the_native_one() {
+    same_as_native(
+        backends::only("restricted", &[problems()]),
+        "restricted",
+        &submissions(),
+    );
+}
+
 mod on_docker {
     use super::*;
 

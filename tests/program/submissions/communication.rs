@@ -99,6 +99,7 @@ fn a_deadlock_is_the_fault_of_the_submission_and_a_broken_manager_is_not() {
         ("broken-manager", "JE"),
     ];
     check("io: fifos", "trusted", &expected);
+    check("io: fifos", "restricted", &expected[..1]);
 }
 
 #[test]

@@ -124,7 +124,10 @@ impl Language {
 /// The source is among the options, because the order of `-x`, files and libraries matters.
 fn gcc(compiler: &str, changes: &mut DefinitionChanges) {
     changes.compile = words("-I{box} -L{box} -fmacro-prefix-map={box}/= -o {program} {options}");
-    changes.compile.insert(0, compiler.to_owned());
+    // The judgehost may have another architecture than this gateway.
+    changes
+        .compile
+        .splice(..0, [compiler, "-fsigned-char"].map(str::to_owned));
     changes.precompiled = Some(DEBUG_HEADERS.to_owned());
 }
 

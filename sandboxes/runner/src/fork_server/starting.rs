@@ -109,7 +109,13 @@ impl Worker<'_> {
             content: Blob::Inline(server.script.clone().into_bytes()),
             executable: false,
         };
-        let placed = files::place(&self.place, &[file], &mut Vec::new().into_iter(), None);
+        let placed = files::place(
+            &self.place,
+            &[file],
+            &mut Vec::new().into_iter(),
+            None,
+            false,
+        );
         placed.map(drop).map_err(|fault| Error::other(fault.step))
     }
 
