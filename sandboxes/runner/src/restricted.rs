@@ -65,6 +65,7 @@ impl<'a> Restricted<'a> {
         if std::fs::read_link("/proc/self")? != own || children(&slot.proc).is_err() {
             return Err(Error::other("/proc does not list this process's children"));
         }
+        sys::shorten_time_slice();
         let work_path = std::env::current_dir()?;
         Ok(Self {
             proc: &slot.proc,
@@ -137,7 +138,12 @@ impl<'a> Restricted<'a> {
 
     /// The processes of the run.
     pub(crate) fn members(&self) -> Vec<pid_t> {
-        self.run.last_ns.keys().copied().collect()
+        self.run
+            .last_ns
+            .keys()
+            .copied()
+            .chain(self.run.group)
+            .collect()
     }
 
     pub(crate) fn kill(&self) {

@@ -18,7 +18,7 @@ pub(crate) use self::mounts::{
 };
 pub(crate) use self::restricting::{
     as_runner, chmod_at, cpu_ns_of, fchmod, group_of, hard_limit, has_children, host_threads, kill,
-    path_of, set_times,
+    path_of, set_times, shorten_time_slice,
 };
 pub(crate) use self::signals::{block_sigpipe, child_dies_within, reset_signals, watch_children};
 pub(crate) use self::supervising::{copy_descriptor, flock};

@@ -55,7 +55,12 @@ pub(crate) async fn daemons_are_dead_before_the_outcome(test_backend: Arc<TestBa
 
 /// Counts the live processes of the slot's user. Zombies are harmless and are ignored.
 fn alive_as_slot_user() -> usize {
-    count_of_slot_user(|status| !status.contains("State:\tZ") && !status.contains("State:\tX"))
+    // The runner of a restricted sandbox has that user too.
+    count_of_slot_user(|status| {
+        !status.starts_with("Name:\tgavel-")
+            && !status.contains("State:\tZ")
+            && !status.contains("State:\tX")
+    })
 }
 
 /// Counts the processes of the slot's user, including zombies.

@@ -102,3 +102,17 @@ pub(crate) fn hard_limit(resource: libc::__rlimit_resource_t) -> u64 {
     unsafe { libc::getrlimit(resource, &raw mut limit) };
     limit.rlim_max
 }
+
+/// Asks for short time slices, with which this process runs ahead of a crowd of others on its CPU.
+/// Children do not inherit them. Kernels before 6.12 ignore the request.
+pub(crate) fn shorten_time_slice() {
+    // SAFETY: `sched_attr` is plain data for which zero is valid, and its size is passed.
+    unsafe {
+        let mut attributes: libc::sched_attr = std::mem::zeroed();
+        attributes.size = size_of::<libc::sched_attr>() as u32;
+        attributes.sched_flags = libc::SCHED_FLAG_RESET_ON_FORK as u64;
+        attributes.sched_nice = libc::getpriority(libc::PRIO_PROCESS, 0);
+        attributes.sched_runtime = 200_000;
+        libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0);
+    }
+}
