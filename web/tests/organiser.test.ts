@@ -27,7 +27,7 @@ test("an edit that conflicts with someone else's is refused and explained", asyn
     .toMatchObject({ name: "My Cup", penaltyMinutes: 7, rules: "Be kind." });
 
   // Another contest cannot hide a problem from the teams of this one.
-  await page.goto(`${server.url}/contests/@new?clone=cup`);
+  await page.goto(`${server.url}/contests/@new?from=cup`);
   await named(page, "Name").fill("Next Cup");
   await named(page, "Start").fill("2099-01-09T09:00");
   await button(page, "Clone contest").click();

@@ -60,7 +60,7 @@
   const isFiltered = $derived(Boolean(group || choices.organization || choices.search));
   const completed = (row: TeamRow) => (row.teamId === team && isFrozen && !at ? withOwnResults(row, context) : row);
   const shown = $derived((rows.length === teamCount ? collated(rows) : rows).slice(0, drawn).map(completed));
-  const own = $derived(team && standings.shown.own ? completed(standings.shown.own) : undefined);
+  const own = $derived(team && standings.shown.own?.teamId === team ? completed(standings.shown.own) : undefined);
   const isPinned = $derived(rows.some((row) => row.teamId === team) ? !isOwnInSight : !isFiltered);
   const rowOf = (id: string) => [...shown, own].find((row) => row?.teamId === id);
   const chosenRow = $derived(chosen && (rowOf(chosen.teamId) ?? chosen));

@@ -1,12 +1,11 @@
 /** A window of a scoreboard: live, or as they were at a past moment. */
+import type { BoardTopic, Standings as Live } from "gavel-client";
 import type { ContestContext } from "../contest/context.svelte";
 import { api, sentence, unwrap } from "../server/api";
 import { live } from "../server/live.svelte";
 import { Reading } from "../server/requests.svelte";
 import type { Row } from "./rows";
 
-type Topic = Parameters<typeof live.scoreboard>[0];
-type Live = Parameters<Parameters<typeof live.scoreboard>[1]>[0];
 type Rows = Pick<Live, "rows" | "from" | "teamCount"> & Partial<Pick<Live, "own" | "totals">>;
 
 export class Standings {
@@ -16,14 +15,16 @@ export class Standings {
   readonly past: Reading<Rows | undefined>;
 
   /** `at` returns the past moment to show, if any. */
-  constructor(topic: () => Topic, at: () => string | undefined) {
-    $effect(() =>
-      live.scoreboard(
-        topic(),
-        (standings) => void ([this.current, this.error] = [standings, ""]),
-        ({ message }) => (this.error = sentence(message)),
-      ),
-    );
+  constructor(topic: () => BoardTopic, at: () => string | undefined) {
+    $effect(() => {
+      let isFirst = true;
+      const show = (standings: Live) => {
+        // The own row follows a snapshot in a second message, and must not flicker until then.
+        this.current = isFirst ? { ...standings, own: this.current?.own } : standings;
+        [this.error, isFirst] = ["", false];
+      };
+      return live.scoreboard(topic(), show, ({ message }) => (this.error = sentence(message)));
+    });
     const rules = $derived(JSON.stringify([this.current?.problems, this.current?.scoring, this.current?.freezeNotice]));
     this.past = new Reading(async () => {
       if (!at()) return undefined;
