@@ -135,8 +135,10 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
         let wake = serde_json::from_slice::<Wake>(&woken.data).ok();
         let is_unable = wake.as_ref().is_some_and(|wake| {
             let program = wake.program.as_ref();
-            let lacks = |(user, language): &(_, _)| (shared.lacks)(user, language, None).is_some();
-            wake.unable.contains(&shared.name) || program.is_some_and(lacks)
+            wake.unable.contains(&shared.name)
+                || program.is_some_and(|(_, language)| {
+                    !(shared.has_language)(queue.pool, language.as_str())
+                })
         });
         if is_unable {
             // Hosts that can judge the job pull first. The next poll finds any job that they leave.

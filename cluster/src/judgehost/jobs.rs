@@ -18,7 +18,7 @@ use tokio::sync::{Notify, watch};
 use super::link::PULLS;
 use super::outbox::Outbox;
 use super::pull::fetch;
-use super::shared::{Lacks, SelfTest, Shared};
+use super::shared::{HasLanguage, Lacks, SelfTest, Shared};
 use super::shelf::Shelf;
 use crate::broker::Broker;
 use crate::publisher::Publisher;
@@ -49,6 +49,8 @@ pub struct HostParts {
     pub shelf: Arc<dyn Shelf>,
     /// Reports what this host lacks to judge a submission.
     pub lacks: Lacks,
+    /// Tells from the notice of a job whether to pull it at once.
+    pub has_language: HasLanguage,
     /// Tests whether this host can judge.
     pub self_test: SelfTest,
     /// Injected faults, for tests.
@@ -88,6 +90,7 @@ impl AmqpJobs {
             transfer: parts.transfer,
             shelf: parts.shelf,
             lacks: parts.lacks,
+            has_language: parts.has_language,
             self_test: parts.self_test,
             faults: parts.faults,
             wake: Arc::default(),

@@ -40,6 +40,9 @@ use crate::transfer::Transfer;
 /// Without a package, it checks only what does not depend on one.
 pub type Lacks = Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
 
+/// Whether this host may have a language for the jobs of a pool.
+pub(super) type HasLanguage = Arc<dyn Fn(PoolKind, &str) -> bool + Send + Sync>;
+
 /// Tests whether this host can judge.
 pub type SelfTest = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
@@ -103,6 +106,7 @@ pub(super) struct Shared {
     pub(super) transfer: Option<Transfer>,
     pub(super) shelf: Arc<dyn Shelf>,
     pub(super) lacks: Lacks,
+    pub(super) has_language: HasLanguage,
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
     pub(super) wake: Arc<Notify>,

@@ -37,10 +37,7 @@ pub fn of(
     let plugin = prepared.or(unless(has_gcc_plugin_headers(), plugin));
     let fifos = unless(started.backend.has_fifos(), USE_NATIVE);
     let is_runc = pool.wall == BackendKind::Docker && pool.runtime == "runc";
-    let locks = unless(
-        !is_runc && started.backend.name() != "restricted",
-        USE_NATIVE,
-    );
+    let locks = unless(!is_runc && pool.wall != BackendKind::Restricted, USE_NATIVE);
     let has = |id: &str| {
         catalogue
             .get(id)

@@ -179,6 +179,7 @@ impl SubsystemBuilder<'_> {
     ) -> anyhow::Result<Judging> {
         let transfer = link.transfer(self.config)?;
         let shelf = LocalShelf::new(self.problems.clone(), store);
+        let own = pools.clone();
         let parts = HostParts {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
@@ -191,6 +192,7 @@ impl SubsystemBuilder<'_> {
             transfer,
             shelf: Arc::new(shelf),
             lacks: amqp::lacks(&pools, testlib(self.config)),
+            has_language: Arc::new(move |kind, id| own.serving(kind).any(|it| it.may_have(id))),
             self_test: self_test(&pools),
             faults: self.supervision.faults().clone(),
         };
