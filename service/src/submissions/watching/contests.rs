@@ -48,7 +48,9 @@ impl Watch {
                 let is_own = self.caller.is_of(&contest.tenant)
                     && own.is_some_and(|it| ids.contains(&TeamId::from(it)));
                 let is_shown = *is_public && self.caller.sees_scoreboard(&contest);
-                Vec::from_iter((is_staff || is_own || is_shown).then_some("contest"))
+                Vec::from_iter(
+                    (self.caller.is_staff_of(&contest) || is_own || is_shown).then_some("contest"),
+                )
             }
             Notice::Problem(problem) => {
                 let shown = self.service.listed_package(&self.caller, &contest, problem);
