@@ -1,10 +1,5 @@
 //! The questions, answers and announcements of a contest.
 
-#![expect(
-    unused_qualifications,
-    reason = "the path macro spells the type of the query out in full"
-)]
-
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::Service;
 use gavel_service::contests::{
