@@ -1,10 +1,11 @@
 //! Finds the verdicts and amendments in the log without loading their reports.
 
-use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use uuid::Uuid;
 
 use crate::codec::decode_among;
-use crate::layouts::{EventBody, EventRecord};
+use crate::database::read;
+use crate::layouts::{EventBody, EventRecord, SubmissionRecord};
 use crate::tables::Table;
 use crate::{Store, StoreError, keys};
 
@@ -20,6 +21,17 @@ pub struct LoggedVerdict {
 }
 
 impl Store {
+    /// Returns the tenant of a submission, without reading its judgement.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn tenant_of(&self, id: SubmissionId) -> Result<Option<TenantId>, StoreError> {
+        let record = self
+            .shared
+            .with(|db| read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id)))?;
+        Ok(record.map(|it| TenantId(it.tenant)))
+    }
+
     /// Returns up to `limit` verdicts and amendments that follow the event `since`.
     ///
     /// # Errors

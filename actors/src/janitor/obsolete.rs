@@ -205,13 +205,15 @@ mod tests {
             of("withdrawn", &id(2).to_string(), "true"),
             of("delivery", &format!("reply {} a", id(2)), ""),
             of("run-file", "file/a", "{}"),
+            of("request", "claim/a", "{}"),
+            of("request", "response/a/b/0", ""),
             of("rejudging", "head/past", "{}"),
             of("rejudging", "members/past/0", &members(2)),
             of("rejudging", "open/past", ""),
         ];
         others.extend((0..300).map(|n| of("workspace", &n.to_string(), "")));
         store.keep_records(others).await.unwrap();
-        for (days, left) in [(1, 306), (1, 3), (30, 2), (0, 0)] {
+        for (days, left) in [(1, 308), (1, 3), (30, 2), (0, 0)] {
             clock.advance(std::time::Duration::from_secs(days * 86_400));
             for kind in judging::records::Property::Expiring
                 .kinds()

@@ -6,6 +6,7 @@ from typing import Any, Literal, NotRequired, TypeAlias, TypedDict
 class Accepted(TypedDict):
     id: str
     language: str
+    metadata: NotRequired[dict[str, Any] | None]
     problem: str
     repeated: NotRequired[bool]
     seq: int
@@ -33,11 +34,13 @@ class ProblemEntry(TypedDict):
     rgb: NotRequired[str | None]
 
 
+ScoreboardVisibility: TypeAlias = Literal["everyone", "teams", "staff"]
 Scoring: TypeAlias = Literal["icpc", "ioi", "ioi-best", "ioi-last", "atcoder"]
 TeamStatus: TypeAlias = Literal["ranked", "unranked", "hidden", "disqualified"]
 
 
 class TeamBody(TypedDict):
+    extraTime: NotRequired[str | None]
     groups: NotRequired[list[str] | None]
     icpcId: NotRequired[str | None]
     id: NotRequired[str | None]
@@ -48,7 +51,9 @@ class TeamBody(TypedDict):
     organization: NotRequired[str | None]
     organizationId: NotRequired[str | None]
     registeredName: NotRequired[str | None]
+    startedAt: NotRequired[str | None]
     status: NotRequired[TeamStatus | None]
+    virtual: NotRequired[bool | None]
 
 
 class ContestBody(TypedDict):
@@ -61,6 +66,7 @@ class ContestBody(TypedDict):
     freezeTime: NotRequired[str | None]
     id: NotRequired[str | None]
     languages: NotRequired[list[str] | None]
+    maxTries: NotRequired[int | None]
     medals: NotRequired[MedalsBody | None]
     name: NotRequired[str | None]
     openRegistration: NotRequired[bool | None]
@@ -70,16 +76,31 @@ class ContestBody(TypedDict):
     public: NotRequired[bool | None]
     rules: NotRequired[str | None]
     sampleOutputs: NotRequired[bool | None]
+    scoreboardVisibility: NotRequired[ScoreboardVisibility | None]
     scoring: NotRequired[Scoring | None]
     startTime: NotRequired[str | None]
     teams: NotRequired[list[TeamBody] | None]
     tenant: NotRequired[str | None]
     thawTime: NotRequired[str | None]
     timeZone: NotRequired[str | None]
+    virtualParticipation: NotRequired[bool | None]
+    window: NotRequired[str | None]
 
 
 class ContestExtension(TypedDict):
     by: str
+
+
+ClockState: TypeAlias = Literal["waiting", "running", "ended"]
+
+
+class ClockView(TypedDict):
+    endTime: str
+    extraTime: NotRequired[str | None]
+    startTime: NotRequired[str | None]
+    state: ClockState
+    teamId: str
+    virtual: bool
 
 
 class Medals(TypedDict):
@@ -99,10 +120,11 @@ class ContestProblem(TypedDict):
     rgb: NotRequired[str | None]
 
 
-ContestRole: TypeAlias = Literal["organiser", "jury", "team", "spectator"]
+ContestRole: TypeAlias = Literal["organiser", "jury", "team", "balloon", "spectator"]
 
 
 class Team(TypedDict):
+    extraTime: NotRequired[str | None]
     groups: NotRequired[list[str]]
     icpcId: NotRequired[str | None]
     id: str
@@ -113,10 +135,21 @@ class Team(TypedDict):
     organization: NotRequired[str | None]
     organizationId: NotRequired[str | None]
     registeredName: NotRequired[str | None]
+    startedAt: NotRequired[str | None]
     status: NotRequired[TeamStatus]
+    virtual: NotRequired[bool]
 
 
 class ContestView(TypedDict):
+    clock: NotRequired[ClockView | None]
+    lastEndTime: NotRequired[str | None]
+    maxTries: NotRequired[int | None]
+    mayStartClock: NotRequired[bool]
+    scoreboardVisibility: NotRequired[ScoreboardVisibility]
+    seesProblems: NotRequired[bool]
+    seesScoreboard: NotRequired[bool]
+    virtualParticipation: NotRequired[bool]
+    window: NotRequired[str | None]
     endTime: str
     externalId: NotRequired[str | None]
     feedback: FeedbackLevel
@@ -126,6 +159,8 @@ class ContestView(TypedDict):
     freezeFollowsEnd: bool
     freezeTime: NotRequired[str | None]
     hasFile: NotRequired[bool]
+    hasLogos: bool
+    hiddenTeamCount: int
     id: str
     languages: list[str]
     medals: Medals
@@ -140,11 +175,14 @@ class ContestView(TypedDict):
     problemIds: dict[str, str]
     problems: list[ContestProblem]
     public: bool
+    rankedTeamCount: int
     role: ContestRole
     rules: NotRequired[str | None]
+    rulesHtml: NotRequired[str | None]
     sampleOutputs: bool
     scoring: Scoring
     startTime: str
+    teamCount: int
     teams: list[Team]
     tenant: str
     thawTime: NotRequired[str | None]
@@ -171,10 +209,12 @@ class WebhookBody(TypedDict):
 
 
 class CreateBody(TypedDict):
+    args: NotRequired[Any]
     contest: NotRequired[str | None]
     entryPoint: NotRequired[str | None]
     files: NotRequired[list[FileBody] | None]
     language: NotRequired[str | None]
+    metadata: NotRequired[dict[str, Any] | None]
     priority: NotRequired[Priority | None]
     problem: str
     samplesOnly: NotRequired[bool | None]
@@ -195,15 +235,35 @@ class Checker(TypedDict):
 Comparison: TypeAlias = Literal["tokens", "lines", "exact", "tolerance"]
 
 
+class FunctionDriver(TypedDict):
+    prelude: NotRequired[str]
+    source: str
+    starter: str
+
+
+IgnoreOrder: TypeAlias = Literal["outer", "all"]
+
+
 class FunctionParameter(TypedDict):
     name: str
     type: str
 
 
+class FunctionMethod(TypedDict):
+    name: str
+    parameters: NotRequired[list[FunctionParameter]]
+    returns: NotRequired[str]
+
+
 class FunctionSignature(TypedDict):
+    changes: NotRequired[str | None]
+    drivers: NotRequired[dict[str, FunctionDriver]]
+    ignoreOrder: NotRequired[IgnoreOrder | None]
+    longAsNumber: NotRequired[bool]
+    methods: NotRequired[list[FunctionMethod]]
     name: str
     parameters: list[FunctionParameter]
-    returns: str
+    returns: NotRequired[str]
 
 
 GroupScoring: TypeAlias = Literal["all", "each"]
@@ -466,6 +526,13 @@ class SnippetView(TypedDict):
     warnings: NotRequired[list[str]]
 
 
+class RunEvent(TypedDict):
+    data: SnippetView
+    timestamp: str
+    type: Literal["run.accepted", "run.finished"]
+    url: str
+
+
 class RangeView(TypedDict):
     teamCount: int
     teamId: NotRequired[str | None]
@@ -505,6 +572,7 @@ class Row(TypedDict):
     teamName: str
     totalSeconds: NotRequired[int | None]
     totalTime: int
+    virtual: NotRequired[bool]
 
 
 View: TypeAlias = Literal["jury", "public"]
@@ -530,32 +598,6 @@ class StandingsView(TypedDict):
 class CancelledView(TypedDict):
     at: str
     by: NotRequired[str]
-
-
-class SubmissionLine(TypedDict):
-    cancelled: NotRequired[CancelledView | None]
-    contest: NotRequired[str | None]
-    cpuMs: NotRequired[float | None]
-    id: str
-    ignored: NotRequired[bool]
-    language: str
-    maxScore: NotRequired[float | None]
-    memoryBytes: NotRequired[int | None]
-    overridden: NotRequired[bool]
-    problem: str
-    problemOwner: NotRequired[str | None]
-    receivedAt: str
-    samplesOnly: NotRequired[bool]
-    score: NotRequired[float | None]
-    solved: NotRequired[bool | None]
-    status: Status
-    team: NotRequired[str | None]
-    tenant: NotRequired[str | None]
-    testcaseCount: NotRequired[int | None]
-    testcaseVerdicts: NotRequired[str | None]
-    timeLimitMs: NotRequired[float | None]
-    user: NotRequired[str]
-    verdict: NotRequired[str | None]
 
 
 class ProvenanceView(TypedDict):
@@ -639,6 +681,7 @@ class SubmissionView(TypedDict):
     maxScore: NotRequired[float | None]
     memoryLimitBytes: NotRequired[int | None]
     message: NotRequired[str | None]
+    metadata: NotRequired[dict[str, Any] | None]
     overridden: NotRequired[bool]
     priority: NotRequired[str]
     problem: str
@@ -662,3 +705,72 @@ class SubmissionView(TypedDict):
     timeLimitMs: NotRequired[float | None]
     user: NotRequired[str]
     verdict: NotRequired[str | None]
+
+
+class SubmissionEvent(TypedDict):
+    data: SubmissionView
+    timestamp: str
+    type: Literal["submission.accepted", "submission.finished", "submission.rejudged"]
+    url: str
+
+
+class SubmissionLine(TypedDict):
+    cancelled: NotRequired[CancelledView | None]
+    contest: NotRequired[str | None]
+    cpuMs: NotRequired[float | None]
+    id: str
+    ignored: NotRequired[bool]
+    language: str
+    maxScore: NotRequired[float | None]
+    memoryBytes: NotRequired[int | None]
+    metadata: NotRequired[dict[str, Any] | None]
+    overridden: NotRequired[bool]
+    problem: str
+    problemOwner: NotRequired[str | None]
+    receivedAt: str
+    samplesOnly: NotRequired[bool]
+    score: NotRequired[float | None]
+    solved: NotRequired[bool | None]
+    status: Status
+    team: NotRequired[str | None]
+    tenant: NotRequired[str | None]
+    testcaseCount: NotRequired[int | None]
+    testcaseVerdicts: NotRequired[str | None]
+    timeLimitMs: NotRequired[float | None]
+    user: NotRequired[str]
+    verdict: NotRequired[str | None]
+
+
+class VerdictEntry(TypedDict):
+    cancelled: NotRequired[CancelledView | None]
+    contest: NotRequired[str | None]
+    cpuMs: NotRequired[float | None]
+    id: str
+    ignored: NotRequired[bool]
+    language: str
+    maxScore: NotRequired[float | None]
+    memoryBytes: NotRequired[int | None]
+    metadata: NotRequired[dict[str, Any] | None]
+    overridden: NotRequired[bool]
+    problem: str
+    problemOwner: NotRequired[str | None]
+    receivedAt: str
+    samplesOnly: NotRequired[bool]
+    score: NotRequired[float | None]
+    solved: NotRequired[bool | None]
+    status: Status
+    team: NotRequired[str | None]
+    tenant: NotRequired[str | None]
+    testcaseCount: NotRequired[int | None]
+    testcaseVerdicts: NotRequired[str | None]
+    timeLimitMs: NotRequired[float | None]
+    user: NotRequired[str]
+    verdict: NotRequired[str | None]
+    at: str
+    generation: int
+
+
+class VerdictPage(TypedDict):
+    nextCursor: NotRequired[str | None]
+    resumeCursor: str
+    verdicts: list[VerdictEntry]

@@ -2,12 +2,149 @@
 export type Accepted = {
   id: string;
   language: string;
+  metadata?: Record<string, unknown> | null;
   problem: string;
   repeated?: boolean;
   seq: number;
   status: string;
   warnings?: Array<string>;
 };
+export type Medals = {
+  bronze?: number;
+  gold?: number;
+  silver?: number;
+};
+export type CompactCell = {
+  firstToSolve?: boolean;
+  numJudged?: number;
+  numPenalised?: number;
+  numPending?: number;
+  problem: number;
+  score?: number | null;
+  solved?: boolean;
+  time?: number | null;
+};
+export type GroupRank = {
+  name: string;
+  rank: number;
+};
+export type TeamStatus = "ranked" | "unranked" | "hidden" | "disqualified";
+export type CompactRow = {
+  cells?: Array<CompactCell>;
+  groups?: Array<GroupRank>;
+  logo?: string | null;
+  numSolved: number;
+  organization?: string | null;
+  position: number;
+  rank: number;
+  score?: number | null;
+  status?: TeamStatus;
+  teamId: string;
+  teamName: string;
+  totalSeconds?: number | null;
+  totalTime: number;
+  virtual?: boolean;
+};
+export type Phase = "before" | "running" | "frozen" | "over";
+export type ContestProblem = {
+  color?: string | null;
+  id: string;
+  label: string;
+  points?: number | null;
+  rgb?: string | null;
+};
+export type RangeView = {
+  teamCount: number;
+  teamId?: string | null;
+};
+export type Medal = "gold" | "silver" | "bronze";
+export type Cell = {
+  firstToSolve: boolean;
+  label: string;
+  numJudged: number;
+  numPenalised: number;
+  numPending: number;
+  problemId: string;
+  score?: number | null;
+  solved: boolean;
+  time?: number | null;
+};
+export type Row = {
+  groups?: Array<GroupRank>;
+  logo?: string | null;
+  medal?: Medal | null;
+  numSolved: number;
+  organization?: string | null;
+  problems: Array<Cell>;
+  rank: number;
+  score?: number | null;
+  status?: TeamStatus;
+  teamId: string;
+  teamName: string;
+  totalSeconds?: number | null;
+  totalTime: number;
+  virtual?: boolean;
+};
+export type Scoring = "icpc" | "ioi" | "ioi-best" | "ioi-last" | "atcoder";
+export type View = "jury" | "public";
+export type StandingsView = {
+  contestId: string;
+  endTime: string;
+  finalisedAt?: string | null;
+  freezeNotice?: string | null;
+  name: string;
+  pausedAt?: string | null;
+  phase: Phase;
+  problems: Array<ContestProblem>;
+  range?: RangeView | null;
+  rows: Array<Row>;
+  scoring?: Scoring;
+  seq: number;
+  startTime: string;
+  view?: View;
+};
+export type ProblemTotals = {
+  firstMinute?: number | null;
+  problem: number;
+  solved: number;
+  tried: number;
+};
+export type CompactMessage1 = {
+  contestId: string;
+  cursor: string;
+  from: number;
+  kind: "snapshot";
+  medals: Medals;
+  rows: Array<CompactRow>;
+  standings: StandingsView;
+  teamCount: number;
+  totals: Array<ProblemTotals>;
+  view: View;
+};
+export type RankShift = {
+  by: number;
+  from: number;
+  group?: string | null;
+  to: number;
+};
+export type CompactMessage2 = {
+  contestId: string;
+  cursor: string;
+  kind: "delta";
+  removed?: Array<string>;
+  rows?: Array<CompactRow>;
+  shifts?: Array<RankShift>;
+  teamCount: number;
+  totals?: Array<ProblemTotals>;
+  view: View;
+};
+export type CompactMessage3 = {
+  contestId: string;
+  kind: "own";
+  row?: CompactRow | null;
+  view: View;
+};
+export type CompactMessage = CompactMessage1 | CompactMessage2 | CompactMessage3;
 export type FeedbackLevel = "verdict" | "testcase" | "full";
 export type MedalsBody = {
   bronze?: number | null;
@@ -25,9 +162,9 @@ export type ProblemEntry = {
   points?: number | null;
   rgb?: string | null;
 };
-export type Scoring = "icpc" | "ioi" | "ioi-best" | "ioi-last" | "atcoder";
-export type TeamStatus = "ranked" | "unranked" | "hidden" | "disqualified";
+export type ScoreboardVisibility = "everyone" | "teams" | "staff";
 export type TeamBody = {
+  extraTime?: string | null;
   groups?: Array<string> | null;
   icpcId?: string | null;
   id?: string | null;
@@ -38,7 +175,9 @@ export type TeamBody = {
   organization?: string | null;
   organizationId?: string | null;
   registeredName?: string | null;
+  startedAt?: string | null;
   status?: TeamStatus | null;
+  virtual?: boolean | null;
 };
 export type ContestBody = {
   duration?: string | null;
@@ -50,6 +189,7 @@ export type ContestBody = {
   freezeTime?: string | null;
   id?: string | null;
   languages?: Array<string> | null;
+  maxTries?: number | null;
   medals?: MedalsBody | null;
   name?: string | null;
   openRegistration?: boolean | null;
@@ -59,31 +199,31 @@ export type ContestBody = {
   public?: boolean | null;
   rules?: string | null;
   sampleOutputs?: boolean | null;
+  scoreboardVisibility?: ScoreboardVisibility | null;
   scoring?: Scoring | null;
   startTime?: string | null;
   teams?: Array<TeamBody> | null;
   tenant?: string | null;
   thawTime?: string | null;
   timeZone?: string | null;
+  virtualParticipation?: boolean | null;
+  window?: string | null;
 };
 export type ContestExtension = {
   by: string;
 };
-export type Medals = {
-  bronze?: number;
-  gold?: number;
-  silver?: number;
+export type ClockState = "waiting" | "running" | "ended";
+export type ClockView = {
+  endTime: string;
+  extraTime?: string | null;
+  startTime?: string | null;
+  state: ClockState;
+  teamId: string;
+  virtual: boolean;
 };
-export type Phase = "before" | "running" | "frozen" | "over";
-export type ContestProblem = {
-  color?: string | null;
-  id: string;
-  label: string;
-  points?: number | null;
-  rgb?: string | null;
-};
-export type ContestRole = "organiser" | "jury" | "team" | "spectator";
+export type ContestRole = "organiser" | "jury" | "team" | "balloon" | "spectator";
 export type Team = {
+  extraTime?: string | null;
   groups?: Array<string>;
   icpcId?: string | null;
   id: string;
@@ -94,9 +234,20 @@ export type Team = {
   organization?: string | null;
   organizationId?: string | null;
   registeredName?: string | null;
+  startedAt?: string | null;
   status?: TeamStatus;
+  virtual?: boolean;
 };
 export type ContestView = {
+  clock?: ClockView | null;
+  lastEndTime?: string | null;
+  maxTries?: number | null;
+  mayStartClock?: boolean;
+  scoreboardVisibility?: ScoreboardVisibility;
+  seesProblems?: boolean;
+  seesScoreboard?: boolean;
+  virtualParticipation?: boolean;
+  window?: string | null;
   endTime: string;
   externalId?: string | null;
   feedback: FeedbackLevel;
@@ -106,6 +257,8 @@ export type ContestView = {
   freezeFollowsEnd: boolean;
   freezeTime?: string | null;
   hasFile?: boolean;
+  hasLogos: boolean;
+  hiddenTeamCount: number;
   id: string;
   languages: Array<string>;
   medals: Medals;
@@ -120,11 +273,14 @@ export type ContestView = {
   problemIds: Record<string, string>;
   problems: Array<ContestProblem>;
   public: boolean;
+  rankedTeamCount: number;
   role: ContestRole;
   rules?: string | null;
+  rulesHtml?: string | null;
   sampleOutputs: boolean;
   scoring: Scoring;
   startTime: string;
+  teamCount: number;
   teams: Array<Team>;
   tenant: string;
   thawTime?: string | null;
@@ -146,10 +302,12 @@ export type WebhookBody = {
   url: string;
 };
 export type CreateBody = {
+  args?: unknown;
   contest?: string | null;
   entryPoint?: string | null;
   files?: Array<FileBody> | null;
   language?: string | null;
+  metadata?: Record<string, unknown> | null;
   priority?: Priority | null;
   problem: string;
   samplesOnly?: boolean | null;
@@ -157,8 +315,10 @@ export type CreateBody = {
   team?: string | null;
   webhook?: WebhookBody | null;
 };
+export type ErrorCode = "invalid_id" | "invalid_message_id" | "invalid_property" | "invalid_request" | "malformed_json" | "not_persistent" | "unknown_type" | "missing_user_id" | "unauthorized" | "contest_not_started" | "contest_over" | "contest_paused" | "no_tries_left" | "forbidden" | "forbidden_origin" | "forbidden_reply_to" | "forbidden_tenant" | "contest_not_found" | "not_found" | "problem_not_found" | "submission_not_found" | "version_not_found" | "method_not_allowed" | "request_timeout" | "already_executed" | "already_judged" | "conflict" | "id_conflict" | "idempotency_conflict" | "import_cancelled" | "problem_in_use" | "problem_not_uploaded" | "expired" | "contest_changed" | "precondition_failed" | "problem_changed" | "body_too_large" | "package_too_large" | "quota_disk" | "source_too_large" | "unsupported_media_type" | "invalid_file_name" | "invalid_problem_id" | "invalid_source" | "language_unavailable" | "problem_not_in_contest" | "unknown_contest" | "unknown_language" | "unknown_problem" | "unknown_team" | "quota_day" | "quota_minute" | "rate_limited" | "rate_limited_address" | "too_many_logins" | "too_many_messages" | "too_many_topics" | "too_many_workspaces" | "internal" | "broker_unavailable" | "busy" | "draining" | "import_failed" | "issuer_unavailable" | "object_store_unavailable" | "overloaded" | "problem_unavailable" | "replica_behind" | "store_busy" | "store_failed" | "store_full" | "store_timeout" | "store_unavailable" | "too_many_bodies" | "too_many_clients" | "too_many_sessions" | "upgrade_unfinished" | "wait_too_long" | "wall_unavailable" | "workspaces_unavailable";
 export type ErrorBody = {
-  code: string;
+  code: ErrorCode | string;
+  field?: string | null;
   message: string;
   requestId: string;
 };
@@ -169,14 +329,30 @@ export type Checker = {
   source: string;
 };
 export type Comparison = "tokens" | "lines" | "exact" | "tolerance";
+export type FunctionDriver = {
+  prelude?: string;
+  source: string;
+  starter: string;
+};
+export type IgnoreOrder = "outer" | "all";
 export type FunctionParameter = {
   name: string;
   type: string;
 };
+export type FunctionMethod = {
+  name: string;
+  parameters?: Array<FunctionParameter>;
+  returns?: string;
+};
 export type FunctionSignature = {
+  changes?: string | null;
+  drivers?: Record<string, FunctionDriver>;
+  ignoreOrder?: IgnoreOrder | null;
+  longAsNumber?: boolean;
+  methods?: Array<FunctionMethod>;
   name: string;
   parameters: Array<FunctionParameter>;
-  returns: string;
+  returns?: string;
 };
 export type GroupScoring = "all" | "each";
 export type TestcaseGroup = {
@@ -300,37 +476,6 @@ export type ProblemView = {
   visibility: ProblemVisibility;
   warnings?: Array<string>;
 };
-export type GroupRank = {
-  name: string;
-  rank: number;
-};
-export type Medal = "gold" | "silver" | "bronze";
-export type Cell = {
-  firstToSolve: boolean;
-  label: string;
-  numJudged: number;
-  numPenalised: number;
-  numPending: number;
-  problemId: string;
-  score?: number | null;
-  solved: boolean;
-  time?: number | null;
-};
-export type Row = {
-  groups?: Array<GroupRank>;
-  logo?: string | null;
-  medal?: Medal | null;
-  numSolved: number;
-  organization?: string | null;
-  problems: Array<Cell>;
-  rank: number;
-  score?: number | null;
-  status?: TeamStatus;
-  teamId: string;
-  teamName: string;
-  totalSeconds?: number | null;
-  totalTime: number;
-};
 export type RunInput = {
   expectedOutput?: string | null;
   expectedOutputBase64?: string | null;
@@ -434,55 +579,15 @@ export type SnippetView = {
   wallMs?: number | null;
   warnings?: Array<string>;
 };
-export type RangeView = {
-  teamCount: number;
-  teamId?: string | null;
-};
-export type View = "jury" | "public";
-export type StandingsView = {
-  contestId: string;
-  endTime: string;
-  finalisedAt?: string | null;
-  freezeNotice?: string | null;
-  name: string;
-  pausedAt?: string | null;
-  phase: Phase;
-  problems: Array<ContestProblem>;
-  range?: RangeView | null;
-  rows: Array<Row>;
-  scoring?: Scoring;
-  seq: number;
-  startTime: string;
-  view?: View;
+export type RunEvent = {
+  data: SnippetView;
+  timestamp: string;
+  type: "run.accepted" | "run.finished";
+  url: string;
 };
 export type CancelledView = {
   at: string;
   by?: string;
-};
-export type SubmissionLine = {
-  cancelled?: CancelledView | null;
-  contest?: string | null;
-  cpuMs?: number | null;
-  id: string;
-  ignored?: boolean;
-  language: string;
-  maxScore?: number | null;
-  memoryBytes?: number | null;
-  overridden?: boolean;
-  problem: string;
-  problemOwner?: string | null;
-  receivedAt: string;
-  samplesOnly?: boolean;
-  score?: number | null;
-  solved?: boolean | null;
-  status: Status;
-  team?: string | null;
-  tenant?: string | null;
-  testcaseCount?: number | null;
-  testcaseVerdicts?: string | null;
-  timeLimitMs?: number | null;
-  user?: string;
-  verdict?: string | null;
 };
 export type ProvenanceView = {
   attempt: number;
@@ -558,6 +663,7 @@ export type SubmissionView = {
   maxScore?: number | null;
   memoryLimitBytes?: number | null;
   message?: string | null;
+  metadata?: Record<string, unknown> | null;
   overridden?: boolean;
   priority?: string;
   problem: string;
@@ -581,4 +687,69 @@ export type SubmissionView = {
   timeLimitMs?: number | null;
   user?: string;
   verdict?: string | null;
+};
+export type SubmissionEvent = {
+  data: SubmissionView;
+  timestamp: string;
+  type: "submission.accepted" | "submission.finished" | "submission.rejudged";
+  url: string;
+};
+export type SubmissionLine = {
+  cancelled?: CancelledView | null;
+  contest?: string | null;
+  cpuMs?: number | null;
+  id: string;
+  ignored?: boolean;
+  language: string;
+  maxScore?: number | null;
+  memoryBytes?: number | null;
+  metadata?: Record<string, unknown> | null;
+  overridden?: boolean;
+  problem: string;
+  problemOwner?: string | null;
+  receivedAt: string;
+  samplesOnly?: boolean;
+  score?: number | null;
+  solved?: boolean | null;
+  status: Status;
+  team?: string | null;
+  tenant?: string | null;
+  testcaseCount?: number | null;
+  testcaseVerdicts?: string | null;
+  timeLimitMs?: number | null;
+  user?: string;
+  verdict?: string | null;
+};
+export type VerdictEntry = {
+  cancelled?: CancelledView | null;
+  contest?: string | null;
+  cpuMs?: number | null;
+  id: string;
+  ignored?: boolean;
+  language: string;
+  maxScore?: number | null;
+  memoryBytes?: number | null;
+  metadata?: Record<string, unknown> | null;
+  overridden?: boolean;
+  problem: string;
+  problemOwner?: string | null;
+  receivedAt: string;
+  samplesOnly?: boolean;
+  score?: number | null;
+  solved?: boolean | null;
+  status: Status;
+  team?: string | null;
+  tenant?: string | null;
+  testcaseCount?: number | null;
+  testcaseVerdicts?: string | null;
+  timeLimitMs?: number | null;
+  user?: string;
+  verdict?: string | null;
+  at: string;
+  generation: number;
+};
+export type VerdictPage = {
+  nextCursor?: string | null;
+  resumeCursor: string;
+  verdicts: Array<VerdictEntry>;
 };

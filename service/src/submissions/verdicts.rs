@@ -21,7 +21,7 @@ const USUAL_PAGE: usize = 100;
 const CHUNK: usize = 256;
 const MAX_CHUNKS: usize = 80;
 
-/// The sequence number of a verdict, and a hash of its id. The id may be of another tenant.
+/// The sequence number of a verdict, and a hash of its id unless it is of another tenant.
 type Position = (u64, String);
 
 /// Verdicts and their changes, oldest first.
@@ -85,21 +85,29 @@ impl Service {
     ) -> Result<VerdictPage, StoreError> {
         let mut position = pager.after.clone().unwrap_or_default();
         position.0 = locate(store, &position)?;
-        let (mut verdicts, mut has_more) = (Vec::new(), true);
+        let (mut verdicts, mut has_more, mut read) = (Vec::new(), true, position.0);
         'page: for _ in 0..MAX_CHUNKS {
-            let chunk = store.verdicts_after(position.0, CHUNK)?;
+            let chunk = store.verdicts_after(read, CHUNK)?;
             for one in &chunk {
-                let entry = self.verdict_entry(store, caller, one)?;
-                if entry.is_some() && verdicts.len() == pager.limit {
+                let Some(entry) = self.verdict_entry(store, caller, one)? else {
+                    continue;
+                };
+                if verdicts.len() == pager.limit {
                     break 'page;
                 }
-                verdicts.extend(entry);
+                verdicts.push(entry);
                 position = (one.seq, hash_of(one));
             }
-            if chunk.len() < CHUNK {
+            let Some(last) = chunk.get(CHUNK - 1) else {
                 has_more = false;
                 break;
+            };
+            // The cursor passes the verdicts of others late and in whole chunks, so that it does
+            // not tell when one of them was made.
+            if position.0 < read {
+                position = (read, String::new());
             }
+            read = last.seq;
         }
         let resume_cursor = pager.cursor(&position);
         Ok(VerdictPage {
@@ -115,6 +123,10 @@ impl Service {
         caller: &Caller,
         one: &LoggedVerdict,
     ) -> Result<Option<VerdictEntry>, StoreError> {
+        let tenant = store.tenant_of(one.judgement.submission)?;
+        if tenant.is_none_or(|it| it.name().is_some_and(|name| !caller.is_of(name))) {
+            return Ok(None);
+        }
         let found = store
             .view_at(one.judgement)?
             .filter(|it| !it.submission.is_snippet() && !it.submission.tenant.is_for_reruns());
@@ -136,7 +148,7 @@ fn locate(store: &Store, (seq, hash): &Position) -> Result<u64, StoreError> {
         .verdicts_after(seq.saturating_sub(1), 1)?
         .pop()
         .filter(|it| it.seq == *seq);
-    if *seq == 0 || there.is_some_and(|it| hash_of(&it) == *hash) {
+    if *seq == 0 || there.is_some_and(|it| hash.is_empty() || hash_of(&it) == *hash) {
         return Ok(*seq);
     }
     let newest = store.log().last_seq();
