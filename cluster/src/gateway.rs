@@ -34,7 +34,7 @@ pub use barrier::{ReadBarrier, Stale};
 pub use copies::Copies;
 pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
-pub use live::{LiveParts, News, announce_and_listen, cancellation};
+pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
 pub use members::{Announcement, FUNCTION_SHAPES, Members, Peer, TESTCASE_SELECTION};
 pub use peer_checks::PeerChecks;
 pub use reconciling::RECORD_BUCKETS;

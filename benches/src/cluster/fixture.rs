@@ -79,11 +79,12 @@ impl Fixture {
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
-            // The sockets of `ws_load` do not respond to pings.
+            // The sockets of `ws_load` do not respond to pings, and a stub cannot judge a canary.
             let own = [
                 prefix.as_str(),
                 "websocket.ping_interval=1h",
                 "shutdown.notice=0ms",
+                "canary.interval=0s",
             ];
             let settings = [problems::OPEN_ADMISSION, &own].concat();
             Server::gateway(&url, &name, &data, &problems, &settings)

@@ -8,8 +8,10 @@ use std::time::{Duration, Instant};
 use actors::job_source::{Job, JobSource};
 use actors::pool::PoolKind;
 use anyhow::Context;
+use cluster::gateway::{Announcement, announcing_message};
 use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NothingNeeded};
 use cluster::publisher::Publisher;
+use cluster::rules::presence::Role;
 use judging::events::Event;
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
@@ -38,7 +40,7 @@ pub(super) struct Begun {
 
 /// The stub judgehost. It stops when it is dropped.
 pub(super) struct NoopHost {
-    _works: JoinSet<()>,
+    works: JoinSet<()>,
 }
 
 impl NoopHost {
@@ -92,7 +94,25 @@ impl NoopHost {
             let free = Arc::clone(&free);
             works.spawn(pump(jobs.clone(), free, Arc::clone(&judge), begun.clone()));
         }
-        Ok(Self { _works: works })
+        Ok(Self { works })
+    }
+
+    /// Makes the host known to the gateways, which only then release deferred submissions.
+    pub(super) fn announced(mut self, fixture: &Fixture, slots: usize) -> anyhow::Result<Self> {
+        let announcement: Announcement = serde_json::from_value(serde_json::json!({
+            "role": Role::Judgehost, "name": "bench", "version": env!("CARGO_PKG_VERSION"),
+            "slots": slots, "serves": KINDS, "languages": ["c"],
+            "reads": [judging::records::REJUDGING],
+        }))?;
+        let topology = fixture.topology.clone();
+        let publisher = Publisher::start(&fixture.broker, &topology);
+        self.works.spawn(async move {
+            loop {
+                publisher.transient(announcing_message(&topology, &announcement));
+                tokio::time::sleep(Duration::from_millis(500)).await;
+            }
+        });
+        Ok(self)
     }
 }
 

@@ -91,7 +91,7 @@ pub async fn announce_and_listen(parts: LiveParts) {
                 }
                 parts
                     .publisher
-                    .transient(message(&parts.topology, &announcement));
+                    .transient(announcing_message(&parts.topology, &announcement));
             }
             let _ = tokio::time::timeout(EVERY, now.notified()).await;
             // Limits the rate when many processes appear together.
@@ -125,7 +125,9 @@ fn believed(announcement: Announcement, under: &str) -> Option<Announcement> {
     })
 }
 
-fn message(topology: &Topology, announcement: &Announcement) -> Message {
+/// Builds the message by which a process announces itself.
+#[must_use]
+pub fn announcing_message(topology: &Topology, announcement: &Announcement) -> Message {
     Message {
         exchange: topology.live_exchange(),
         key: key(announcement),

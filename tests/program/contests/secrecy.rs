@@ -299,6 +299,11 @@ fn ask_everything(arena: &Arena, who: &Caller, frozen: &[String], transcript: &m
             let response = who.send(arena.url(), &line, &body(&line));
             seen.push(recorded(&response));
             if response.status == 202 {
+                // The caller's own program may have started already.
+                let text = response
+                    .text
+                    .replace(r#""status":"judging""#, r#""status":"queued""#);
+                seen.last_mut().unwrap()["body"] = serde_json::from_str(&text).unwrap();
                 let text = response.text.split('"');
                 for id in text.filter(|it| it.parse::<uuid::Uuid>().is_ok()).take(1) {
                     arena.await_verdict(id);

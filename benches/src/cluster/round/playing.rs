@@ -115,7 +115,8 @@ impl Round {
             stub,
             following: JoinSet::new(),
             gateways: [fixture.gateway("b").await?, fixture.gateway("a").await?],
-            _host: NoopHost::with_judge(fixture, outbox, SLOTS, judge, begun)?,
+            _host: NoopHost::with_judge(fixture, outbox, SLOTS, judge, begun)?
+                .announced(fixture, SLOTS)?,
         };
         let team =
             |it: usize| json!({"id": team_id(it), "organization": format!("School {}", it % 500)});
