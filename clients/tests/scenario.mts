@@ -42,8 +42,8 @@ await assert.rejects(verifyWebhook(secret, headers, `${body} `), WebhookError);
 
 const numbers = [...Array(100).keys()];
 const { id: contest } = await gavel.createContest({
-  name: "Round",
-  startTime: "now",
+  name: run.id,
+  startTime: new Date().toISOString(),
   duration: "1h",
   problems: [{ id: "one" }],
   medals: { gold: 1, silver: 1, bronze: 1 },
@@ -66,4 +66,4 @@ assert.deepEqual(
 );
 assert.deepEqual(idsOf(await all(gavel.submissions({ limit: 30 }))), idsOf(results));
 assert.deepEqual(idsOf((await all(gavel.verdictPages())).flatMap((page) => page.verdicts)), idsOf(results));
-assert.deepEqual(idsOf(await all(gavel.contests())), [contest]);
+assert.deepEqual(idsOf(await all(gavel.contests({ search: run.id }))), [contest]);

@@ -5,6 +5,7 @@ import base64
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from queue import Queue
 from threading import Thread
@@ -88,8 +89,8 @@ with raises(WebhookError):
 
 contest = gavel.create_contest(
     {
-        "name": "Round",
-        "startTime": "now",
+        "name": run["id"],
+        "startTime": datetime.now(UTC).isoformat(timespec="seconds"),
         "duration": "1h",
         "problems": [{"id": "one"}],
         "medals": {"gold": 1, "silver": 1, "bronze": 1},
@@ -104,4 +105,4 @@ ids = sorted(it["id"] for it in results)
 assert sorted(it["id"] for it in gavel.submissions(limit=30)) == ids
 assert sorted(it["id"] for page in gavel.verdict_pages() for it in page["verdicts"]) == ids
 assert standings["rows"] == gavel.get_scoreboard(contest)["rows"]
-assert [it["id"] for it in gavel.contests()] == [contest]
+assert [it["id"] for it in gavel.contests(search=run["id"])] == [contest]

@@ -74,7 +74,8 @@ impl<T: DeserializeOwned> FromRequest for Json<T> {
             serde_json::from_slice(&body.bytes)
                 .map(Self)
                 .map_err(|error| {
-                    let path = json::path_of_error::<T>(&body.bytes).filter(|_| error.is_data());
+                    let path = json::path_of_error::<T>(&body.bytes)
+                        .filter(|_| json::parse(&body.bytes).is_ok());
                     ApiError::from(&JsonPayloadError::Deserialize(error))
                         .at_path(&path.unwrap_or_default())
                 })

@@ -59,7 +59,7 @@ class Scoreboard:
         if "groups" in row:
             row["groups"] = [shifted(group, group["name"], shifts) for group in row["groups"]]
         row.pop("medal", None)
-        if "status" not in row and row.get("score", row["numSolved"]) > 0:
+        if "status" not in row and row.get("score", row["numSolved"]):
             last_rank = 0
             for medal in ("gold", "silver", "bronze"):
                 last_rank += self._snapshot["medals"][medal]

@@ -80,10 +80,10 @@ impl WriteGuard {
             .has_tag(&self.caller, &self.resource, &self.expected, tx)
     }
 
-    /// The change of a contest or a team responds with the contest, whose view gives the tag.
+    /// The change of a contest responds with its view, which gives the tag.
     fn current_tag(&self) -> Option<String> {
         match self.resource {
-            Resource::Contest(_) | Resource::Team(..) => None,
+            Resource::Contest(_) => None,
             _ => self.service.entity_tag(&self.caller, &self.resource).ok(),
         }
     }

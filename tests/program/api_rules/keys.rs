@@ -24,7 +24,7 @@ fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
     let service = site.who("key add --tenant a").with("x-gavel-user", "boss");
     let once = keyed(&admin, "once");
     // A refused request does not use up its key.
-    send(&site, &once, r#"POST admin/keys {"role": 1}"#).refused(400, "invalid_request");
+    send(&site, &once, r#"POST admin/keys {"role": "none"}"#).refused(400, "invalid_request");
     let all = at_once(|_| send(&site, &once, ADD_KEY));
     assert!(
         all.iter()

@@ -79,6 +79,9 @@ impl Walk {
                 fields.remove("repeated");
             }
             assert_eq!(first, second, "{line}");
+            if let Some(time) = first["receivedAt"].as_str() {
+                self.ids.insert("time".to_owned(), time.to_owned());
+            }
             if let Some(id) = first["id"].as_str() {
                 self.ids
                     .entry(line.split([' ', '?']).nth(1).unwrap().to_owned())

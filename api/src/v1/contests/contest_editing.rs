@@ -147,6 +147,10 @@ pub(crate) async fn edit_team(
     let contest = service
         .edit_team(&caller, (&path.0, &path.1), form, body)
         .await?;
+    if form.summary {
+        // The response then gets the ETag of the team.
+        return Ok(HttpResponse::Ok().json(contest));
+    }
     Ok(respond(StatusCode::OK, &contest))
 }
 
