@@ -211,7 +211,7 @@ impl Walk {
             let strict = self.who.with("prefer", "handling=strict");
             let response = send(&self.site, &strict, &it.with(&body.to_string()));
             let is_named = response.text.contains(&format!(r#""field":"/{name}"#));
-            self.require("field", it, is_named, &format!("{name}: {}", response.text));
+            self.require(&format!("field/{name}"), it, is_named, &response.text);
         }
     }
 
@@ -278,6 +278,9 @@ fn every_operation_follows_the_rules() {
         broken: BTreeMap::new(),
     };
     walk.fill();
+    for line in section("another user") {
+        ok(&walk.site, &walk.who.with("x-gavel-user", "eve"), &line);
+    }
     let paths = document["paths"].as_object().unwrap();
     // Lists come first, because later writes start work that adds to them.
     for method in ["get", "post", "put", "patch", "delete"] {
