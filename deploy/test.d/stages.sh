@@ -380,7 +380,7 @@ fork_without_root() {
   chmod -R a+rX "$problem" "$problem.py"
   deploy/vm/run --user --file "$gavel:/bin/gavel" --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" \
     --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
-    -- sh -e -c 'set -- gavel judge --time-limit 20 /forking /main.py; "$@"; /usr/bin/setpriv --no-new-privs "$@"'
+    -- sh -e -c 'set -- gavel judge --time-limit 20s /forking /main.py; "$@"; /usr/bin/setpriv --no-new-privs "$@"'
 }
 
 # Runs each benchmark briefly in a debug build and checks the format of its output. The longest ones
