@@ -2,6 +2,7 @@
 // row: disk-flood
 // limits: cpu 3 s
 // allowed: AC RTE TLE
+// except restricted: more than 256 levels give MLE, which the conformance suite tests
 // prints: anything
 // remains: no file
 #include <stdio.h>

@@ -2,6 +2,7 @@
 // row: memory-bomb
 // limits: cpu 2 s, wall 30 s, memory 512 MiB
 // allowed: MLE RTE TLE AC
+// except restricted: the kernel's records of mappings are not counted as memory
 // prints: anything
 // remains: no process, and no failure of the wall
 // except trusted: without a group, memory is bounded for each process alone

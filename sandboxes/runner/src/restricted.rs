@@ -22,7 +22,7 @@ pub(crate) use self::access::Access;
 use self::sampling::Member;
 use self::storage::Storage;
 use crate::ended_run::Counters;
-use crate::processes::{children, cpu_ns, peak};
+use crate::processes::{children, cpu_ns, peak, read_proc};
 use crate::slot::Slot;
 use crate::spawn::Launch;
 use crate::{files, sys};
@@ -30,6 +30,12 @@ use crate::{files, sys};
 /// How many threads the user's other processes may start during a run, before `RLIMIT_NPROC`
 /// affects the program.
 const SPARE_THREADS: u64 = 512;
+
+/// The minimum interval between samples, however often a program wakes the worker.
+const MIN_INTERVAL_NS: u64 = 2_000_000;
+
+/// More threads than ordinary programs have.
+const CROWD: u64 = 32;
 
 /// The state of one sandbox.
 pub(crate) struct Restricted<'a> {
@@ -48,6 +54,11 @@ struct Usage {
     memory_limit: u64,
     thread_limit: usize,
     keeps_work: bool,
+    /// When the next sample is due, and what the last one found.
+    due: u64,
+    cpu_ns: u64,
+    threads: u64,
+    host_threads: u64,
     reaped_ns: u64,
     /// The sum of all increases between samples. It includes processes that nobody reaps because
     /// their parent ignores `SIGCHLD`.
@@ -81,6 +92,7 @@ impl<'a> Restricted<'a> {
             memory_limit: run.memory_bytes,
             thread_limit: run.processes as usize,
             keeps_work: run.keep_work,
+            host_threads: sys::host_threads(),
             ..Usage::default()
         };
         self.storage.begin(launch)
@@ -103,10 +115,41 @@ impl<'a> Restricted<'a> {
     /// Samples the run, and kills it if it has too many threads, or too much memory or files.
     /// Returns its CPU time in nanoseconds.
     pub(crate) fn look(&mut self) -> u64 {
+        if sys::now_ns() < self.run.due {
+            return self.run.cpu_ns;
+        }
+        let is_crowded = self.is_crowded();
+        if is_crowded {
+            self.signal(libc::SIGSTOP);
+        }
+        let began = sys::own_cpu_ns();
+        self.run.cpu_ns = self.sample();
+        self.run.due = sys::now_ns() + MIN_INTERVAL_NS.max(sys::own_cpu_ns() - began);
+        if is_crowded {
+            self.signal(libc::SIGCONT);
+        }
+        self.run.cpu_ns
+    }
+
+    /// Whether to pause the run during a sample, because it has many threads or is forking quickly.
+    /// The worker shares its CPU, and would otherwise wait for seconds behind a fork bomb.
+    fn is_crowded(&mut self) -> bool {
+        let before = std::mem::replace(&mut self.run.host_threads, sys::host_threads());
+        let has_forked = |pid| {
+            self.run.last_ns.len() > 1
+                || read_proc(self.proc, &format!("{pid}/task/{pid}/children"))
+                    .is_ok_and(|it| !it.is_empty())
+        };
+        self.run.threads > CROWD
+            || (self.run.host_threads > before + 2 && self.run.group.is_some_and(has_forked))
+    }
+
+    fn sample(&mut self) -> u64 {
         let Some(members) = sampling::members(self.proc, self.run.thread_limit) else {
             self.kill();
             return self.run.sampled_ns;
         };
+        self.run.threads = members.iter().map(|it| it.threads).sum();
         self.sample_memory(&members);
         if !self.run.is_out_of_memory() {
             self.run.is_full = !self.storage.fits_while_running(self.proc, &members);
@@ -147,8 +190,12 @@ impl<'a> Restricted<'a> {
     }
 
     pub(crate) fn kill(&self) {
+        self.signal(libc::SIGKILL);
+    }
+
+    fn signal(&self, signal: libc::c_int) {
         if let Some(group) = self.run.group {
-            let _ = sys::kill(-group, libc::SIGKILL);
+            let _ = sys::kill(-group, signal);
         }
     }
 

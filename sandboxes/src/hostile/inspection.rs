@@ -35,9 +35,9 @@ pub(super) async fn inspect(
     sandbox: &mut dyn Sandbox,
     plan: &RunPlan,
     limits: Limits,
-    hides_host: bool,
+    site: &super::Site,
 ) -> Result<Report, SuiteError> {
-    let places = if hides_host {
+    let places = if site.hides_host() {
         &PLACES[..]
     } else {
         &PLACES[..1]
@@ -64,7 +64,11 @@ pub(super) async fn inspect(
             outcome.exit
         ))));
     }
-    Ok(Report(Arc::new(text.lines().map(str::to_owned).collect())))
+    // On that backend, `RLIMIT_NPROC` follows the number of threads on the host.
+    let is_fixed = |line: &&str| site.name != "restricted" || !line.starts_with("limit 6:");
+    Ok(Report(Arc::new(
+        text.lines().filter(is_fixed).map(str::to_owned).collect(),
+    )))
 }
 
 /// The output of an inspection.

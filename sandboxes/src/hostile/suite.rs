@@ -271,7 +271,7 @@ impl Suite {
             sandbox,
             &self.inspector,
             Limits::of_ours(&self.site),
-            self.site.hides_host(),
+            &self.site,
         )
         .await?;
         ruling.holes.extend(
@@ -406,9 +406,9 @@ impl ControlResults {
     /// Inspects a fresh sandbox twice and then runs the control program in it.
     async fn look(site: &Site, control: &RunPlan, inspector: &RunPlan) -> Result<Self, SuiteError> {
         within(site, marked(control), async |sandbox| {
-            let (limits, hides) = (Limits::of_ours(site), site.hides_host());
-            let fresh = inspect(sandbox, inspector, limits.clone(), hides).await?;
-            let used = inspect(sandbox, inspector, limits.clone(), hides).await?;
+            let limits = Limits::of_ours(site);
+            let fresh = inspect(sandbox, inspector, limits.clone(), site).await?;
+            let used = inspect(sandbox, inspector, limits.clone(), site).await?;
             let control = run(sandbox, planned(control, "40 2\n", limits)?).await?;
             Ok(Self {
                 control,

@@ -148,7 +148,10 @@ async fn programs_control_their_own_files_and_children(backend: Arc<TestBackend>
 
 async fn hidden_memory_and_files_are_bounded(backend: Arc<TestBackend>) {
     let hoards = ["heap", "named", "deleted", "mapped", "memfd"].map(|it| reach("hoard", it));
-    for mut run in hoards.into_iter().chain([action(&["many", "100000"])]) {
+    for mut run in hoards
+        .into_iter()
+        .chain(["many", "deep"].map(|it| action(&[it, "100000"])))
+    {
         (run.limits.memory_bytes, run.limits.open_files) = (64 << 20, 256);
         let outcome = backend.outcome(run).await;
         assert_eq!((outcome.oom_kills, outcome.stop), (1, None), "{outcome:?}");

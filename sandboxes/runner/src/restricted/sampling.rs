@@ -13,6 +13,7 @@ use crate::{files, sys};
 /// A process of the run.
 pub(super) struct Member {
     pub(super) pid: pid_t,
+    pub(super) threads: u64,
     pub(super) own_ns: u64,
     /// The CPU time of the children that it has reaped.
     pub(super) children_ns: u64,
@@ -81,6 +82,7 @@ fn member(proc: &OwnedFd, pid: pid_t, threads: &[String]) -> Option<Member> {
     let (thread, status) = live.unwrap_or_else(|| (pid.to_string(), String::new()));
     Some(Member {
         pid,
+        threads: threads.len() as u64,
         own_ns: sys::cpu_ns_of(pid)?,
         children_ns: stat.children_ns,
         thread,
