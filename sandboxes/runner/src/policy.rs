@@ -357,7 +357,12 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_move_pages)),
     eperm(call!(SYS_set_mempolicy)),
     eperm(call!(SYS_set_mempolicy_home_node)),
-    given(call!(SYS_sched_setaffinity), When::WithoutPassword(3)),
+    // .NET cannot start a thread if this fails.
+    rule(
+        call!(SYS_sched_setaffinity),
+        When::WithoutPassword(3),
+        Action::Nothing,
+    ),
     // SCHED_OTHER, SCHED_BATCH and SCHED_IDLE only (with or without SCHED_RESET_ON_FORK).
     given(
         call!(SYS_sched_setscheduler),
