@@ -1,5 +1,7 @@
 //! Starts the clock of a team, and describes it.
 
+pub(super) mod waiting;
+
 use std::sync::Arc;
 
 use contests::records::{MEMBERS, team_write};
@@ -12,6 +14,7 @@ use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::Aggregate;
 use judging::times::format_reltime;
 use serde::{Deserialize, Serialize};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::aggregates::Part;
@@ -68,7 +71,7 @@ pub struct ClockView {
 }
 
 /// Whose clock to start.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClockBody {
     /// Defaults to the caller's team. Services and admins can name any.
@@ -153,17 +156,16 @@ impl Service {
             Start::New(_) => {}
         }
         self.store_file(id).await?;
+        let _place = self.contests.waiting_starts.join(id, caller, &body);
         retrying(|| async {
             let mut tx = self.contests.records.begin(aggregates.clone()).await?;
             tx.rely_on(Aggregate::contest(id))?;
             let (contest, now) = (self.visible_contest(caller, id)?, times::now());
-            let mut team = match plan(caller, &contest, &body, now)? {
+            let team = match plan(caller, &contest, &body, now)? {
                 Start::Known(team) => return Ok(ClockView::new(&contest, &team, now)),
                 Start::New(team) => team,
             };
-            if contest.teams.get(&team.id).is_none() {
-                team.position = contest.teams.next_position();
-            }
+
             if let Some(account) = caller
                 .account
                 .as_ref()
@@ -171,14 +173,15 @@ impl Service {
             {
                 tx.set(&MEMBERS.key([id, account]), &team.id);
             }
-            audit::add(
-                &mut tx,
-                caller,
-                Subject::Contest(id),
-                "team.start",
-                &format!("team {}", team.id),
-            );
-            tx.write_all([team_write(id, &team)]);
+            let mut next = Contest::clone(&contest);
+            write_start(&mut tx, caller, &mut next, team.clone());
+            for other in self.contests.waiting_starts.oldest(id) {
+                if let Ok(Start::New(team)) = plan(&other.caller, &next, &other.body, now)
+                    && !team.is_virtual
+                {
+                    write_start(&mut tx, &other.caller, &mut next, team);
+                }
+            }
             tx.set_response(|| Some(ClockView::new(&contest, &team, now)));
             tx.commit().await?;
             Ok(ClockView::new(&contest, &team, now))
@@ -197,6 +200,23 @@ impl Service {
         }
         Ok(())
     }
+}
+
+/// Adds a started team to a transaction and to the contest.
+fn write_start(tx: &mut Transaction, caller: &Caller, contest: &mut Contest, mut team: Team) {
+    if contest.teams.get(&team.id).is_none() {
+        team.position = contest.teams.next_position();
+    }
+    let detail = format!("team {}", team.id);
+    audit::add(
+        tx,
+        caller,
+        Subject::Contest(&contest.id),
+        "team.start",
+        &detail,
+    );
+    tx.write_all([team_write(&contest.id, &team)]);
+    contest.teams.put(team);
 }
 
 fn named_team(caller: &Caller, contest: &Contest, body: &ClockBody) -> Option<TeamId> {

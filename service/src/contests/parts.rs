@@ -13,6 +13,7 @@ use store::records::Records;
 use tokio::sync::Semaphore;
 
 use super::clarifications::Indexes;
+use super::clocks::waiting::WaitingStarts;
 use super::contest_api::Projections;
 use crate::Parts;
 
@@ -29,6 +30,7 @@ pub(crate) struct ContestParts {
     /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
     pub(super) past_scoreboards: Arc<Semaphore>,
     pub(super) projections: Projections,
+    pub(super) waiting_starts: WaitingStarts,
     pub(super) clarifications: Indexes,
 }
 
@@ -46,6 +48,7 @@ impl ContestParts {
             records: parts.records.clone(),
             past_scoreboards: Arc::new(Semaphore::new(1)),
             projections: Projections::default(),
+            waiting_starts: WaitingStarts::default(),
             clarifications: Indexes::default(),
         }
     }

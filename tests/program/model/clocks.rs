@@ -205,6 +205,18 @@ impl Game {
         model.teams[team].used = may.then_some(0);
     }
 
+    /// Random steps rarely get here before the tries are used up.
+    fn begin_in_frozen_extra_time(&mut self) {
+        self.edit_team(0, "extraTime", "80m");
+        self.edit_team(0, "startedAt", &ago(150));
+        self.act(Action::Freeze);
+        (self.model.teams[0].has_extra, self.model.teams[0].used) = (true, Some(130));
+        self.model.is_frozen = true;
+        self.submit(0);
+        self.world.await_verdicts();
+        self.check();
+    }
+
     fn step(&mut self, may_end: bool) {
         let (team, model) = (usize::from(self.world.one_in(2)), &mut self.model);
         match self.world.pick(&Vec::from_iter(0..14)).unwrap() {
@@ -324,6 +336,9 @@ fn personal_clocks_follow_the_model_through_pauses_and_freezes() {
             let mut world = World::new(seed);
             world.load(&origin);
             let mut game = Game::new(world, seed % 4 != 0);
+            if seed % 4 == 1 {
+                game.begin_in_frozen_extra_time();
+            }
             for step in 0..STEPS {
                 game.step(step > STEPS / 2);
                 eprintln!("seed {seed}, step {step}: {:?}", game.model);

@@ -181,6 +181,41 @@ impl Pair<'_> {
         read_during(|| edit(3000), read);
     }
 
+    fn starts(&self) {
+        const TEAMS: usize = 200;
+        let (jury, path) = (&self.jury, &self.create("exam"));
+        let known = Vec::from_iter((0..TEAMS / 2).map(|n| json!({"id": format!("t{n}")})));
+        let edit = json!({"window": "1h", "openRegistration": true, "teams": known});
+        expect(
+            200,
+            jury.who
+                .send(self.urls[0], &format!("PATCH /api/v1/{path}"), &edit),
+        );
+        expect(200, jury.act(self.urls[0], path, "start"));
+        let barrier = &Barrier::new(TEAMS);
+        std::thread::scope(|scope| {
+            for n in 0..TEAMS {
+                scope.spawn(move || {
+                    let body = json!({"team": format!("t{n}")});
+                    barrier.wait();
+                    expect(
+                        200,
+                        jury.post(self.urls[n % 2], &format!("{path}/clock"), &body),
+                    );
+                });
+            }
+        });
+        for (rest, word) in [("", "startedAt"), ("/audit?limit=1000", "team.start")] {
+            assert_eq!(
+                self.read(&format!("{path}{rest}"))
+                    .to_string()
+                    .matches(word)
+                    .count(),
+                TEAMS
+            );
+        }
+    }
+
     fn last_tries(&self) {
         let Jury { who, contest, .. } = &self.jury;
         let entry = json!({"problem": "own", "language": "bash", "source": LUCKY,
@@ -213,6 +248,7 @@ fn two_gateways_decide_as_one_server() {
     pair.questions();
     pair.results();
     pair.last_tries();
+    pair.starts();
     pair.large_edit();
     (0..4).for_each(|round| pair.listing_and_deleting(round));
 }
