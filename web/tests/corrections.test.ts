@@ -33,6 +33,7 @@ test("corrections and second answers reach a team, and a runner brings its ballo
   });
   server.close();
   server.command("admin", "user", "add", "runner", "--role", "balloon", "--password-file", "password");
+  await page.setViewportSize({ width: 1366, height: 800 });
   await page.goto(`${server.url}/contests/cup/overview`);
   await signIn(page, "otters");
   await expect(link(page, "this page")).toHaveAttribute("href", "/run");

@@ -38,6 +38,8 @@ export class EditedTeam {
   async change(send: (parameters: EditParameters) => Reply, etag = this.version.etag) {
     try {
       await this.#context.change(send, etag);
+      // The response has the `ETag` of the team, not that of the contest.
+      await this.#context.refresh();
     } catch (error) {
       await this.#refresh();
       throw error;

@@ -23,7 +23,7 @@
       known = now;
       if (!before.value || before.scope !== now.scope || before.value === now.value) return;
       untrack(() => {
-        notes[part] = `${moment(Date.now())}: The ${part} ${describe(before.value, now.value)}.`;
+        notes[part] = `The ${part} ${describe(before.value, now.value)} at ${moment(Date.now())}.`;
         news.announce(problem.id, "This problem was corrected", "warn");
       });
     });
