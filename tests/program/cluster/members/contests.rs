@@ -150,3 +150,31 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
         assert_eq!(play.read(&first, part), play.read(&second, part));
     }
 }
+
+#[test]
+fn a_correction_reaches_the_subscribers_of_another_gateway() {
+    let fixture = Fixture::new();
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let send = |line: &str, body: Value| {
+        let response = Caller::default().send(first.url(), line, &body);
+        assert!(response.status < 300, "{line}: {response:?}");
+    };
+    let limit = || Caller::default().get(second.url(), "problems/own").json()["timeLimitMs"].take();
+    let testcases = json!([{"input": "", "output": ""}]);
+    let problem = json!({"id": "own", "name": "Own", "timeLimitMs": 1000, "testcases": testcases});
+    send("POST /api/v1/problems", problem);
+    let contest = json!({
+        "id": "final", "name": "Final", "startTime": "2099-01-01T09:00:00Z", "duration": "5h",
+        "problems": [{"id": "own"}],
+    });
+    send("POST /api/v1/contests", contest);
+    within("the problem arrives", WAIT_TIMEOUT, || limit() == 1000.0);
+    let mut feed = Caller::default().feed(second.url()).unwrap();
+    feed.send(&json!({"type": "subscribe", "payload": {"contestId": "final", "updates": true}}));
+    feed.send(&json!({"type": "ping"}));
+    feed.until("pong");
+
+    send("PATCH /api/v1/problems/own", json!({"timeLimitMs": 2000}));
+    while feed.next().unwrap()["payload"]["parts"] != json!(["problems"]) {}
+    assert_eq!(limit(), 2000.0);
+}
