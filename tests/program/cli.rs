@@ -309,11 +309,12 @@ mod privileged {
                 SCRIPT,
                 crate::common::server::GAVEL,
             ])
+            .env_clear()
+            .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
             .env(
                 "DOCKER_HOST",
                 format!("unix://{}/none", dir.path().display()),
             )
-            .env_remove("GAVEL_CONFIG")
             .current_dir(&dir)
             .output()
             .unwrap();

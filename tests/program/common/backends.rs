@@ -138,6 +138,9 @@ pub(crate) fn break_and_restore_pool(host: &str, gateway: &str) {
     let refused = offer_until(503);
     refused.refused(503, "wall_unavailable");
     assert!(refused.header("retry-after").is_some());
+    if host == gateway {
+        crate::common::http::get(host, "/readyz").refused(503, "busy");
+    }
     plant(0);
     offer_until(202);
     let verdicts: Vec<_> = taken

@@ -200,3 +200,16 @@ fn invalid_settings_are_refused() {
         assert!(error.to_string().contains(reason), "{settings}: {error}");
     }
 }
+
+#[test]
+fn c_is_judged_in_the_container_pool_without_a_fallback() {
+    let problem = problem("processes: 2, io: fifos", &["endings/manager.c"], &["ok"]);
+    let output = crate::common::people::gavel("judge --json --cache cache p")
+        .arg(file("endings/solution.c"))
+        .env("GAVEL_POOLS_FALLBACK", "")
+        .current_dir(&problem)
+        .output()
+        .unwrap();
+    let judged: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    assert_eq!(judged["verdict"], "AC", "{output:?}");
+}

@@ -240,7 +240,7 @@ fn an_old_directory_moves_to_a_bucket_and_is_restored_from_a_backup_there() {
     });
     assert_eq!(site.responses(&server), expected);
 
-    // The archive needs two parts.
+    // The archive is read in two parts.
     fs::write(site.options.problems[0].join("large"), vec![7; 17 << 20]).unwrap();
     let others =
         ["20200101T000000Z", "20210101T000000Z", "mine"].map(|it| format!("b/gavel-{it}.tar"));
@@ -344,4 +344,15 @@ fn the_metrics_exist_without_an_object_store() {
         ["failing", "backlog_seconds"].map(|it| metric(&server, it)),
         [0.0; 2]
     );
+}
+
+#[test]
+fn an_object_is_written_in_several_parts() {
+    let s3 = Seaweed::start();
+    let (bucket, content) = (s3.tier().bucket, b"seventeen letters".repeat(1 << 20));
+    let mut writer = bucket.writer("large", content.len() as u64).unwrap();
+    std::io::copy(&mut content.as_slice(), &mut writer).unwrap();
+    writer.finish().unwrap();
+    let is_same = bucket.get_all(vec!["large".to_owned()]).unwrap() == [Some(content)];
+    assert!(is_same);
 }
