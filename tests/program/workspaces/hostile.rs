@@ -36,7 +36,7 @@ fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
         "touch /usr/bin/a",
         "touch /opt/tools/0/a",
         "unshare -r true",
-        "taskset 1 true",
+        "[ $(taskset 1 nproc) != $(nproc) ] || [ $(taskset ffff nproc) != $(nproc) ]",
         "kill -0 1",
         "ls /proc/$$/fd/[3-9]",
     ];
