@@ -6,6 +6,7 @@ class Main {
 class Patterns {
     public static void main(String[] args) {
         Object last = java.util.List.of(1, 42).getLast();
-        System.out.println(switch (last) { case Integer number -> number; default -> 0; });
+        int answer = switch (last) { case Integer number -> number; default -> 0; };
+        System.out.println(answer);
     }
 }

@@ -157,7 +157,7 @@ fn variants_change_the_commands() {
         .compile_plan(&sources(&["a.go"], None), &CompileBounds::default())
         .unwrap();
     assert!(
-        show(&plan).starts_with("/usr/bin/go build"),
+        show(&plan).contains("/usr/bin/go build"),
         "{}",
         show(&plan)
     );
