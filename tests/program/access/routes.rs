@@ -50,6 +50,9 @@ DELETE /api/v1/contests/{id}                         401  403  403  403  409  40
 GET /api/v1/contests/{id}/scoreboard                 404  403  403  200  200  200  404  200  200
 GET /api/v1/contests/{id}/teams/{team}/row           404  403  200  200  200  200  404  200  200
 GET /api/v1/contests/{id}/problems                   404  403  403  200  200  200  404  200  200
+GET /api/v1/contests/{id}/teams                      404  200  200  200  200  200  404  200  200
+GET /api/v1/contests/{id}/teams/{team}               404  404  404  404  404  404  404  404  404
+GET /api/v1/contests/{id}/affiliations               404  200  200  200  200  200  404  200  200
 POST /api/v1/contests/{id}/clone                     401  403  403  403  400  400  404  403  400
 POST /api/v1/contests/{id}/start                     401  403  403  403  409  409  404  403  409
 POST /api/v1/contests/{id}/pause                     401  403  403  403  409  409  404  403  409
@@ -65,9 +68,6 @@ PATCH /api/v1/contests/{id}/teams/{team}             401  403  403  403  404  40
 DELETE /api/v1/contests/{id}/teams/{team}            401  403  403  403  404  404  404  403  404
 GET /api/v1/contests/{id}/audit                      404  403  403  200  200  200  404  200  200
 GET /api/v1/contests/{id}/clarifications             404  200  200  200  200  200  404  200  200
-GET /api/v1/contests/{id}/teams                      404  200  200  200  200  200  404  200  200
-GET /api/v1/contests/{id}/teams/{team}               404  404  404  404  404  404  404  404  404
-GET /api/v1/contests/{id}/affiliations               404  200  200  200  200  200  404  200  200
 POST /api/v1/contests/{id}/clarifications            401  403  400  403  400  400  404  403  400
 DELETE /api/v1/contests/{id}/clarifications/{clarification}  404  403  403  404  404  404  404  403  404
 POST /api/v1/contests/{id}/clarifications/{clarification}/answer  404  403  403  404  404  404  404  403  404
