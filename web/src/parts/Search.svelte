@@ -24,7 +24,7 @@
   type="search"
   aria-label={label}
   {placeholder}
-  size="14"
+  size={Math.max(14, placeholder.length)}
   maxlength={MAX_LENGTH}
   bind:value={typed}
   bind:this={field}

@@ -44,7 +44,7 @@
   const draftName = $derived(`problem/${entry?.problem ?? id}`);
   const draft = $derived(new Draft(draftName));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
-  const share = new Kept("editor-share", 52);
+  const shares = { usual: new Kept("editor-share", 64), crash: new Kept("editor-share-after-crash", 48) };
   let wantsOwnInput = $state(false);
   const hasOwnInput = $derived(takesInput && (wantsOwnInput || !hasSamples));
   /** The submissions that were made on this page, and the earlier one that the user chose. */
@@ -73,6 +73,12 @@
   const latest = $derived(tested.view ?? (view?.id === fresh ? view : undefined));
   const diagnostics = $derived(trials.all.length ? trials.diagnostics : (latest?.compile?.message ?? ""));
   const verdict = $derived(fresh && view?.id === fresh ? view.verdict : undefined);
+  /** A traceback needs more room than a verdict. */
+  const hasTraceback = $derived(
+    trials.all.some((one) => one.result?.outcome === "RTE") ||
+      latest?.runs?.some((one) => one.verdict === "RTE" && one.stderr),
+  );
+  const share = $derived(hasTraceback ? shares.crash : shares.usual);
   const hasResults = $derived(Boolean(trials.all.length || sampleRun || view || tries.length));
 
   async function reveal() {
