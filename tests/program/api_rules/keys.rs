@@ -21,7 +21,9 @@ fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
     let mut site = Site::open(&["pools.judging=false"]).closed();
     let [admin, stranger] =
         ["a", "b"].map(|it| site.who(&format!("key add boss --tenant {it} --role admin")));
-    let service = site.who("key add --tenant a").with("x-gavel-user", "boss");
+    let service = site
+        .who("key add --tenant a")
+        .with("x-gavel-user", "key:boss");
     let once = keyed(&admin, "once");
     // A refused request does not use up its key.
     send(&site, &once, r#"POST admin/keys {"role": "none"}"#).refused(400, "invalid_request");

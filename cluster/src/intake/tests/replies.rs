@@ -8,7 +8,7 @@ use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
 use judging::submissions::{Extras, Priority, Submission};
 use judging::verdicts::Verdict;
-use serde_json::Value;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::super::*;
@@ -84,7 +84,10 @@ pub(super) fn outcome() -> Outcome {
         priority: Priority::High,
         received_at: NOW,
         idempotency_key: None,
-        extras: Extras::default(),
+        extras: Extras {
+            metadata: judging::metadata::Metadata::new(json!({"row": 17})),
+            ..Extras::default()
+        },
     };
     let scale = Scale {
         max_score: Some(100.0),
@@ -159,6 +162,7 @@ fn replies_are_what_the_schemas_say() {
     let reply = outcome().reply(&to);
     let names = ["problem", "contest", "team", "user", "tenant"].map(|name| &reply.body[name]);
     assert_eq!(names, ["hello", "final", "otters", "ada", "acme"]);
+    assert_eq!(reply.body["metadata"], json!({"row": 17}));
     conforms(
         &reply.body,
         &schema(include_str!(
