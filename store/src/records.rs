@@ -27,7 +27,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 pub use self::hooks::{CommitHook, with_hook, without_hook};
-pub use self::scanning::Order;
+pub use self::scanning::ScanOrder;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
 use crate::event_log::{EventLog, LogError};

@@ -299,16 +299,8 @@ mod privileged {
     done
     exec setpriv --bounding-set=-sys_admin "$0" doctor --quick"#;
         let dir = tempfile::tempdir().unwrap();
-        let output = std::process::Command::new("unshare")
-            .args([
-                "-m",
-                "--propagation",
-                "private",
-                "sh",
-                "-ec",
-                SCRIPT,
-                crate::common::server::GAVEL,
-            ])
+        let output = Command::new("unshare")
+            .args(["-m", "--propagation", "private", "sh", "-ec", SCRIPT, GAVEL])
             .env_clear()
             .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
             .env(

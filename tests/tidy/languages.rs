@@ -54,7 +54,8 @@ fn debian(language: &Language) -> String {
 #[test]
 fn definitions_keep_to_one_line_what_scripts_read() {
     let texts = fs::read_dir(root().join("sandboxes/languages")).unwrap();
-    for path in texts.map(|entry| entry.unwrap().path()) {
+    let paths = texts.map(|entry| entry.unwrap().path());
+    for path in paths.filter(|it| it.is_file()) {
         let text = fs::read_to_string(&path).unwrap();
         let stem = path.file_stem().unwrap().to_str().unwrap();
         assert!(

@@ -264,7 +264,7 @@ fn an_unsuitable_machine_is_named_before_the_build() {
         "x86_64",
         "6.1.0",
         "--listen 0.0.0.0:80",
-        "may not create namespaces.",
+        "add: --backend restricted",
     );
 }
 

@@ -1,4 +1,4 @@
-//! Tells the subscribers of a contest about edits, new phases, problems, clarifications and balloons.
+//! Tells the subscribers of a contest about edits, phases, problems, clarifications and balloons.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;

@@ -124,6 +124,10 @@ impl Standings {
 
     /// Returns the rows that can have an award, best first: those of the medals' ranks, the first
     /// solves, and the leaders of groups.
+    #[expect(
+        clippy::mutable_key_type,
+        reason = "caches do not affect the order of lines"
+    )]
     pub fn award_candidates(&self, contest: &Contest) -> impl Iterator<Item = Row> {
         let medals = contest.settings.medals;
         let count: usize = [medals.gold, medals.silver, medals.bronze]

@@ -156,11 +156,7 @@ fn variants_change_the_commands() {
     let plan = build
         .compile_plan(&sources(&["a.go"], None), &CompileBounds::default())
         .unwrap();
-    assert!(
-        show(&plan).contains("/usr/bin/go build"),
-        "{}",
-        show(&plan)
-    );
+    assert!(show(&plan).contains("/usr/bin/go build"), "{}", show(&plan));
     let older = dynamic.with_variant(3).unwrap();
     let plan = older.compile_plan(&sources(&["a.cpp"], None), &CompileBounds::default());
     let shown = show(&plan.unwrap());

@@ -8,7 +8,7 @@ use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::{Order, Transaction};
+use store::records::{ScanOrder, Transaction};
 use utoipa::ToSchema;
 
 use super::aggregates::{credentials, validity_of};
@@ -217,9 +217,11 @@ impl Access {
     pub fn users(&self, caller: &Caller, page: &PageQuery) -> Result<Page<UserView>, Refusal> {
         caller.needs(Scope::Admin)?;
         let pager = page.open::<String>("users")?;
-        let all = self
-            .records
-            .scan(&ACCOUNTS.all(), pager.after.as_deref(), Order::Ascending);
+        let all = self.records.scan(
+            &ACCOUNTS.all(),
+            pager.after.as_deref(),
+            ScanOrder::Ascending,
+        );
         let own = all.filter(|it| {
             it.as_ref()
                 .ok()

@@ -10,7 +10,7 @@ use cluster::outbound::{FEEDS, Feed};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::Order;
+use store::records::ScanOrder;
 use utoipa::ToSchema;
 
 use super::Access;
@@ -76,7 +76,7 @@ impl Access {
         let pager = page.open::<String>("feeds")?;
         let all = self
             .records
-            .scan(&FEEDS.all(), pager.after.as_deref(), Order::Ascending);
+            .scan(&FEEDS.all(), pager.after.as_deref(), ScanOrder::Ascending);
         let own = all.filter(|it| {
             it.as_ref()
                 .ok()

@@ -4,7 +4,7 @@ use judging::ids::Timestamp;
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::{Order, Transaction};
+use store::records::{ScanOrder, Transaction};
 use utoipa::ToSchema;
 
 use super::aggregates::credentials;
@@ -54,7 +54,7 @@ impl Access {
         let pager = page.open::<String>("tenants")?;
         let all = self
             .records
-            .scan(&TENANTS.all(), pager.after.as_deref(), Order::Ascending);
+            .scan(&TENANTS.all(), pager.after.as_deref(), ScanOrder::Ascending);
         let own = all.filter(|it| {
             it.as_ref()
                 .ok()

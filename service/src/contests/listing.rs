@@ -1,4 +1,4 @@
-//! The lists of contests and of their teams. Without a filter or an order, each reads only its page.
+//! The lists of contests and their teams. Without a filter or an order, each reads only its page.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use judging::codes::Code;
 use judging::records::{REQUEST, RecordType, TypedKey};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::{Order, RecordError, Transaction};
+use store::records::{RecordError, ScanOrder, Transaction};
 use tokio::time::Instant;
 
 use super::keys::{Claim, IdempotencyKey, already_executed, refusal};
@@ -142,7 +142,11 @@ impl Service {
             loop {
                 let mut deletions = Vec::new();
                 for found in records
-                    .scan(&PARTS.below([&owner]), after.as_deref(), Order::Ascending)
+                    .scan(
+                        &PARTS.below([&owner]),
+                        after.as_deref(),
+                        ScanOrder::Ascending,
+                    )
                     .take(DELETIONS_AT_ONCE)
                 {
                     deletions.push(PARTS.stored_key(found?.0).deletion());

@@ -14,7 +14,7 @@ const CHUNK: usize = 32;
 
 /// The direction of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum ScanOrder {
     /// The lowest key comes first.
     Ascending,
     /// The highest key comes first.
@@ -27,7 +27,7 @@ impl Records {
         &self,
         prefix: &Prefix<T>,
         after: Option<&str>,
-        order: Order,
+        order: ScanOrder,
     ) -> impl Iterator<Item = Result<(String, T), RecordError>> + use<T> {
         let from = keys::record(prefix.kind, &prefix.text);
         let mut scan = Scan {
@@ -53,12 +53,12 @@ struct Scan {
     records: Records,
     from: Vec<u8>,
     end: Vec<u8>,
-    order: Order,
+    order: ScanOrder,
 }
 
 impl Scan {
     fn pass(&mut self, mut key: Vec<u8>) {
-        if self.order == Order::Descending {
+        if self.order == ScanOrder::Descending {
             self.end = key.min(std::mem::take(&mut self.end));
         } else {
             key.push(0);
@@ -70,8 +70,8 @@ impl Scan {
         let rows: Result<Vec<_>, StoreError> = self.records.store.shared.with(|db| {
             let rows = db.range(Table::Records, &self.from, &self.end);
             match self.order {
-                Order::Ascending => rows.take(CHUNK).collect(),
-                Order::Descending => rows.rev().take(CHUNK).collect(),
+                ScanOrder::Ascending => rows.take(CHUNK).collect(),
+                ScanOrder::Descending => rows.rev().take(CHUNK).collect(),
             }
         });
         match rows.as_ref().ok().and_then(|it| it.get(CHUNK - 1)) {

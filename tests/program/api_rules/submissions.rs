@@ -82,6 +82,10 @@ fn metadata_returns_to_the_sender_and_staff_with_each_verdict() {
     ok(&site, &admin, "POST users/ada/erase");
     assert!(entries(&after(&Value::Null)).is_empty() && entries(&after(&first)).is_empty());
 
+    check_invalid_fields(&site, &admin);
+}
+
+fn check_invalid_fields(site: &Site, admin: &Caller) {
     // Released versions accepted any value with a warning.
     let accepted = admin
         .offer(site.url(), &json!({"metadata": {"a": "x".repeat(5000)}}))

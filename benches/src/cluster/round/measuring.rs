@@ -70,7 +70,7 @@ impl Round {
             };
             self.submit(&mut self.client(probe), one).await?;
             let ended = eventually(async || {
-                self.stub
+                self.synthetic
                     .replace_probe(None)
                     .context("a probe was not judged")
             })

@@ -69,7 +69,7 @@ impl Round {
         let (mut client, mut all, mut before) = (self.client(0), Vec::new(), String::new());
         let (mut missing, is_corrected) = (
             self.sent.borrow().clone(),
-            self.stub.is_corrected.load(Ordering::Relaxed),
+            self.synthetic.is_corrected.load(Ordering::Relaxed),
         );
         loop {
             let page = client

@@ -44,7 +44,7 @@ pub(super) struct Round {
     pub(super) watchers: Vec<Rc<RefCell<Watcher>>>,
     /// The acknowledged submissions by their id.
     pub(super) sent: RefCell<HashMap<String, Try>>,
-    pub(super) stub: Arc<Stub>,
+    pub(super) synthetic: Arc<SyntheticJudge>,
     following: JoinSet<()>,
     _host: NoopHost,
     pub(super) gateways: [Server; 2],
@@ -59,14 +59,14 @@ pub(super) struct Try {
 
 /// Gives each submission the verdict that its source asks for.
 #[derive(Default)]
-pub(super) struct Stub {
+pub(super) struct SyntheticJudge {
     pub(super) is_corrected: AtomicBool,
     judged: AtomicUsize,
     /// When the last probe gets its verdict.
     probe_ends: Mutex<Option<Instant>>,
 }
 
-impl Stub {
+impl SyntheticJudge {
     fn judge(&self, job: &Job) -> (Duration, Verdict) {
         self.judged.fetch_add(1, Ordering::Relaxed);
         let source = job
@@ -102,8 +102,8 @@ impl Round {
         for id in &ids {
             problems::write(&fixture.dir("problems")?, id, 1)?;
         }
-        let stub = Arc::new(Stub::default());
-        let (own, outbox) = (Arc::clone(&stub), fixture.dir("host")?.join("outbox"));
+        let synthetic = Arc::new(SyntheticJudge::default());
+        let (own, outbox) = (Arc::clone(&synthetic), fixture.dir("host")?.join("outbox"));
         let (judge, begun) = (
             Arc::new(move |job: &Job| own.judge(job)),
             mpsc::unbounded_channel().0,
@@ -112,7 +112,7 @@ impl Round {
             size,
             watchers: Vec::new(),
             sent: RefCell::default(),
-            stub,
+            synthetic,
             following: JoinSet::new(),
             gateways: [fixture.gateway("b").await?, fixture.gateway("a").await?],
             _host: NoopHost::with_judge(fixture, outbox, SLOTS, judge, begun)?
@@ -186,7 +186,7 @@ impl Round {
 
     pub(super) async fn submit(&self, client: &mut Client, one: Try) -> anyhow::Result<()> {
         eventually(async || {
-            let most = self.stub.judged.load(Ordering::Relaxed) + MAX_WAITING;
+            let most = self.synthetic.judged.load(Ordering::Relaxed) + MAX_WAITING;
             ensure!(self.sent.borrow().len() < most, "judging has stopped");
             Ok(())
         })
@@ -274,7 +274,7 @@ impl Round {
     }
 
     async fn rejudge(&self) -> anyhow::Result<()> {
-        self.stub.is_corrected.store(true, Ordering::Relaxed);
+        self.synthetic.is_corrected.store(true, Ordering::Relaxed);
         let (mut client, body) = (
             self.client(0),
             json!({"contest": "round", "problem": "p0", "verdicts": ["WA"]}),

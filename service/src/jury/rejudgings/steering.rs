@@ -1,7 +1,7 @@
 //! Reads, pauses, resumes, applies and discards rejudgings.
 
 use judging::ids::ContestId;
-use store::records::{Order, Transaction};
+use store::records::{ScanOrder, Transaction};
 
 use super::previewing::Fate;
 use super::stored::{
@@ -45,7 +45,7 @@ impl Service {
         let all = self
             .jury
             .records
-            .scan(&prefix, pager.after.as_deref(), Order::Descending);
+            .scan(&prefix, pager.after.as_deref(), ScanOrder::Descending);
         let wanted = all.filter(|it| {
             it.as_ref().ok().is_none_or(|(_, head)| {
                 contest.is_none_or(|id| head.contests.contains(id))
