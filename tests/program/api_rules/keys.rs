@@ -18,7 +18,7 @@ fn at_once(request: impl Fn(usize) -> Response + Sync) -> Vec<Response> {
 
 #[test]
 fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
-    let mut site = Site::open(&["pools.judging=false"]).closed();
+    let mut site = Site::open(&["pools.judging=false", "languages.only=bash"]).closed();
     let [admin, stranger] =
         ["a", "b"].map(|it| site.who(&format!("key add boss --tenant {it} --role admin")));
     let service = site

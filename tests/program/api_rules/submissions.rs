@@ -12,7 +12,7 @@ use crate::common::receiver::{OK, Receiver};
 #[test]
 fn metadata_returns_to_the_sender_and_staff_with_each_verdict() {
     let (site, receiver) = (
-        Site::open(&["webhooks.allow=127.0.0.1"]).closed(),
+        Site::open(&["webhooks.allow=127.0.0.1", "languages.only=bash"]).closed(),
         Receiver::with(OK),
     );
     let [ada, mate] = ["ada", "mate"].map(|it| site.who(&format!("user add a/{it} --team otters")));
