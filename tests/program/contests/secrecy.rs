@@ -249,7 +249,9 @@ fn normalise(name: &str, value: &mut Value) {
 
 fn recorded(response: &Response) -> Value {
     let body = serde_json::from_str(&response.text).unwrap_or_else(|_| json!(response.text));
-    let headers = BTreeMap::from_iter(response.headers.clone());
+    let mut headers = BTreeMap::from_iter(response.headers.clone());
+    // A refusal closes the connection if the body of the request has not arrived yet.
+    headers.remove("connection");
     json!({"status": response.status, "headers": headers, "body": body})
 }
 
