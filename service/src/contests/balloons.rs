@@ -14,7 +14,7 @@ use super::aggregates::Part;
 use super::records::DELIVERED_BALLOONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::paging::PageQuery;
+use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -67,17 +67,7 @@ impl Service {
         let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
         let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
         self.contests.boards.prepare(id).await;
-        let mut balloons = self.earned_balloons(id, None)?;
-        for balloon in &mut balloons {
-            let delivery = delivered.get(&format!("{}/{}", balloon.team, balloon.problem));
-            balloon.delivered_at = delivery.map(|it| times::iso(it.at));
-            balloon.delivered_by = delivery.map(|it| it.by.clone());
-        }
-        let page = page.open("balloons")?.sorted(balloons, |it| {
-            // Ties are in the order of the ranks, but that can change between two pages.
-            let tie = (!page.is_whole()).then(|| (it.team.clone(), it.problem.clone()));
-            (it.delivered_at.is_some(), it.minute, tie)
-        });
+        let page = self.earned_balloons(id, None, &delivered, page)?;
         Ok(Balloons {
             balloons: page.items,
             next_cursor: page.next_cursor,
@@ -96,8 +86,9 @@ impl Service {
         retrying(|| async {
             let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
             self.may_deliver(caller, id, Scope::Judge)?;
-            let mut all = self.earned_balloons(id, Some(team))?.into_iter();
-            let found = all.find(|it| it.problem == problem);
+            let all =
+                self.earned_balloons(id, Some(team), &HashMap::new(), &PageQuery::default())?;
+            let found = all.items.iter().find(|it| it.problem == problem);
             found.ok_or(Refusal::NoSuch("balloon"))?;
             let (key, detail) = (
                 DELIVERED_BALLOONS.key([id, &team, &problem]),
@@ -139,24 +130,38 @@ impl Service {
         caller.needs(scope)
     }
 
-    /// Returns the balloons of one team, or of all.
+    /// Returns a page of the balloons of one team, or of all.
     fn earned_balloons(
         &self,
         id: &ContestId,
         only: Option<&TeamId>,
-    ) -> Result<Vec<Balloon>, Refusal> {
+        delivered: &HashMap<String, Delivery>,
+        query: &PageQuery,
+    ) -> Result<Page<Balloon>, Refusal> {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
         let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
         let lines = match only {
             Some(team) => Vec::from_iter(table.standings.get(team)),
             None => Vec::from_iter(table.standings.all.lines()),
         };
-        let mut balloons = Vec::new();
-        for line in lines.into_iter().filter(|it| !it.team.is_virtual) {
+        let mut earned = Vec::new();
+        for line in lines.iter().filter(|it| !it.team.is_virtual) {
+            for cell in line.results.cells.iter().filter(|it| it.solved) {
+                let problem = &table.contest.problems[cell.problem];
+                let delivery = delivered.get(&format!("{}/{}", line.team.id, problem.id));
+                earned.push((line, cell, problem, delivery));
+            }
+        }
+        let pager = query.open("balloons")?;
+        let page = pager.sorted(earned, |(line, cell, problem, delivery)| {
+            // Ties are in the order of the ranks, but that can change between two pages.
+            let tie =
+                (!query.is_whole()).then(|| (line.team.id.to_string(), problem.id.to_string()));
+            (delivery.is_some(), cell.time.unwrap_or(0), tie)
+        });
+        Ok(page.map(|(line, cell, problem, delivery)| {
             let team = table.contest.teams.get(&line.team.id);
-            let solved = line.results.cells.iter().filter(|it| it.solved);
-            let cells = solved.map(|it| (it, &table.contest.problems[it.problem]));
-            balloons.extend(cells.map(|(cell, problem)| Balloon {
+            Balloon {
                 team: line.team.id.to_string(),
                 team_name: line.team.name.clone(),
                 location: team.and_then(|team| team.location.clone()),
@@ -166,10 +171,9 @@ impl Service {
                 color: problem.color.clone(),
                 minute: cell.time.unwrap_or(0),
                 first_to_solve: cell.first_to_solve,
-                delivered_at: None,
-                delivered_by: None,
-            }));
-        }
-        Ok(balloons)
+                delivered_at: delivery.map(|it| times::iso(it.at)),
+                delivered_by: delivery.map(|it| it.by.clone()),
+            }
+        }))
     }
 }

@@ -32,6 +32,8 @@ fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
         all[0]["deliveredBy"] == "runner" && all[1].is_null(),
         "{all}"
     );
+    let page = arena.get(&runner, "contests/final/balloons?limit=1");
+    assert_eq!(page, json!({"balloons": all}));
     assert_eq!(arena.get(&runner, "contests/final")["role"], "balloon");
 
     for path in [
