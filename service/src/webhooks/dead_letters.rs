@@ -72,9 +72,9 @@ impl Service {
     pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
         let key = key(managed_tenant(caller, Scope::Submit)?, id);
         let find = || Ok::<_, Refusal>(self.webhooks.records.get(&key)?.filter(|it| it.id == id));
-        let sent = self
-            .send(&find()?.ok_or(Refusal::NoSuch("dead letter"))?.letter)
-            .await;
+        let dead = find()?.ok_or(Refusal::NoSuch("dead letter"))?;
+        self.claim_key().await?;
+        let sent = self.send(&dead.letter).await;
         if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
             self.webhooks.records.delete(&key).await?;
         }

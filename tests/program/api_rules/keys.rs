@@ -5,6 +5,9 @@ use std::process::Command;
 use super::{keyed, ok, send};
 use crate::access::Site;
 use crate::common::http::Response;
+use crate::common::imports::write;
+use crate::common::packages::zipped;
+use crate::common::people::Caller;
 
 const ADD_KEY: &str = r#"POST admin/keys {"name": "new"}"#;
 
@@ -14,6 +17,35 @@ fn at_once(request: impl Fn(usize) -> Response + Sync) -> Vec<Response> {
         let all = Vec::from_iter((0..6).map(|n| scope.spawn(move || request(n))));
         all.into_iter().map(|it| it.join().unwrap()).collect()
     })
+}
+
+/// Sends concurrent retries, of which exactly one must create something.
+fn creates_once(request: impl Fn() -> Response + Sync) {
+    let all = at_once(|_| {
+        // A retry gets 503 while the first request is running.
+        let mut attempts = std::iter::repeat_with(&request).take(10);
+        attempts.find(|it| it.status != 503).unwrap()
+    });
+    let is_same = |it: &Response| it.status == 201 && it.json()["id"] == all[0].json()["id"];
+    assert!(all.iter().all(is_same), "{all:?}");
+    let executed = all
+        .iter()
+        .filter(|it| it.header("idempotent-replayed").is_none());
+    assert_eq!(executed.count(), 1, "{all:?}");
+}
+
+fn check_foreign_import(site: &Site, admin: &Caller) {
+    let (dir, who) = (tempfile::tempdir().unwrap(), keyed(admin, "import"));
+    write(dir.path(), "problem.yaml", "title: Sum\npid: P1\n");
+    write(dir.path(), "testdata/a1.in", "1 2\n");
+    write(dir.path(), "testdata/a1.out", "3\n");
+    let [invalid, valid] = ["type: objective\n", "time: 1s\n"].map(|config| {
+        write(dir.path(), "testdata/config.yaml", config);
+        zipped(dir.path(), "")
+    });
+    let upload = |archive: &[u8]| who.post_zip(site.url(), "problems?id=hydro", archive);
+    assert_eq!(upload(&invalid).status, 422);
+    creates_once(|| upload(&valid));
 }
 
 #[test]
@@ -82,4 +114,5 @@ fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
     assert_eq!(first, second);
     first.sort_unstable();
     assert_eq!(first, [200, 412, 412, 412, 412, 412]);
+    check_foreign_import(&site, &admin);
 }

@@ -142,6 +142,11 @@ pub(crate) async fn upload(
             Contents::Native(source) => {
                 put_in_use(&system, &caller, source, expected(&request)).await?
             }
+            Contents::Foreign(problems) if problems.len() == 1 => {
+                // Its commit claims the key. If it needs a job, a retry joins that job instead.
+                let import = problem_imports::import(&system, &caller, &request, problems);
+                return Box::pin(import).await;
+            }
             Contents::Foreign(problems) => {
                 // Each problem has its own commit, and a retry completes an interrupted import.
                 let import = problem_imports::import(&system, &caller, &request, problems);
