@@ -1,5 +1,5 @@
-//! The middleware around every write of Gavel's own API. It gives `Idempotency-Key` and `If-Match`
-//! to the service layer, and stores or replays the response.
+//! The middleware around the writes of Gavel's own API and of the Contest API. It gives
+//! `Idempotency-Key` and `If-Match` to the service layer, and stores or replays the response.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use gavel_service::requests::{
 use super::entity_tags::{self, if_match, resource_of};
 use super::fingerprints::HashedBody;
 use super::identity::{credentials, identify_early};
-use crate::error::ApiError;
+use crate::error::{ApiError, Code};
 use crate::openapi;
 use crate::v1::submissions::create::idempotency_key;
 
@@ -44,10 +44,12 @@ pub(crate) const WITHOUT_KEYS: [&str; 3] = [
 ];
 /// The body of an upload names its problem, so the upload checks `If-Match` itself.
 pub(crate) const UPLOAD: &str = "POST /api/v1/problems";
+/// The writes of the Contest API, below each of its base paths. They ignore `If-Match`.
+const OF_CONTEST_API: [&str; 2] = ["PATCH /contests/{id}", "POST /contests/{id}/{endpoint}"];
 
 /// Whether a route, given as its method and its path, gets this middleware.
 pub(crate) fn applies_to(route: &str) -> bool {
-    route.contains(" /api/")
+    (route.contains(" /api/") || OF_CONTEST_API.contains(&route))
         && !route.starts_with("GET ")
         && !WITH_OWN_KEYS.contains(&route)
         && !WITHOUT_KEYS.contains(&route)
@@ -82,9 +84,14 @@ async fn guard_of(
     head: &HttpRequest,
     request: &mut ServiceRequest,
 ) -> Result<Option<(Arc<WriteGuard>, Option<HashedBody>)>, ApiError> {
+    let is_contest_api = OF_CONTEST_API.contains(&route);
+    // A submission stores its own key.
+    if is_contest_api && head.match_info().get("endpoint") == Some("submissions") {
+        return Ok(None);
+    }
     let key = idempotency_key(head.headers())?;
     let resource = resource_of(head, route.split_once(' ').unwrap_or_default().1);
-    let expected = if route == UPLOAD {
+    let expected = if route == UPLOAD || is_contest_api {
         Vec::new()
     } else {
         if_match(head)
@@ -198,6 +205,11 @@ async fn replay(
                 response.insert_header(header);
             }
             (stored.status, stored.body.into_bytes())
+        }
+        // A provisional body has the format of Gavel's own API.
+        Replay::Provisional(_) if declared.is_null() => {
+            let message = "a request with this Idempotency-Key was executed; read the resource";
+            return Err(ApiError::new(Code::AlreadyExecuted, message));
         }
         Replay::Provisional(body) => {
             response.content_type("application/json");

@@ -48,6 +48,30 @@ fn check_foreign_import(site: &Site, admin: &Caller) {
     creates_once(|| upload(&valid));
 }
 
+fn check_contest_api(site: &Site, admin: &Caller) {
+    let create =
+        r#"POST contests {"name": "C", "startTime": "2047-01-09T09:00:00Z", "duration": "5h"}"#;
+    let contest = ok(site, admin, create);
+    let id = contest["id"].as_str().unwrap();
+    let announce = format!(r#"POST /api/contests/{id}/clarifications {{"text": "Hello"}}"#);
+    let who = keyed(admin, "announce");
+    creates_once(|| send(site, &who, &announce));
+    let other = send(site, &who, &announce.replace("Hello", "Bye"));
+    assert_eq!(other.json()["code"], 409);
+
+    // A late retry does not undo a newer change.
+    for year in ["2048", "2049", "2048"] {
+        let body = format!(r#"{{"id": "{id}", "start_time": "{year}-01-09T09:00:00Z"}}"#);
+        ok(
+            site,
+            &keyed(admin, year),
+            &format!("PATCH /api/contests/{id} {body}"),
+        );
+    }
+    let read = ok(site, admin, &format!("GET /api/contests/{id}"));
+    assert!(read["start_time"].as_str().unwrap().starts_with("2049"));
+}
+
 #[test]
 fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
     let mut site = Site::open(&["pools.judging=false", "languages.only=bash"]).closed();
@@ -115,4 +139,5 @@ fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
     first.sort_unstable();
     assert_eq!(first, [200, 412, 412, 412, 412, 412]);
     check_foreign_import(&site, &admin);
+    check_contest_api(&site, &admin);
 }
