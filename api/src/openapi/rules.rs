@@ -1,7 +1,7 @@
 //! Describes what all operations share: common headers, error codes and webhook payloads.
 
 use gavel_service::requests::Resource;
-use judging::codes::ROWS;
+use judging::codes::{INVALID_PACKAGE_STATUS, ROWS};
 use serde_json::{Value, json};
 
 use super::members;
@@ -11,6 +11,8 @@ use crate::middleware::writes::{UPLOAD, WITHOUT_KEYS, applies_to};
 const KEY: &str = "makes retries safe: the same caller and key take effect once";
 const USER: &str = "the user on whose behalf a service acts";
 const REQUEST_ID: &str = "identifies the request in the server's log";
+/// Each line has a code of an invalid package and its cause.
+const PACKAGE_CODES: &str = include_str!("codes_of_packages.txt");
 
 /// The type of each webhook event, the schema of its data, and its summary.
 const EVENTS: [(&str, &str, &str); 5] = [
@@ -71,15 +73,21 @@ pub(super) fn describe(path: &str, item: &mut Value) {
 
 /// Lists the codes. `ErrorBody.code` stays a string, so that clients accept new ones.
 pub(super) fn add_error_codes(document: &mut Value) {
-    let names: Vec<&str> = ROWS.iter().map(|it| it.0).collect();
-    let meanings: Vec<String> = ROWS
+    let mut rows = ROWS.to_vec();
+    for (name, cause) in PACKAGE_CODES.lines().filter_map(|it| it.split_once(' ')) {
+        if ROWS.iter().all(|it| it.0 != name) {
+            rows.push((name, INVALID_PACKAGE_STATUS, cause));
+        }
+    }
+    let names: Vec<&str> = rows.iter().map(|it| it.0).collect();
+    let meanings: Vec<String> = rows
         .iter()
         .map(|it| format!("{}: {}", it.1, it.2))
         .collect();
     let schemas = &mut document["components"]["schemas"];
     schemas["ErrorCode"] = json!({
         "type": "string",
-        "description": "An invalid problem package has other codes, which begin with `package_`.",
+        "description": "The codes of an invalid problem package begin with `package_`.",
         "enum": names,
         "x-enum-descriptions": meanings,
     });

@@ -258,6 +258,18 @@ impl Walk {
     }
 }
 
+/// Returns the OpenAPI document, which must list the codes of requests and packages once each.
+fn checked_document(site: &Site, who: &Caller) -> Value {
+    let document = ok(site, who, "GET /api/openapi.json");
+    let codes = document["components"]["schemas"]["ErrorCode"]["enum"]
+        .as_array()
+        .unwrap();
+    for code in ["not_found", "package_rule", "package_too_large"] {
+        assert_eq!(codes.iter().filter(|it| **it == code).count(), 1, "{code}");
+    }
+    document
+}
+
 #[test]
 fn every_operation_follows_the_rules() {
     let settings = [
@@ -268,7 +280,7 @@ fn every_operation_follows_the_rules() {
     ];
     let site = Site::open(&settings).closed();
     let who = site.who("key add --role operator");
-    let document = ok(&site, &who, "GET /api/openapi.json");
+    let document = checked_document(&site, &who);
     let receiver = Receiver::with(OK);
     let mut walk = Walk {
         site,

@@ -1,5 +1,5 @@
 //! Generates the tables of error codes. The codes of packages are string literals in the code, so
-//! `package_errors.txt` describes them, and a test compares the two.
+//! `api/src/openapi/codes_of_packages.txt` describes them, and a test compares the two.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use judging::codes::{INVALID_PACKAGE_STATUS, ROWS};
 use crate::tree::{shipped, sources};
 
 fn package_errors() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let lines = include_str!("package_errors.txt").lines();
+    let lines = include_str!("../../../api/src/openapi/codes_of_packages.txt").lines();
     lines.filter_map(|line| line.split_once(' '))
 }
 
