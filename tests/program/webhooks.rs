@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use crate::common::people::Caller;
 use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
@@ -150,6 +151,15 @@ fn a_dead_letter_is_listed_and_sent_again() {
             .take()
     };
     assert_eq!(resend(), false);
+    let (url, before) = (open.server.url(), receiver.heard(FAILS, 1).len());
+    let once = Caller::default().with("idempotency-key", "once");
+    let line = "POST /api/v1/webhooks/dead-letters/1/resend";
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| once.send(url, line, &json!({})));
+        }
+    });
+    assert_eq!(receiver.heard(FAILS, before + 1).len(), before + 1);
     receiver.answers(OK);
     assert_eq!((resend(), dead()), (json!(true), json!([])));
     let [first, last] = [FAILS, OK].map(|it| receiver.heard(it, 1).remove(0));

@@ -1,6 +1,7 @@
 //! Idempotency keys with concurrent retries, other callers, a restart and an erasure.
 
 use std::process::Command;
+use std::time::Duration;
 
 use super::{keyed, ok, send};
 use crate::access::Site;
@@ -22,9 +23,12 @@ fn at_once(request: impl Fn(usize) -> Response + Sync) -> Vec<Response> {
 /// Sends concurrent retries, of which exactly one must create something.
 fn creates_once(request: impl Fn() -> Response + Sync) {
     let all = at_once(|_| {
-        // A retry gets 503 while the first request is running.
-        let mut attempts = std::iter::repeat_with(&request).take(10);
-        attempts.find(|it| it.status != 503).unwrap()
+        // A retry may have to wait for the first request, or for a place to upload.
+        let mut attempts = (0..20).map(|n| {
+            std::thread::sleep(Duration::from_millis(100 * n));
+            request()
+        });
+        attempts.find(|it| !matches!(it.status, 429 | 503)).unwrap()
     });
     let is_same = |it: &Response| it.status == 201 && it.json()["id"] == all[0].json()["id"];
     assert!(all.iter().all(is_same), "{all:?}");
