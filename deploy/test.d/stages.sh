@@ -379,7 +379,7 @@ fork_without_root() {
   printf 'import sys\nprint(input() if "-E" not in sys.orig_argv else "plain")\n' >"$problem.py"
   chmod -R a+rX "$problem" "$problem.py"
   deploy/vm/run --user --file "$gavel:/bin/gavel" --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" \
-    --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
+    --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env TERM=dumb --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
     -- sh -e -c 'set -- gavel judge --time-limit 20s /forking /main.py; "$@"; /usr/bin/setpriv --no-new-privs "$@"'
 }
 
