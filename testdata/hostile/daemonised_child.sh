@@ -2,6 +2,7 @@
 # row: daemon
 # evidence: left over
 # allowed: AC
+# except restricted: setsid fails, so the child ends by itself; daemonised_child.c holds
 # prints: starts with done
 # remains: no process, no file
 echo done
