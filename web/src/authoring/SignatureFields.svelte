@@ -45,7 +45,11 @@
       {#each signature.methods as method, index (method)}
         <fieldset class="stack">
           <legend>Method {index + 1}</legend>
-          <CallableFields kind="Method" types="{id}-types" bind:value={signature.methods[index]!} />
+          <CallableFields
+            kind="Method"
+            types="{id}-types"
+            bind:value={() => method, (changed) => signature?.methods?.splice(index, 1, changed)}
+          />
           <p><button type="button" class="small" onclick={() => remove(index)}>Remove method {index + 1}</button></p>
         </fieldset>
       {/each}
