@@ -41,8 +41,7 @@
   <b>{text}</b>
   {#if view.queue && view.status === "queued"}<span>position {view.queue.position} in the queue</span>
   {:else if runs.length && !isCustom && !(kind === "samples" && view.subtasks?.length)}<span>
-      {passed} of {total}
-      {kind} passed
+      {`${passed} of ${total} ${kind} passed`}
     </span>
   {:else if view.verdict === "JE"}<span>{view.message}</span>{/if}
 </div>
