@@ -27,7 +27,7 @@ declare -A TIERS=(
 
 # In the CI tier, the first stages use the CPU time that the second leave. `cluster` comes last.
 COMPILING_STAGES="lints documentation"
-WAITING_STAGES="page broker cluster"
+WAITING_STAGES="broker cluster"
 
 # CI runs one of these. The release shard builds Gavel several times, which takes too long.
 mapfile -t CI_SHARDS < <(printf '%s\n' "${!TIERS[@]}" | grep ^shard- | grep -vx shard-release | LC_ALL=C sort)
