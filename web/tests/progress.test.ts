@@ -20,7 +20,7 @@ test("progress outlives a shorter retention period, until the user is erased", a
   const download = page.waitForEvent("download");
   await link(page, "Download your data").click();
   expect(readFileSync(await (await download).path(), "utf8")).toContain('"verdict":"AC"');
-  await link(page, "zebra").click();
+  await link(page, "Zebra").click();
   await expect(page.getByRole("heading", { name: "Zebra" })).toBeVisible();
 
   const admin = await visitor();
