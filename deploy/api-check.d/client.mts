@@ -83,6 +83,8 @@ const shell = await client.POST('/api/v1/workspaces', { body: { profile: 'shell'
 assert(shell.data, shell.error?.message);
 send({ type: 'subscribe', payload: { workspaceId: shell.data.id } });
 await until('workspace');
+send({ type: 'subscribe', payload: { contestId: 'demo', compact: true } });
+await until('standings');
 send({ type: 'unsubscribe', payload: { contestId: 'demo' } });
 socket.close();
 assert.deepEqual([...unseen], []);
