@@ -2,7 +2,6 @@
 # row: daemon
 # evidence: left over
 # allowed: AC
-# except restricted: setsid fails, so the child ends by itself; daemonised_child.c holds
 # prints: starts with done
 # remains: no process, no file
 import os
@@ -11,7 +10,10 @@ import time
 print("done", flush=True)
 if os.fork():
     os._exit(0)
-os.setsid()
+try:
+    os.setsid()
+except PermissionError:
+    pass
 if os.fork():
     os._exit(0)
 while True:

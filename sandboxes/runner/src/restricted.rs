@@ -29,7 +29,7 @@ use crate::{files, sys};
 
 /// How many threads the user's other processes may start during a run, before `RLIMIT_NPROC`
 /// affects the program.
-const SPARE_THREADS: u64 = 512;
+const SPARE_THREADS: u64 = 256;
 
 /// The minimum interval between samples, however often a program wakes the worker.
 const MIN_INTERVAL_NS: u64 = 2_000_000;
@@ -40,6 +40,7 @@ const CROWD: u64 = 32;
 /// The state of one sandbox.
 pub(crate) struct Restricted<'a> {
     proc: &'a OwnedFd,
+    cpu: u32,
     pub(crate) access: Access,
     /// The work directory, without symbolic links.
     pub(crate) work_path: PathBuf,
@@ -67,6 +68,8 @@ struct Usage {
     peak: u64,
     was_above_limit: bool,
     is_full: bool,
+    /// Whether the worker has left the slot's CPU for the rest of the run.
+    has_moved: bool,
 }
 
 impl<'a> Restricted<'a> {
@@ -80,6 +83,7 @@ impl<'a> Restricted<'a> {
         let work_path = std::env::current_dir()?;
         Ok(Self {
             proc: &slot.proc,
+            cpu: slot.setup.cpu,
             access,
             storage: Storage::new(&slot.setup)?,
             work_path,
@@ -121,6 +125,9 @@ impl<'a> Restricted<'a> {
         let is_crowded = self.is_crowded();
         if is_crowded {
             self.signal(libc::SIGSTOP);
+            // After a sample, the scheduler would give each thread as much time as the worker took.
+            // This fails on a machine with one CPU.
+            self.run.has_moved = self.run.has_moved || sys::avoid_cpu(self.cpu).is_ok();
         }
         let began = sys::own_cpu_ns();
         self.run.cpu_ns = self.sample();
@@ -224,6 +231,9 @@ impl<'a> Restricted<'a> {
         while let Ok(Some((_, _, usage))) = sys::wait(-1, 0) {
             left_over += 1;
             self.run.add(&usage);
+        }
+        if self.run.has_moved {
+            sys::return_to_cpu(self.cpu)?;
         }
         if self.run.keeps_work && !self.storage.fits_afterwards() {
             self.run.is_full = true;

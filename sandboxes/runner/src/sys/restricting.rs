@@ -116,3 +116,33 @@ pub(crate) fn shorten_time_slice() {
         libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0);
     }
 }
+
+/// Moves this process to any other CPU.
+pub(crate) fn avoid_cpu(cpu: u32) -> Result<()> {
+    run_on(|it| it != cpu as usize)
+}
+
+/// Pins this process again after [`avoid_cpu`].
+pub(crate) fn return_to_cpu(cpu: u32) -> Result<()> {
+    run_on(|it| it == cpu as usize)
+}
+
+fn run_on(is_allowed: impl Fn(usize) -> bool) -> Result<()> {
+    // SAFETY: `cpu_set_t` is plain data for which zero is valid. All indices are inside the set,
+    // and its size is passed.
+    let result = unsafe {
+        let mut set: libc::cpu_set_t = std::mem::zeroed();
+        let size = size_of_val(&set);
+        for cpu in (0..8 * size).filter(|it| is_allowed(*it)) {
+            libc::CPU_SET(cpu, &mut set);
+        }
+        libc::syscall(
+            libc::SYS_sched_setaffinity,
+            0,
+            size,
+            &raw const set,
+            password(),
+        )
+    };
+    check(result as i32).map(drop)
+}
