@@ -269,10 +269,17 @@ fn children(pid: u32) -> Vec<u32> {
 /// The shims of this process: process id, descriptors, mounts, children. Their mounts are counted
 /// only if they have a mount namespace of their own.
 fn shims(own_mounts: bool) -> Vec<(u32, usize, usize, usize)> {
-    // Without root, the working shim is the child of a waiting one.
+    // Without root, the working native shim is the child of a waiting one. Any other child of a
+    // shim is a worker, which has the shim's name until it first runs.
+    let has_waiting_shim = own_mounts && !rustix::process::geteuid().is_root();
     let mut shims: Vec<_> = children(std::process::id())
         .into_iter()
-        .flat_map(|pid| children(pid).into_iter().chain([pid]))
+        .flat_map(|pid| {
+            children(pid)
+                .into_iter()
+                .filter(|_| has_waiting_shim)
+                .chain([pid])
+        })
         .filter(|pid| {
             fs::read_to_string(format!("/proc/{pid}/comm"))
                 .is_ok_and(|name| name.trim() == "gavel-shim")
