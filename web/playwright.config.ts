@@ -1,5 +1,8 @@
 import { defineConfig } from "@playwright/test";
 
+// CI runs these for every commit, and the other files in a shard.
+const CONTESTS = "{contest,contestant,olympiad,scoreboard,spectator,texts}.test.ts";
+
 export default defineConfig({
   testDir: "tests",
   // Each server pins programs to CPUs without coordinating with other servers.
@@ -10,7 +13,8 @@ export default defineConfig({
   retries: 0,
   reporter: "list",
   projects: [
-    { name: "tests", testMatch: "*.test.ts" },
+    { name: "contests", testMatch: CONTESTS },
+    { name: "features", testMatch: "*.test.ts", testIgnore: CONTESTS },
     { name: "bench", testMatch: "*.bench.ts" },
   ],
   use: {

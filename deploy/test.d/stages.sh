@@ -221,6 +221,13 @@ tests_program() {
   run_tests --test-threads $(($(nproc) + 1))
 }
 
+tests_workspaces() { run_tests; }
+
+tests_recovery() {
+  testdata/generate
+  run_tests
+}
+
 tests_services() { run_tests; }
 
 tests_builders() { run_tests; }
@@ -255,6 +262,7 @@ run_cluster_tests() {
 }
 
 tests_cluster() { run_cluster_tests; }
+tests_cluster-features() { run_cluster_tests; }
 tests_matrix-1() { run_cluster_tests; }
 tests_matrix-2() { run_cluster_tests; }
 tests_matrix-3() { run_cluster_tests; }
@@ -465,7 +473,11 @@ check_page-lints() {
     --typeRoots web/node_modules/@types --types node "${scripts[@]}"
 }
 
-tests_page() {
+# run_playwright PROJECT: web/playwright.config.ts says which files a project has.
+run_playwright() {
   build
-  as_root env PATH="$PATH" GAVEL="$gavel" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web test
+  as_root env PATH="$PATH" GAVEL="$gavel" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web run playwright -- --project="$1"
 }
+
+tests_page() { run_playwright contests; }
+tests_page-features() { run_playwright features; }

@@ -6,6 +6,9 @@ declare -A TIERS=(
   [core]="unit simulation model end-to-end isolation unprivileged"
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints client-lints
     judging integration program page broker cluster"
+  [shard-browser]="page-features"
+  [shard-workspaces]="workspaces recovery"
+  [shard-cluster]="cluster-features"
   [shard-docker]="docker hostile"
   [shard-qemu-1]="microvm cgroup-v2"
   [shard-qemu-2]="microvm-servers"
@@ -27,7 +30,7 @@ declare -A TIERS=(
 
 # In the CI tier, the first stages use the CPU time that the second leave. `cluster` comes last.
 COMPILING_STAGES="lints documentation"
-WAITING_STAGES="broker cluster"
+WAITING_STAGES="page broker cluster"
 
 # CI runs one of these. The release shard builds Gavel several times, which takes too long.
 mapfile -t CI_SHARDS < <(printf '%s\n' "${!TIERS[@]}" | grep ^shard- | grep -vx shard-release | LC_ALL=C sort)
@@ -36,7 +39,7 @@ mapfile -t CI_SHARDS < <(printf '%s\n' "${!TIERS[@]}" | grep ^shard- | grep -vx 
 declare -A ALIASES=(
   [all]="core ci ${CI_SHARDS[*]}"
   [quick]="format lints tiers tidy unit simulation"
-  [whole-program]="end-to-end program"
+  [whole-program]="end-to-end program workspaces recovery"
   [matrix]="matrix-1 matrix-2 matrix-3"
 )
 

@@ -19,11 +19,11 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
   pypy3 python3numpy pytest ruby rust sqlite typescript)
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
-CLUSTERS="cluster matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
-NEXTEST="$CLUSTERS judging integration program services microvm microvm-servers docker toolchains languages backends restricted builders importers jury-solutions"
+CLUSTERS="cluster cluster-features matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
+NEXTEST="$CLUSTERS judging integration program workspaces recovery services microvm microvm-servers docker toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
-  [root]="$NEXTEST hostile page api clients packages benches broker cgroup-v2 install"
+  [root]="$NEXTEST hostile page page-features api clients packages benches broker cgroup-v2 install"
   [rust-lints]="format lints documentation tidy"
   [all-languages]="languages packages"
   [frameworks]=builders
@@ -32,8 +32,9 @@ declare -A NEEDED_BY=(
   [python-lints]="scripts client-lints"
   [deny]="dependencies advisories"
   [scripts]="scripts page-lints client-lints"
-  [web]="page-lints client-lints clients page api program broker cluster install"
-  [browser]=page
+  [web]="page-lints client-lints clients page page-features api program workspaces recovery broker cluster cluster-features install"
+  [browser]="page page-features"
+  [apps]=page-features
   [builders]=builders
   [services]="services cluster-s3"
   [images]="microvm microvm-servers docker hostile install"
@@ -96,7 +97,7 @@ install_tools() {
   ! needs services "$@" || conda_tool seaweedfs "$SEAWEEDFS_VERSION"
   ! needs web "$@" || deploy/page --tools
   ! needs builders "$@" || install_builders
-  ! needs browser "$@" || deploy/app-packages
+  ! needs apps "$@" || deploy/app-packages
   ! needs python-lints "$@" || install_python_lints
   # Debian's package would start a web server on port 80.
   ! needs services "$@" || conda_tool nginx 1.31
