@@ -19,6 +19,7 @@ pub mod microvm;
 pub mod native;
 pub mod outcome;
 pub mod precedence;
+pub mod program_pages;
 pub mod restricted;
 pub mod revisions;
 pub mod root;
