@@ -58,6 +58,20 @@ pub struct FileState {
     pub dropped: Vec<ProblemId>,
     /// When the file was found to be removed. The contest is not served from then on.
     pub removed: Option<Timestamp>,
+    /// Set if the file added (true) or removed (false) the window too late to take effect.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ignored_window: Option<bool>,
+}
+
+impl Contest {
+    /// Returns a warning while the contest lacks a change of the window that its file has made.
+    #[must_use]
+    pub fn ignored_file_change(&self) -> Option<String> {
+        let is_added = self.file.as_ref()?.ignored_window?;
+        let verb = if is_added { "adds" } else { "removes" };
+        (is_added != self.schedule.window.is_some())
+            .then(|| format!("the file {verb} the window after the start; that change is ignored"))
+    }
 }
 
 impl ContestFile {
@@ -157,7 +171,12 @@ impl ContestFile {
         state.dropped.retain(|id| !merged.lists(id));
         state.earlier.truncate(REMEMBERED);
         state.dropped.truncate(REMEMBERED);
+        let has_window = new.schedule.window.is_some();
+        let is_requested = state.ignored_window.is_some()
+            || old.is_some_and(|it| it.schedule.window != new.schedule.window);
+        let is_ignored = is_requested && has_window != merged.schedule.window.is_some();
         merged.file = Some(FileState {
+            ignored_window: is_ignored.then_some(has_window),
             hash: self.hash.clone(),
             anchor: self.anchor,
             pieces: self.text.chars().count().div_ceil(PIECE_CHARS),

@@ -93,6 +93,13 @@ fn a_file_adds_a_window_only_before_the_start() {
     let [old, new] = [FILE.to_owned(), FILE.replace("id: c", "id: c, window: 1h")]
         .map(|text| ContestFile::parse(text, minute(0)).unwrap());
     let merged = [-1, 1].map(|at| new.merge(Some(&old.contest), Some(&old), minute(at)));
+    let warns = |it: &Contest| it.ignored_file_change().is_some();
+    assert_eq!(merged.each_ref().map(warns), [false, true]);
+    assert!(warns(&new.merge(Some(&merged[1]), Some(&new), minute(2))));
+    let undone = merged
+        .each_ref()
+        .map(|it| old.merge(Some(it), Some(&new), minute(2)));
+    assert_eq!(undone.each_ref().map(warns), [true, false]);
     assert_eq!(merged.map(|it| it.schedule.window.is_some()), [true, false]);
 }
 

@@ -198,6 +198,9 @@ impl Check<'_> {
             let message = "the contest's file was removed, so the contest is not served";
             self.add(Severity::Error, "file_broken", message);
         }
+        if let Some(message) = self.contest.ignored_file_change() {
+            self.add(Severity::Warning, "file_remark", message);
+        }
         for (_, remark) in files.remarks.iter().filter(|(of, _)| of == id) {
             self.add(Severity::Warning, "file_remark", remark);
         }

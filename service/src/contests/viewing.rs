@@ -39,7 +39,8 @@ impl Service {
         let mut all = self.contests.registry.files().remarks.clone();
         for contest in self.contests.registry.current().by_id.values() {
             let refused = self.refused_file_teams(contest).into_iter();
-            all.extend(refused.map(|it| (contest.id.clone(), it)));
+            let ignored = refused.chain(contest.ignored_file_change());
+            all.extend(ignored.map(|it| (contest.id.clone(), it)));
             all.extend(self.missing_problems(contest).map(|problem| {
                 let sentence = format!("there is no problem {problem:?}");
                 (contest.id.clone(), sentence)
