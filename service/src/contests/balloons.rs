@@ -3,22 +3,26 @@
 //! They are derived from the public scoreboard. Everybody in the hall sees a balloon, so none is
 //! due for a frozen verdict.
 
-use std::collections::HashMap;
+mod index;
 
-use actors::scoreboard::View;
+use std::sync::Arc;
+
+use actors::scoreboard::{Table, View};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+pub(super) use self::index::BalloonIndexes;
+use self::index::{Key, solves};
 use super::aggregates::Part;
 use super::records::DELIVERED_BALLOONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::paging::{Page, PageQuery};
+use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Delivery {
     at: Timestamp,
     by: String,
@@ -64,10 +68,19 @@ impl Service {
         page: &PageQuery,
     ) -> Result<Balloons, Refusal> {
         self.may_deliver(caller, id, Scope::Read)?;
-        let delivered = self.records_below(DELIVERED_BALLOONS.below([id]));
-        let delivered: HashMap<_, _> = delivered.await?.into_iter().collect();
+        let (pager, is_whole) = (page.open::<Key>("balloons")?, page.is_whole());
         self.contests.boards.prepare(id).await;
-        let page = self.earned_balloons(id, None, &delivered, page)?;
+        let table = self.balloon_table(id)?;
+        let (indexes, records) = (
+            Arc::clone(&self.contests.balloons),
+            self.contests.records.clone(),
+        );
+        let read = move || {
+            indexes
+                .current(&records, &table)
+                .map(|it| it.page(&pager, is_whole))
+        };
+        let page = self.blocking(move |_| Ok(read())).await??;
         Ok(Balloons {
             balloons: page.items,
             next_cursor: page.next_cursor,
@@ -83,13 +96,17 @@ impl Service {
     ) -> Result<(), Refusal> {
         // A request that is refused anyway must not make others wait.
         self.may_deliver(caller, id, Scope::Judge)?;
+        self.contests.boards.prepare(id).await;
         retrying(|| async {
             let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
             self.may_deliver(caller, id, Scope::Judge)?;
-            let all =
-                self.earned_balloons(id, Some(team), &HashMap::new(), &PageQuery::default())?;
-            let found = all.items.iter().find(|it| it.problem == problem);
-            found.ok_or(Refusal::NoSuch("balloon"))?;
+            let table = self.balloon_table(id)?;
+            let is_earned = table.standings.get(team).is_some_and(|line| {
+                solves(line).any(|it| table.contest.problems[it.problem].id.as_str() == problem)
+            });
+            if !is_earned {
+                return Err(Refusal::NoSuch("balloon"));
+            }
             let (key, detail) = (
                 DELIVERED_BALLOONS.key([id, &team, &problem]),
                 format!("{problem} for {team}"),
@@ -130,50 +147,8 @@ impl Service {
         caller.needs(scope)
     }
 
-    /// Returns a page of the balloons of one team, or of all.
-    fn earned_balloons(
-        &self,
-        id: &ContestId,
-        only: Option<&TeamId>,
-        delivered: &HashMap<String, Delivery>,
-        query: &PageQuery,
-    ) -> Result<Page<Balloon>, Refusal> {
+    fn balloon_table(&self, id: &ContestId) -> Result<Arc<Table>, Refusal> {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
-        let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
-        let lines = match only {
-            Some(team) => Vec::from_iter(table.standings.get(team)),
-            None => Vec::from_iter(table.standings.all.lines()),
-        };
-        let mut earned = Vec::new();
-        for line in lines.iter().filter(|it| !it.team.is_virtual) {
-            for cell in line.results.cells.iter().filter(|it| it.solved) {
-                let problem = &table.contest.problems[cell.problem];
-                let delivery = delivered.get(&format!("{}/{}", line.team.id, problem.id));
-                earned.push((line, cell, problem, delivery));
-            }
-        }
-        let pager = query.open("balloons")?;
-        let page = pager.sorted(earned, |(line, cell, problem, delivery)| {
-            // Ties are in the order of the ranks, but that can change between two pages.
-            let tie =
-                (!query.is_whole()).then(|| (line.team.id.to_string(), problem.id.to_string()));
-            (delivery.is_some(), cell.time.unwrap_or(0), tie)
-        });
-        Ok(page.map(|(line, cell, problem, delivery)| {
-            let team = table.contest.teams.get(&line.team.id);
-            Balloon {
-                team: line.team.id.to_string(),
-                team_name: line.team.name.clone(),
-                location: team.and_then(|team| team.location.clone()),
-                problem: problem.id.to_string(),
-                label: problem.label.clone(),
-                rgb: problem.rgb.clone(),
-                color: problem.color.clone(),
-                minute: cell.time.unwrap_or(0),
-                first_to_solve: cell.first_to_solve,
-                delivered_at: delivery.map(|it| times::iso(it.at)),
-                delivered_by: delivery.map(|it| it.by.clone()),
-            }
-        }))
+        Ok(snapshot.ok_or_else(|| self.no_board(id))?.table)
     }
 }

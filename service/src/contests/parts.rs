@@ -12,6 +12,7 @@ use store::event_log::EventLog;
 use store::records::Records;
 use tokio::sync::Semaphore;
 
+use super::balloons::BalloonIndexes;
 use super::clarifications::Indexes;
 use super::clocks::waiting::WaitingStarts;
 use super::contest_api::Projections;
@@ -32,6 +33,7 @@ pub(crate) struct ContestParts {
     pub(super) projections: Projections,
     pub(super) waiting_starts: WaitingStarts,
     pub(super) clarifications: Indexes,
+    pub(super) balloons: Arc<BalloonIndexes>,
 }
 
 impl ContestParts {
@@ -50,6 +52,7 @@ impl ContestParts {
             projections: Projections::default(),
             waiting_starts: WaitingStarts::default(),
             clarifications: Indexes::default(),
+            balloons: Arc::default(),
         }
     }
 }

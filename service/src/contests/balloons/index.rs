@@ -1,0 +1,223 @@
+//! Keeps the balloons of a contest in the order of their list. An index is built at its first use,
+//! and then follows the scoreboard and the store's journal.
+
+use std::sync::Arc;
+
+use actors::scoreboard::Table;
+use contests::scoreboards::{CompactCell, Difference, Line, Standings};
+use contests::{Contest, SharedMap};
+use judging::records::BALLOON;
+use parking_lot::Mutex;
+use store::records::{RecordError, Records};
+
+use super::{Balloon, Delivery};
+use crate::contests::records::DELIVERED_BALLOONS;
+use crate::paging::{Page, Pager};
+use crate::views::times;
+
+/// The most contests whose index is kept. Each holds on to one version of a scoreboard.
+const MAX_CONTESTS: usize = 16;
+
+/// Whether a balloon was delivered, its minute, its team and its problem.
+pub(super) type Key = (bool, u64, String, String);
+
+/// The indexes, the most recently used one first.
+#[derive(Default)]
+pub(in crate::contests) struct BalloonIndexes(Mutex<Vec<Index>>);
+
+#[derive(Clone)]
+pub(super) struct Index {
+    /// The store's journal count that it reflects.
+    count: u64,
+    epoch: u64,
+    contest: Arc<Contest>,
+    standings: Arc<Standings>,
+    /// By `{team}/{problem}`.
+    deliveries: SharedMap<String, Delivery>,
+    order: SharedMap<Key, (Arc<Line>, CompactCell)>,
+}
+
+impl BalloonIndexes {
+    /// Returns the index of a table, with every delivery that is stored. Blocks.
+    pub(super) fn current(&self, records: &Records, table: &Table) -> Result<Index, RecordError> {
+        let id = &table.contest.id;
+        let prefix = DELIVERED_BALLOONS.below([id]);
+        let known = self
+            .0
+            .lock()
+            .iter()
+            .find(|it| it.contest.id == *id)
+            .cloned();
+        let known = known.filter(|it| it.epoch == table.epoch);
+        let since = known.as_ref().map_or(u64::MAX, |it| it.count);
+        let (count, keys) = records.store().journal_since(since);
+        let mut index = Index::empty(table);
+        if let Some((known, keys)) = known.zip(keys) {
+            index = known;
+            for (_, key) in keys.iter().filter(|it| it.0 == BALLOON) {
+                if let Some(name) = key.strip_prefix(prefix.text.as_str()) {
+                    index.deliver(name, records.get(&DELIVERED_BALLOONS.stored_key(key))?);
+                }
+            }
+        } else {
+            for (key, delivery) in records.all(&prefix)? {
+                index.deliver(&key[prefix.text.len()..], Some(delivery));
+            }
+        }
+        index.follow(table);
+        index.count = count;
+        let mut all = self.0.lock();
+        all.retain(|it| it.contest.id != *id);
+        all.insert(0, index.clone());
+        all.truncate(MAX_CONTESTS);
+        Ok(index)
+    }
+}
+
+impl Index {
+    /// Only the whole list has ties in the order of the ranks, which can change between two pages.
+    pub(super) fn page(&self, pager: &Pager<Key>, is_whole: bool) -> Page<Balloon> {
+        let later = self.order.after(pager.after.as_ref());
+        let mut page = pager.take(later, |it| it.0.clone());
+        if is_whole {
+            page.items
+                .sort_by_key(|&(key, solve)| (key.0, key.1, &solve.0, solve.1.problem));
+        }
+        page.map(|(key, (line, cell))| {
+            let team = self.contest.teams.get(&line.team.id);
+            let problem = &self.contest.problems[cell.problem];
+            let delivery = self
+                .deliveries
+                .get(&format!("{}/{}", line.team.id, problem.id));
+            Balloon {
+                team: line.team.id.to_string(),
+                team_name: line.team.name.clone(),
+                location: team.and_then(|team| team.location.clone()),
+                problem: problem.id.to_string(),
+                label: problem.label.clone(),
+                rgb: problem.rgb.clone(),
+                color: problem.color.clone(),
+                minute: key.1,
+                first_to_solve: cell.first_to_solve,
+                delivered_at: delivery.map(|it| times::iso(it.at)),
+                delivered_by: delivery.map(|it| it.by.clone()),
+            }
+        })
+    }
+
+    fn empty(table: &Table) -> Self {
+        Self {
+            count: 0,
+            epoch: table.epoch,
+            contest: Arc::clone(&table.contest),
+            standings: Arc::default(),
+            deliveries: SharedMap::default(),
+            order: SharedMap::default(),
+        }
+    }
+
+    /// Moves to another table of the same epoch, which has the same problems.
+    fn follow(&mut self, table: &Table) {
+        let difference = Difference::between(&self.standings, &table.standings);
+        difference.removed.iter().for_each(|it| self.set(it, false));
+        difference.added.iter().for_each(|it| self.set(it, true));
+        self.contest = Arc::clone(&table.contest);
+        self.standings = Arc::clone(&table.standings);
+    }
+
+    fn deliver(&mut self, name: &str, delivery: Option<Delivery>) {
+        let team = name.split('/').next().unwrap_or_default();
+        let line = self.standings.get(&team.into()).cloned();
+        line.iter().for_each(|it| self.set(it, false));
+        match delivery {
+            Some(delivery) => self.deliveries.insert(name.to_owned(), delivery),
+            None => self.deliveries.remove(name),
+        };
+        line.iter().for_each(|it| self.set(it, true));
+    }
+
+    /// Adds or removes the balloons of a team.
+    fn set(&mut self, line: &Arc<Line>, is_added: bool) {
+        for cell in solves(line) {
+            let (team, problem) = (&line.team.id, &self.contest.problems[cell.problem].id);
+            let is_delivered = self.deliveries.contains_key(&format!("{team}/{problem}"));
+            let minute = cell.time.unwrap_or(0);
+            let key = (is_delivered, minute, team.to_string(), problem.to_string());
+            match is_added {
+                true => self.order.insert(key, (Arc::clone(line), *cell)),
+                false => self.order.remove(&key),
+            };
+        }
+    }
+}
+
+/// Returns the cells that earn a balloon.
+pub(super) fn solves(line: &Line) -> impl Iterator<Item = &CompactCell> {
+    let cells = line.results.cells.iter();
+    cells.filter(move |it| it.solved && !line.team.is_virtual)
+}
+
+#[cfg(test)]
+mod tests {
+    use contests::Phase;
+    use contests::scoreboards::{Change, Scoreboard, View};
+    use judging::ids::{JudgementId, SubmissionId, Timestamp};
+    use judging::verdicts::Verdict;
+
+    use super::*;
+    use crate::paging::PageQuery;
+
+    fn solve(board: &mut Scoreboard, team: &str, minute: u8) -> SubmissionId {
+        let submission = SubmissionId(uuid::Uuid::from_u128(minute.into()));
+        board.apply(&Change::Submitted {
+            submission,
+            team: team.into(),
+            problem: "p".into(),
+            at: Timestamp(i64::from(minute) * 60_000),
+        });
+        board.apply(&Change::Judged {
+            judgement: JudgementId {
+                submission,
+                generation: 1,
+            },
+            outcome: Verdict::Ac.into(),
+        });
+        submission
+    }
+
+    /// Reads the list in pages of one balloon.
+    fn teams(index: &Index) -> String {
+        let (mut query, mut found) = (PageQuery::default().or_limit(1), String::new());
+        loop {
+            let page = index.page(&query.open("balloons").unwrap(), false);
+            found.extend(page.items.into_iter().map(|it| it.team));
+            query.cursor = page.next_cursor;
+            if query.cursor.is_none() {
+                return found;
+            }
+        }
+    }
+
+    #[test]
+    fn pages_follow_solves_and_deliveries() {
+        let text = "{id: c, start_time: now, duration: 5h, problems: [{id: p}], \
+            teams: [{id: a}, {id: b}, {id: c}]}";
+        let mut board = Scoreboard::new(Arc::new(Contest::parse(text, Timestamp(0)).unwrap()));
+        solve(&mut board, "b", 2);
+        let submission = solve(&mut board, "a", 3);
+        let table = Table::first(&mut board, View::Public, Phase::Running, 0);
+        let mut index = Index::empty(&table);
+        index.follow(&table);
+        assert_eq!(teams(&index), "ba");
+        let (at, by) = (Timestamp(0), "runner".to_owned());
+        index.deliver("b/p", Some(Delivery { at, by }));
+        assert_eq!(teams(&index), "ab");
+        board.apply(&Change::Withdrawn { submission });
+        solve(&mut board, "b", 1);
+        solve(&mut board, "c", 4);
+        index.follow(&table.next(&mut board, 0));
+        assert_eq!(teams(&index), "cb");
+        index.deliver("b/p", None);
+        assert_eq!(teams(&index), "bc");
+    }
+}
