@@ -12,6 +12,8 @@ use super::objects::{Kind, Object, Viewer, digest};
 pub(super) const SECTIONS: usize = 5;
 /// The number of sections that submissions depend on. They precede the history in the feed.
 pub(super) const SETUP_SECTIONS: usize = 3;
+/// The number of the section with the teams.
+pub(super) const TEAMS: usize = 2;
 /// The contents of each section, in referential order.
 const KINDS: [&[Kind]; SECTIONS] = [
     &[Kind::Contest, Kind::State],

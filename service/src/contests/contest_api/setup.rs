@@ -213,13 +213,45 @@ pub(super) fn teams(
         .into_iter()
         .filter(|it| !it.is_virtual)
     {
-        let data = directory.team(team);
-        objects.push(shown_with(
-            Object::new(Kind::Teams, team.id.as_str(), data),
-            &[team],
-        ));
+        objects.push(team_object(&directory, team));
     }
     Ok(objects)
+}
+
+/// Returns the objects that [`teams`] has gained at its end since `old`, or `None` if others may
+/// differ. That covers the frequent changes: a team registers itself, or starts its clock.
+pub(super) fn appended_teams(old: &Contest, new: &Contest) -> Option<Vec<Object>> {
+    let (had, has) = (&old.teams, &new.teams);
+    if !new.has_setup_of(old) || had.organizations != has.organizations || had.groups != has.groups
+    {
+        return None;
+    }
+    let is_appended = |it: &Team| {
+        it.position >= had.next_position() && it.organization.is_none() && it.groups.is_empty()
+    };
+    let mut added: Vec<&Team> = Vec::new();
+    for change in has.changes_since(had) {
+        match change {
+            [None, Some(team)] if is_appended(team) => added.push(team),
+            [Some(one), Some(other)]
+                if one.without_private_fields() == other.without_private_fields() => {}
+            _ => return None,
+        }
+    }
+    added.retain(|it| !it.is_virtual);
+    added.sort_by_key(|it| it.position);
+    let directory = Directory::new(has);
+    Some(
+        added
+            .into_iter()
+            .map(|it| team_object(&directory, it))
+            .collect(),
+    )
+}
+
+fn team_object(directory: &Directory<'_>, team: &Team) -> Object {
+    let object = Object::new(Kind::Teams, team.id.as_str(), directory.team(team));
+    shown_with(object, &[team])
 }
 
 /// Shows an object only to those who see one of these teams.
@@ -282,4 +314,31 @@ pub(super) fn awards(contest: &Contest, table: &Table) -> Vec<Object> {
         })
     });
     objects.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_last_team_without_affiliations_is_appended() {
+        let text = "{id: c, start_time: now, duration: 2h, problems: [{id: p}], teams: [{id: a}]}";
+        let old = Contest::parse(text, Timestamp(0)).unwrap();
+        let appended = |id: &str, change: fn(&mut Team)| {
+            let (mut new, known) = (old.clone(), old.teams.get(&id.into()));
+            let mut team = known.map_or_else(|| Team::new(id.into(), 9), |it| Team::clone(it));
+            change(&mut team);
+            new.teams.put(team);
+            appended_teams(&old, &new).map(|it| it.len())
+        };
+        assert_eq!(appended("b", |_| {}), Some(1));
+        assert_eq!(appended("b", |it| it.is_virtual = true), Some(0));
+        assert_eq!(appended("b", |it| it.position = 0), None);
+        assert_eq!(appended("b", |it| it.groups.push("g".into())), None);
+        assert_eq!(
+            appended("a", |it| it.started_at = Some(Timestamp(1))),
+            Some(0)
+        );
+        assert_eq!(appended("a", |it| it.name.push('x')), None);
+    }
 }

@@ -20,7 +20,7 @@ use super::history::{Entry, History};
 use super::objects::{Kind, Object};
 use super::projection::Projection;
 use super::results::Rules;
-use super::sections::SECTIONS;
+use super::sections::{SECTIONS, TEAMS};
 use super::{clarifications, setup};
 use crate::contests::ClarificationView;
 use crate::views::times;
@@ -130,7 +130,8 @@ impl Updater {
         projection: &Projection,
         mut inputs: Inputs,
     ) -> Result<(), Refusal> {
-        let since = self.last.take().map_or(0, |it| it.seq);
+        let last = self.last.take();
+        let since = last.as_ref().map_or(0, |it| it.seq);
         let changed = match !self.has_deletions(service, &projection.id)? && inputs.is_continuous {
             true => changed_submissions(service, projection, since, inputs.seq),
             false => None,
@@ -152,7 +153,11 @@ impl Updater {
         });
         self.languages
             .extend(of_teams.map(|it| it.head.language.clone()));
-        let sections = self.sections(service, &mut inputs)?;
+        let teams = match inputs.is_new_contest {
+            true => self.teams(service, projection, last.as_ref(), &inputs.contest)?,
+            false => None,
+        };
+        let sections = self.sections(service, &mut inputs, teams)?;
         let state = Some(state(&inputs.contest.schedule, inputs.now));
         let final_state = state.filter(|it| !it["end_of_updates"].is_null());
 
@@ -177,11 +182,27 @@ impl Updater {
         Ok(())
     }
 
+    /// Builds the section with the teams, unless it is known to be unchanged.
+    fn teams(
+        &mut self,
+        service: &Service,
+        projection: &Projection,
+        last: Option<&Inputs>,
+        contest: &Contest,
+    ) -> Result<Option<Vec<Object>>, Refusal> {
+        let Some(added) = last.and_then(|it| setup::appended_teams(&it.contest, contest)) else {
+            return setup::teams(service, contest, &mut self.logos).map(Some);
+        };
+        let known = Arc::clone(&projection.content.read().sections[TEAMS]);
+        Ok((!added.is_empty()).then(|| [&known[..], &added[..]].concat()))
+    }
+
     /// Builds the sections that may have changed.
     fn sections(
         &mut self,
         service: &Service,
         inputs: &mut Inputs,
+        teams: Option<Vec<Object>>,
     ) -> Result<[Option<Vec<Object>>; SECTIONS], Refusal> {
         let messages = std::mem::take(&mut inputs.clarifications);
         let (contest, now, is_new) = (&inputs.contest, inputs.now, inputs.is_new_contest);
@@ -197,9 +218,7 @@ impl Updater {
         Ok([
             is_new.then(|| setup::times(contest, now)),
             Some(setup::problems(service, contest, &self.languages, now)),
-            is_new
-                .then(|| setup::teams(service, contest, &mut self.logos))
-                .transpose()?,
+            teams,
             inputs
                 .has_edits
                 .then(|| clarifications::section(contest, &messages, now)),
