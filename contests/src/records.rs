@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use judging::identities::Binding;
-use judging::ids::{ContestId, ProblemId, TeamId};
+use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Affiliation, Contest, ContestProblem, FileState, Keyed, Schedule, Settings, Team, Teams,
+    Affiliation, Contest, ContestProblem, FileState, Keyed, Phase, Schedule, Settings, Team, Teams,
 };
 use crate::final_entries::{FinalEntries, Piece};
 
@@ -109,16 +109,33 @@ impl Assembly {
                 Some(binding) => drop(self.bindings.insert(name.into(), binding)),
                 None => drop(self.bindings.remove(&ProblemId::from(name))),
             },
-            ("team", id) => match parse::<Placed<Team>>(value)? {
-                Some(Placed { position, item, .. }) => self.teams.put(Team { position, ..item }),
-                None => drop(self.teams.remove_record(&id.into())),
-            },
+            ("team", id) if value.is_empty() => drop(self.teams.remove_record(&id.into())),
+            ("team", _) => self.teams.put(parse_team(value)?),
             ("member", id) => self.teams.members.set(id, parse(value)?),
             ("removed-team", id) => self.teams.removed.set(id, parse(value)?),
             ("organization", id) => self.teams.organizations.set(id, parse(value)?),
             ("group", id) => self.teams.groups.set(id, parse(value)?),
             _ => {}
         }
+        Ok(())
+    }
+
+    /// Like [`Assembly::set`], for reading all records in the order of their keys. The teams of a
+    /// contest that is over stay encoded until they are used.
+    ///
+    /// # Errors
+    /// As [`Assembly::set`].
+    pub fn load(
+        &mut self,
+        part: &str,
+        value: &str,
+        now: Timestamp,
+    ) -> Result<(), serde_json::Error> {
+        let phase = self.schedule.as_ref().map(|it| it.phase(now));
+        if phase != Some(Phase::Over) || !part.starts_with("team/") || value.is_empty() {
+            return self.set(part, value);
+        }
+        self.teams.put_encoded(parse_team(value)?, value);
         Ok(())
     }
 
@@ -201,6 +218,11 @@ pub fn team_write(contest: &ContestId, team: &Team) -> Write {
         item: team.clone(),
     };
     TEAMS.key([contest, &team.id]).write(&placed)
+}
+
+pub(crate) fn parse_team(value: &str) -> Result<Team, serde_json::Error> {
+    let Placed { position, item, .. } = serde_json::from_str::<Placed<Team>>(value)?;
+    Ok(Team { position, ..item })
 }
 
 fn keyed_writes<T: Clone + Eq + Serialize>(

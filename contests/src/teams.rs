@@ -4,6 +4,7 @@
 
 mod affiliations;
 mod keyed;
+mod list;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use utoipa::ToSchema;
 
 pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
 pub use self::keyed::Keyed;
+use self::list::List;
 use crate::clocks::{ExtraTimes, fields};
 use crate::{EditError, SharedMap};
 
@@ -160,9 +162,8 @@ impl Team {
 /// Teams, sorted by id. Versions of a contest share the teams that did not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Teams {
-    list: SharedMap<TeamId, Arc<Team>>,
-    /// The number of teams with each position, logo and status.
-    positions: SharedMap<u64, usize>,
+    list: List,
+    /// The number of teams with each logo and status.
     logos: SharedMap<(bool, String), usize>,
     statuses: SharedMap<u8, usize>,
     pub(crate) extra_times: ExtraTimes,
@@ -185,7 +186,12 @@ impl Teams {
 
     /// Returns the teams, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Team>> {
-        self.list.values()
+        self.list.decoded().by_id.values()
+    }
+
+    /// Returns the ids in ascending order, without decoding a team.
+    pub fn ids(&self) -> impl Iterator<Item = &TeamId> {
+        self.list.ids()
     }
 
     /// Returns the teams with a higher id than `after`, or all of them.
@@ -193,7 +199,7 @@ impl Teams {
         &'a self,
         after: Option<&TeamId>,
     ) -> impl Iterator<Item = &'a Arc<Team>> + use<'a> {
-        self.list.after(after).map(|it| it.1)
+        self.list.decoded().by_id.after(after).map(|it| it.1)
     }
 
     /// Returns the number of teams with a status.
@@ -224,22 +230,34 @@ impl Teams {
     /// Returns whether there is no team.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.list.is_empty()
+        self.len() == 0
     }
 
     /// Returns the position for the next team.
     #[must_use]
     pub fn next_position(&self) -> u64 {
-        self.positions.last_key().map_or(0, |last| last + 1)
+        self.list
+            .decoded()
+            .positions
+            .last_key()
+            .map_or(0, |last| last + 1)
     }
 
     /// Adds a team, or replaces the one with its id.
     pub fn put(&mut self, team: Team) {
         if self.get(&team.id).is_none_or(|it| **it != team) {
             self.index(&team, true);
-            if let Some(old) = self.list.insert(team.id.clone(), Arc::new(team)) {
+            if let Some(old) = self.list.decoded_mut().insert(Arc::new(team)) {
                 self.index(&old, false);
             }
+        }
+    }
+
+    /// Like [`Teams::put`]. If it can, it keeps only the record from which the team was parsed.
+    pub(crate) fn put_encoded(&mut self, team: Team, record: &str) {
+        match self.list.push_encoded(&team.id, record) {
+            true => self.index(&team, true),
+            false => self.put(team),
         }
     }
 
@@ -250,7 +268,11 @@ impl Teams {
     }
 
     pub(crate) fn remove_record(&mut self, id: &TeamId) -> bool {
+        if self.get(id).is_none() {
+            return false;
+        }
         self.list
+            .decoded_mut()
             .remove(id)
             .inspect(|old| self.index(old, false))
             .is_some()
@@ -315,8 +337,8 @@ impl Teams {
 
     /// Remembers the missing teams of `old` whose id is in `used`.
     pub fn note_removals(&mut self, old: &Self, used: &HashSet<TeamId>) {
-        for team in old.iter() {
-            if self.get(&team.id).is_none() {
+        for change in self.list.differences(&old.list) {
+            if let [Some(team), None] = change {
                 let kept = used.contains(&team.id).then(|| Team::clone(team));
                 self.removed.set(team.id.as_str(), kept);
             }
@@ -333,16 +355,13 @@ impl Teams {
         &'a self,
         old: &'a Self,
     ) -> impl Iterator<Item = [Option<&'a Arc<Team>>; 2]> {
-        self.list
-            .differences(&old.list, |one, other| one == other)
-            .map(|it| it.1)
+        self.list.differences(&old.list)
     }
 
     /// Updates the figures that would otherwise take a scan of all teams.
     fn index(&mut self, team: &Team, is_added: bool) {
         self.extra_times
             .replace((!is_added).then_some(team), is_added.then_some(team));
-        self.positions.count(team.position, is_added);
         self.statuses.count(team.status as u8, is_added);
         if let Some(logo) = &team.logo {
             self.logos

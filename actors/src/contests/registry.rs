@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use contests::records::{Assembly, FILE_TEXTS, Write, split_key, writes};
 use contests::{Contest, ContestFile, FileState};
-use judging::ids::ContestId;
+use judging::ids::{ContestId, Timestamp};
 use judging::records::{CONTEST, RecordSet, TENANT};
 use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
@@ -121,7 +121,7 @@ impl Registry {
             *self.current.write() = (count, Arc::clone(&contests));
             return Ok(contests);
         };
-        let changed = BTreeSet::from_iter(records.iter().map(|record| state.set(record)));
+        let changed = BTreeSet::from_iter(records.iter().map(|record| state.set(record, None)));
         if !changed.is_empty() {
             contests = Arc::new(self.assemble(state, Contests::clone(&contests), changed)?);
         }
@@ -133,7 +133,12 @@ impl Registry {
         let records = self.store.records(Some((CONTEST, "")))?;
         state.assemblies.clear();
         let mut ids = state.unstored.clone();
-        ids.extend(records.iter().map(|record| state.set(record)));
+        let now = self.store.clock().now();
+        ids.extend(
+            records
+                .into_iter()
+                .map(|record| state.set(&record, Some(now))),
+        );
         let empty = Contests::without(self.removed_tenants()?);
         let mut contests = self.assemble(state, empty, ids)?;
         contests.reindex(&self.files);
@@ -227,11 +232,15 @@ impl Registry {
 }
 
 impl State {
-    /// Applies a record, and returns its contest.
-    fn set(&mut self, record: &RecordSet) -> ContestId {
+    /// Applies a record, and returns its contest. `loaded_at` is set while all records are read.
+    fn set(&mut self, record: &RecordSet, loaded_at: Option<Timestamp>) -> ContestId {
         let (id, part) = split_key(&record.key);
         let assembly = self.assemblies.entry(id.clone()).or_default();
-        if let Err(error) = assembly.set(part, &record.value) {
+        let applied = match loaded_at {
+            Some(now) => assembly.load(part, &record.value, now),
+            None => assembly.set(part, &record.value),
+        };
+        if let Err(error) = applied {
             tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
         }
         id

@@ -215,8 +215,8 @@ impl Access {
                 .filter_map(|id| by_id.get(id.as_str()));
             let rest = other
                 .teams
-                .iter()
-                .filter_map(|it| tenant_wide.get(&Some(it.id.as_str())));
+                .ids()
+                .filter_map(|id| tenant_wide.get(&Some(id.as_str())));
             for (id, names) in logins(other, members.chain(rest.flatten()).copied()) {
                 known
                     .elsewhere

@@ -24,7 +24,8 @@ impl Service {
     /// Says why teams of a contest's file were not added.
     pub(in crate::contests) fn refused_file_teams(&self, contest: &Contest) -> Vec<String> {
         let file = self.contests.registry.files().valid.get(&contest.id);
-        let teams = file.into_iter().flat_map(|it| it.contest.teams.iter());
+        let removed = contest.teams.removed.values();
+        let teams = removed.filter_map(|it| file?.contest.teams.get(&it.id));
         let errors = teams.filter_map(|it| contest.teams.check_inherits_nothing(it).err());
         errors
             .take(NAMED)
@@ -47,13 +48,15 @@ impl Service {
         let others = contests.by_id.values();
         let others = others.filter(|it| it.tenant == contest.tenant && it.id != contest.id);
         let reused = others.flat_map(|other| {
-            other.teams.iter().filter_map(move |theirs| {
-                let ours = contest
-                    .teams
-                    .get(&theirs.id)
-                    .filter(|it| shared.contains(it.id.as_str()));
-                let ours =
-                    ours.filter(|it| it.name.to_lowercase() != theirs.name.to_lowercase())?;
+            let ids = other
+                .teams
+                .ids()
+                .filter(move |id| shared.contains(id.as_str()));
+            ids.filter_map(move |id| {
+                let (ours, theirs) = (contest.teams.get(id)?, other.teams.get(id)?);
+                if ours.name.to_lowercase() == theirs.name.to_lowercase() {
+                    return None;
+                }
                 Some(format!(
                     "the team id {} means {} here and {} in {}; both have the same accounts",
                     ours.id, ours.name, theirs.name, other.id
