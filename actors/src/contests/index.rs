@@ -14,6 +14,12 @@ use super::Files;
 pub struct Contests {
     /// The contests that are served.
     pub by_id: SharedMap<ContestId, Arc<Contest>>,
+    /// The same by their start in milliseconds.
+    pub earliest_first: SharedMap<(i64, ContestId), Arc<Contest>>,
+    /// The same by their negated start.
+    pub latest_first: SharedMap<(i64, ContestId), Arc<Contest>>,
+    /// The same by their tenant and the time from which they are certainly over.
+    by_tenant: SharedMap<(String, i64, ContestId), Arc<Contest>>,
     /// The contests that are not served: their file is broken or gone, or their tenant was removed.
     pub withheld: BTreeMap<ContestId, Arc<Contest>>,
     /// The names of the tenants that were removed.
@@ -39,6 +45,17 @@ impl Contests {
     #[must_use]
     pub fn get(&self, id: &ContestId) -> Option<&Arc<Contest>> {
         self.by_id.get(id)
+    }
+
+    /// Returns the served contests of a tenant, in the order in which they end.
+    pub fn of_tenant(&self, tenant: &str) -> impl Iterator<Item = &Arc<Contest>> {
+        self.ending_from(tenant, i64::MIN)
+    }
+
+    /// Whether a contest of the tenant has started and not ended.
+    #[must_use]
+    pub fn has_open(&self, tenant: &str, at: Timestamp) -> bool {
+        self.ending_from(tenant, at.0).any(|it| it.is_open(at))
     }
 
     /// Returns the contests that list or dropped a problem with this name, of any owner.
@@ -77,6 +94,9 @@ impl Contests {
     /// Replaces or removes a contest. Returns whether [`Contests::reindex`] is needed.
     pub(super) fn put(&mut self, id: &ContestId, new: Option<Contest>, files: &Files) -> bool {
         let old = self.by_id.remove(id).or(self.withheld.remove(id));
+        if let Some(old) = &old {
+            self.index(old, false);
+        }
         let [had, has] = [old.as_deref(), new.as_ref()]
             .map(|it| it.map(|it| it.teams.members.clone()).unwrap_or_default());
         for (account, team) in has.changes_since(&had) {
@@ -102,9 +122,11 @@ impl Contests {
         let is_indexed =
             |old: &Arc<Contest>| (&old.problems, &old.file) == (&new.problems, &new.file);
         let is_stale = !old.as_ref().is_some_and(is_indexed);
+        let new = Arc::new(new);
+        self.index(&new, !is_withheld);
         match is_withheld {
-            true => self.withheld.insert(id.clone(), Arc::new(new)),
-            false => self.by_id.insert(id.clone(), Arc::new(new)),
+            true => self.withheld.insert(id.clone(), new),
+            false => self.by_id.insert(id.clone(), new),
         };
         is_stale
     }
@@ -144,6 +166,27 @@ impl Contests {
         self.by_problem = Arc::new(by_problem);
     }
 
+    fn index(&mut self, contest: &Arc<Contest>, is_served: bool) {
+        let (id, schedule) = (&contest.id, &contest.schedule);
+        let end = schedule.paused_at.map_or(schedule.close().0, |_| i64::MAX);
+        let (start, value) = (schedule.start.0, is_served.then_some(contest));
+        set(&mut self.earliest_first, (start, id.clone()), value);
+        set(&mut self.latest_first, (-start, id.clone()), value);
+        set(
+            &mut self.by_tenant,
+            (contest.tenant.clone(), end, id.clone()),
+            value,
+        );
+    }
+
+    fn ending_from(&self, tenant: &str, end: i64) -> impl Iterator<Item = &Arc<Contest>> {
+        let first = self
+            .by_tenant
+            .partition_point(|key| (key.0.as_str(), key.1) < (tenant, end));
+        let later = self.by_tenant.iter_from(first).map(|it| it.1);
+        later.take_while(move |it| it.tenant == tenant)
+    }
+
     fn ids(&self, problem: &ProblemId) -> impl Iterator<Item = &ContestId> {
         self.by_problem
             .get(bare_name(problem))
@@ -152,6 +195,51 @@ impl Contests {
     }
 }
 
+fn set<K: Ord + Clone, V: Clone>(map: &mut SharedMap<K, V>, key: K, value: Option<&V>) {
+    match value {
+        Some(value) => map.insert(key, value.clone()),
+        None => map.remove(&key),
+    };
+}
+
 fn bare_name(problem: &ProblemId) -> &str {
     problem.split().map_or(problem.as_str(), |(_, name)| name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR: i64 = 3_600_000;
+
+    fn put(all: &mut Contests, id: &str, tenant: &str, hour: i64, is_paused: bool) {
+        let text = "{id: c, start_time: now, duration: 2h, problems: [{id: p}], teams: [{id: a}]}";
+        let mut contest = Contest::parse(text, Timestamp(hour * HOUR)).unwrap();
+        (contest.id, contest.tenant) = (id.into(), tenant.into());
+        contest.schedule.paused_at = is_paused.then_some(Timestamp((hour + 1) * HOUR));
+        all.put(&id.into(), Some(contest), &Files::default());
+    }
+
+    #[test]
+    fn the_orders_follow_edits_and_leave_out_withheld_contests() {
+        let mut all = Contests::without(BTreeSet::from(["removed".to_owned()]));
+        put(&mut all, "a", "one", 0, false);
+        put(&mut all, "a", "one", 5, false);
+        put(&mut all, "b", "two", 1, true);
+        put(&mut all, "c", "removed", 1, false);
+        put(&mut all, "d", "one", 1, false);
+        all.put(&"d".into(), None, &Files::default());
+        for (order, ids) in [(&all.earliest_first, "ba"), (&all.latest_first, "ab")] {
+            assert_eq!(
+                String::from_iter(order.values().map(|it| it.id.as_str())),
+                ids
+            );
+        }
+        let open =
+            |tenant: &str| [1, 6, 7].map(|it: i64| all.has_open(tenant, Timestamp(it * HOUR)));
+        assert_eq!(open("one"), [false, true, false]);
+        assert_eq!(open("two"), [true; 3]);
+        assert_eq!(open("removed"), [false; 3]);
+        assert_eq!(all.of_tenant("one").count(), 1);
+    }
 }

@@ -257,13 +257,7 @@ impl Service {
         requested: Option<&str>,
     ) -> Result<ContestId, Refusal> {
         let contests = self.contests.registry.current();
-        if contests
-            .by_id
-            .values()
-            .filter(|it| it.tenant == contest.tenant)
-            .count()
-            >= MAX_CONTESTS
-        {
+        if contests.of_tenant(&contest.tenant).count() >= MAX_CONTESTS {
             let sentence = format!("a tenant can have at most {MAX_CONTESTS} contests");
             return Err(Refusal::Conflict(sentence));
         }

@@ -1,4 +1,4 @@
-//! The lists of contests and their teams. Without a filter or an order, each reads only its page.
+//! The lists of contests and their teams. Without a filter, each reads only its page.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -99,7 +99,13 @@ impl Service {
             let later = contests.by_id.after(pager.after.as_ref().map(|it| &it.1));
             pager.take(later.map(|it| it.1).filter(is_listed), key)
         } else {
-            pager.sorted(contests.by_id.values().filter(is_listed), key)
+            let order = if sign < 0 {
+                &contests.latest_first
+            } else {
+                &contests.earliest_first
+            };
+            let later = order.after(pager.after.as_ref());
+            pager.take(later.map(|it| it.1).filter(is_listed), key)
         };
         let page = page.map(|it| self.contest_view(caller, it, form));
         let mut list = ContestList {

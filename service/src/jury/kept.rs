@@ -65,8 +65,14 @@ impl Service {
     /// Returns the contests of which the caller is staff.
     pub(super) fn staffed_contests(&self, caller: &Caller) -> Vec<Arc<Contest>> {
         let all = self.jury.registry.current();
-        let staffed = all.by_id.values().filter(|it| caller.is_staff_of(it));
-        staffed.cloned().collect()
+        let mut found = match caller.tenant.name() {
+            _ if caller.is_operator() => Vec::from_iter(all.by_id.values()),
+            Some(tenant) => Vec::from_iter(all.of_tenant(tenant)),
+            None => Vec::new(),
+        };
+        found.retain(|it| caller.is_staff_of(it));
+        found.sort_by(|one, other| one.id.cmp(&other.id));
+        found.into_iter().cloned().collect()
     }
 
     /// Returns the contest and the result of a deleted submission, if the caller is its staff.

@@ -26,7 +26,6 @@ impl Service {
             return false;
         };
         let all = self.submissions.registry.current();
-        let mut contests = all.by_id.values();
-        contests.any(|it| it.tenant == tenant && it.is_open(submission.received_at))
+        all.has_open(tenant, submission.received_at)
     }
 }
