@@ -456,7 +456,8 @@ check_client-lints() {
   mypy --strict --python-version 3.11 --cache-dir "$cache/mypy" "${python[@]}"
   prettier --print-width 120 --check clients/typescript/src clients/tests '!**/types.ts'
   eslint --config web/eslint.config.js clients/typescript/src clients/tests
-  tsc --project clients/typescript --noEmit --typeRoots web/node_modules/@types
+  tsc --project clients/typescript --typeRoots web/node_modules/@types
+  no_proxy=127.0.0.1 PYTHONPATH=clients/python python3 -B clients/tests/retries.py
 }
 
 # The web UI's format, lints and types. The API's types are generated from the built program.
