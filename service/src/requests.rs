@@ -9,8 +9,10 @@ pub(crate) mod parts;
 mod quota;
 mod resources;
 mod responses;
+mod steps;
 
 pub use self::guard::WriteGuard;
 pub use self::keys::{Claim, Fingerprint, IdempotencyKey};
 pub use self::resources::Resource;
 pub use self::responses::{Replay, StoredResponse};
+pub(crate) use self::steps::RequestStep;

@@ -12,7 +12,9 @@ use store::records::{RecordError, Records, Transaction, without_hook};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::access::random;
+use crate::commands::retrying;
 use crate::paging::PageQuery;
+use crate::requests::RequestStep;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -123,7 +125,7 @@ pub(crate) fn close(transaction: &mut Transaction, id: &ContestId) {
 }
 
 /// Writes the entry of an action that changes no record. Call it after the checks and before the
-/// action, so that no action is missing from the log.
+/// action, so that no action is missing from the log. A retry with an idempotency key adds none.
 async fn write(
     records: &Records,
     caller: &Caller,
@@ -131,9 +133,17 @@ async fn write(
     action: &str,
     detail: &str,
 ) -> Result<(), Refusal> {
-    let mut transaction = records.begin([]).await?;
-    add(&mut transaction, caller, subject, action, detail);
-    Ok(without_hook(transaction.commit()).await?)
+    let name = format!("audit {action} {detail}");
+    retrying(|| async {
+        let mut transaction = records.begin([]).await?;
+        let step = RequestStep::begin(records, &mut transaction, &name)?;
+        if step.earlier_result().is_none() {
+            add(&mut transaction, caller, subject, action, detail);
+            step.finish(&mut transaction, "", "");
+        }
+        Ok(without_hook(transaction.commit()).await?)
+    })
+    .await
 }
 
 /// Like [`write()`], for an action that must work even while the entry cannot be stored, for

@@ -18,6 +18,7 @@ use super::quota::disk_bytes;
 
 use super::{PendingVersion, ProblemError, UploadedView, blocking};
 use crate::commands::retrying;
+use crate::requests::RequestStep;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -59,13 +60,25 @@ impl Service {
         let held = self.hold_version(pending).await?;
         let (id, visibility) = (&held.pending.id, held.pending.visibility);
         let replaced = self.problems.library.in_use(id);
+        let (name, hash) = (format!("version {id}"), held.package.hash.to_string());
         let mut view = retrying(|| async {
             let mut tx = self
                 .problems
                 .records
                 .begin([Aggregate::problem(id)])
                 .await?;
+            // Only the archives of other systems can have several problems.
+            let step = match held.pending.source_format {
+                Some(_) => RequestStep::begin(&self.problems.records, &mut tx, &name)?,
+                None => RequestStep::default(),
+            };
+            step.check_input(&hash)?;
+            if let Some(created) = step.earlier_result() {
+                let shown = self.shown_visibility(id);
+                return Ok(self.uploaded_view(caller, &held, shown, created == "true"));
+            }
             let view = self.write_held(&mut tx, caller, &held, visibility)?;
+            step.finish(&mut tx, &hash, &view.created.to_string());
             self.claim_quota(&mut tx, std::slice::from_ref(&held))
                 .await?;
             tx.set_response(|| {

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use judging::records::commits::{CommitId, REVISIONS};
 use store::records::{CommitHook, RecordError, Transaction, with_hook};
 
+use super::steps::KEY_ID;
 use super::{IdempotencyKey, Resource};
 use crate::commands::retrying;
 use crate::{Caller, Refusal, Service};
@@ -52,6 +53,7 @@ impl WriteGuard {
         }
         self.key.as_ref().map_or(Ok(()), IdempotencyKey::charge)?;
         let before = self.current_tag();
+        let command = KEY_ID.scope(self.key.as_ref().map(|it| it.id.clone()), command);
         let result = with_hook(Arc::<Self>::clone(self), command).await;
         if self.has_mismatch.load(Ordering::Relaxed) {
             return Err(self.resource.changed());

@@ -48,7 +48,7 @@ pub struct Fingerprint {
 pub struct IdempotencyKey {
     pub(super) service: Arc<Service>,
     pub(super) caller: Caller,
-    id: String,
+    pub(super) id: String,
     pub(super) attempt: String,
     /// The current key comes first. Empty if there is no secret to derive one from.
     sealing: Vec<SealingKey>,
@@ -123,7 +123,7 @@ impl IdempotencyKey {
 
     /// Makes a transaction claim the key. Fails if another request has it.
     pub(super) fn claim(&self, tx: &mut Transaction) -> Result<(), RecordError> {
-        tx.claim(Aggregate::new("requests", &self.id[..AGGREGATE_DIGITS]))?;
+        tx.claim(aggregate_of(&self.id))?;
         if self.earlier()?.is_some() {
             return Err(RecordError::Prevented);
         }
@@ -145,6 +145,10 @@ impl IdempotencyKey {
     pub(super) fn open(&self, sealed: &str) -> Option<Vec<u8>> {
         self.sealing.iter().find_map(|key| key.open(sealed))
     }
+}
+
+pub(super) fn aggregate_of(hash: &str) -> Aggregate {
+    Aggregate::new("requests", &hash[..AGGREGATE_DIGITS])
 }
 
 pub(super) fn already_executed() -> Refusal {

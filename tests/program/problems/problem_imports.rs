@@ -66,6 +66,43 @@ fn a_job_survives_its_client_and_a_kill() {
 }
 
 #[test]
+fn a_retry_after_a_kill_does_not_undo_later_changes() {
+    let (mut server, anyone) = (Server::start(Options::default()), Caller::default());
+    let dir = tempfile::tempdir().unwrap();
+    hydro(&dir.path().join("1"), "time: 1s\n");
+    polygon(&dir.path().join("2"), &SLOW);
+    let (body, host) = (zipped(dir.path(), ""), server.url().replace("http://", ""));
+    let head = format!(
+        "POST /api/v1/problems?id=set HTTP/1.1\r\nhost: {host}\r\nidempotency-key: k\r\n\
+         content-type: application/zip\r\ncontent-length: {}\r\n\r\n",
+        body.len()
+    );
+    let mut client = std::net::TcpStream::connect(host).unwrap();
+    client
+        .write_all(&[head.as_bytes(), &body].concat())
+        .unwrap();
+    let newest = |url: &str| anyone.get(url, "problem-imports").json()["imports"][0].clone();
+    until("one problem is stored and one is being built", || {
+        newest(server.url())["status"] == "running"
+            && anyone.get(server.url(), "problems/set-1").status == 200
+    });
+    server.kill();
+    server.start_again();
+
+    let (url, edit) = (server.url(), json!({"name": "Later"}));
+    anyone.send(url, "PATCH /api/v1/problems/set-1", &edit);
+    let job = format!("problem-imports/{}", newest(url)["id"].as_str().unwrap());
+    assert_eq!(anyone.cancel_import(url, &job).status, 200);
+    let retry = anyone
+        .with("idempotency-key", "k")
+        .post_zip(url, "problems?id=set", &body);
+    assert_eq!(retry.status, 201, "{retry:?}");
+    assert_eq!(retry.json()["collection"]["refused"][0]["id"], "set-2");
+    assert_eq!(anyone.get(url, "problems/set-1").json()["name"], "Later");
+    assert_eq!(newest(url)["status"], "cancelled");
+}
+
+#[test]
 fn a_job_is_private_and_gives_way_to_later_changes() {
     panic_after_start("imports");
     let site = Site::open(&["access.problem_quota=1MiB"]).closed();

@@ -19,6 +19,7 @@ use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
 use crate::problems::{ConvertedProblem, Expected, ProblemError, Turn, blocking};
+use crate::requests::RequestStep;
 use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
@@ -44,7 +45,7 @@ impl Service {
     }
 
     /// Starts a job, and cancels earlier ones for the same problem. A repeated upload gets the job
-    /// that is still open.
+    /// that is still open, or that its idempotency key has started.
     pub async fn start_import(
         self: &Arc<Self>,
         caller: &Caller,
@@ -94,9 +95,22 @@ impl Service {
         let mut tx = self.begin_jobs(&owner).await?;
         let earlier = self.job_records(Some(&owner)).await?.into_iter();
         let (mut rivals, ended): (Vec<_>, Vec<_>) = earlier.partition(JobRecord::is_open);
+        let (name, input) = (
+            format!("job {}", new.record.problem),
+            &new.record.fingerprint,
+        );
+        let step = RequestStep::begin(&self.problems.records, &mut tx, &name)?;
+        let is_own = |it: &&JobRecord| step.earlier_result() == Some(it.id.as_str());
+        let own = rivals.iter().chain(&ended).find(is_own);
+        if let Some(job) = own.and_then(|it| self.job_for_retry(it, input)) {
+            step.check_input(input)?;
+            return Ok(Recorded::Repeated(job));
+        }
         rivals.retain(|it| it.problem == new.record.problem);
         let same = rivals.iter().find(|it| it.request == new.record.request);
         if let Some(job) = same.and_then(|it| self.running_job(it)) {
+            step.finish(&mut tx, input, job.id());
+            without_hook(tx.commit()).await?;
             return Ok(Recorded::Repeated(job));
         }
         let service = Arc::clone(self);
@@ -105,6 +119,7 @@ impl Service {
             ended.iter().skip(HISTORY - 1).map(|it| it.key().deletion()),
         ));
         tx.set(&new.record.key(), &new.record);
+        step.finish(&mut tx, input, &new.record.id);
         for rival in rivals {
             tx.set(
                 &rival.cancellation_key(),
@@ -113,6 +128,26 @@ impl Service {
         }
         without_hook(tx.commit()).await?;
         Ok(Recorded::New { max_bytes })
+    }
+
+    /// Returns the job that an idempotency key has started, unless the key may start another. A
+    /// cancelled job is not repeated, because it would replace the change that cancelled it.
+    fn job_for_retry(
+        self: &Arc<Self>,
+        record: &JobRecord,
+        fingerprint: &str,
+    ) -> Option<StartedImport> {
+        let is_final = match record.status {
+            Status::Queued | Status::Running => return self.running_job(record),
+            Status::Succeeded => true,
+            Status::Cancelled => record.fingerprint == fingerprint,
+            Status::Failed => false,
+        };
+        is_final.then(|| StartedImport {
+            service: Arc::clone(self),
+            record: Box::new(record.clone()),
+            local: None,
+        })
     }
 
     /// Returns an open job, unless its files or its gateway are gone.
