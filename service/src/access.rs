@@ -44,7 +44,7 @@ use gavel_config::model::Config;
 use judging::ids::Timestamp;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-use store::records::Records;
+use store::records::{Records, SortedKeys};
 use tokio::sync::watch;
 
 pub(crate) use self::account_states::EnabledAccount;
@@ -80,6 +80,8 @@ pub struct Access {
     /// A cache of callers by key hash, with the record change count at which it is valid. It has at
     /// most one entry per existing key.
     keys: RwLock<(u64, HashMap<secrets::Hash, Caller>)>,
+    /// The creation times and ids of all keys, each with its tenant.
+    key_order: SortedKeys<((Timestamp, String), String)>,
     logins: Arc<Logins>,
     sign_ins_due: Arc<account_states::SignInsDue>,
     /// Rate limits per IP address. `None` behind an authenticating proxy, whose address all clients
@@ -109,6 +111,7 @@ impl Access {
             marker,
             open_at: u64::MAX.into(),
             keys: RwLock::default(),
+            key_order: SortedKeys::default(),
             logins: Arc::default(),
             sign_ins_due: Arc::default(),
             addresses: (!config.http.behind_access_control)

@@ -78,7 +78,7 @@ impl Batch<'_> {
             generation,
         });
         self.put(Table::Amendments, key, &record)?;
-        self.index_amendment(amendment)?;
+        self.index_amendment(amendment, record.seq)?;
         self.writes
             .insert(Table::Meta.key(&marker), Some(vec![APPLIED]));
         self.grouped_event(id, EventBody::Judged { generation });

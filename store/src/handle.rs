@@ -85,6 +85,8 @@ pub(crate) struct Shared {
     pub(crate) journal: journal::Journal,
     /// Workspaces change often, and would push the contests out of their journal.
     pub(crate) workspace_journal: journal::Journal,
+    /// The changes of API keys and deliveries, for their sorted lists.
+    pub(crate) list_journal: journal::Journal,
     /// Held during a compaction.
     pub(crate) compacting: Mutex<()>,
     /// The running judgements whose progress is not counted; see `numbering.rs`.

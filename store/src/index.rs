@@ -11,6 +11,7 @@ pub(crate) mod search;
 mod terms;
 #[cfg(test)]
 mod tests;
+mod verdicts;
 
 use bincode::{Decode, Encode};
 use judging::amendments::{Action, Amendment};
@@ -21,7 +22,7 @@ use crate::codec::{Record, decode_among};
 use crate::convert::{VERDICTS, extras_of, verdict_code};
 use crate::database::Database;
 use crate::fold::Batch;
-use crate::layouts::{JudgementBody, JudgementRecord, SubmissionRecord};
+use crate::layouts::{AppliedRecord, JudgementBody, JudgementRecord, SubmissionRecord};
 use crate::tables::Table;
 use crate::{StoreError, keys};
 
@@ -74,6 +75,7 @@ impl Batch<'_> {
         let Some(record) = self.indexed_submission(id)? else {
             return Ok(());
         };
+        self.list_verdict(&record, judgement.seq, true);
         let verdict = Term::Verdict(judgement.verdict);
         self.index.set(Term::Unjudged, record.seq, false);
         for term in [verdict].into_iter().chain(Term::version_of(judgement)) {
@@ -89,7 +91,15 @@ impl Batch<'_> {
     }
 
     /// Indexes the verdict that an amendment gives. Earlier ones stay, as an undo restores them.
-    pub(crate) fn index_amendment(&mut self, amendment: &Amendment) -> Result<(), StoreError> {
+    pub(crate) fn index_amendment(
+        &mut self,
+        amendment: &Amendment,
+        seq: u64,
+    ) -> Result<(), StoreError> {
+        let Some(record) = self.indexed_submission(amendment.submission)? else {
+            return Ok(());
+        };
+        self.list_amendment(&record, amendment, seq)?;
         let verdict = match amendment.action {
             Action::Override { verdict, .. } => Some(verdict_code(verdict)),
             _ => {
@@ -98,8 +108,7 @@ impl Batch<'_> {
                 judgement_in(stored.as_deref()).map(|it| it.verdict)
             }
         };
-        if let Some((verdict, record)) = verdict.zip(self.indexed_submission(amendment.submission)?)
-        {
+        if let Some(verdict) = verdict {
             self.index.set(Term::Verdict(verdict), record.seq, true);
         }
         Ok(())
@@ -120,7 +129,10 @@ impl Batch<'_> {
             self.index.set(term, record.seq, false);
         }
         self.index.submissions -= 1;
-        Ok(())
+        if let Some(judgement) = judgement {
+            self.list_verdict(record, judgement.seq, false);
+        }
+        self.unlist_amendments(id, record)
     }
 
     fn indexed_submission(&self, id: SubmissionId) -> Result<Option<SubmissionRecord>, StoreError> {
@@ -157,6 +169,9 @@ impl Batch<'_> {
             submissions,
             peak: before.peak.max(submissions),
         };
+        // Version 0.2.0 advances only the other row.
+        let listed = AppliedRecord { seq: self.seq };
+        self.put(Table::Meta, keys::INDEXED_VERDICTS.to_vec(), &listed)?;
         self.put(Table::Meta, keys::INDEXED.to_vec(), &indexed)
     }
 

@@ -17,6 +17,8 @@ pub(crate) const UNDERSTOOD: &[u8] = b"understood";
 pub(crate) const RECORDS: &[u8] = b"records";
 /// `meta/indexed`: how far the index of submissions is complete.
 pub(crate) const INDEXED: &[u8] = b"indexed";
+/// `meta/indexed-verdicts`: how far the lists of verdicts and decisions are complete.
+pub(crate) const INDEXED_VERDICTS: &[u8] = b"indexed-verdicts";
 /// `meta/commit`: the number of the last commit.
 pub(crate) const COMMIT: &[u8] = b"commit";
 

@@ -40,6 +40,7 @@ pub(crate) fn records_changed(shared: &Shared, journaled: Option<Vec<RecordKey>>
         None => {
             shared.journal.reset();
             shared.workspace_journal.reset();
+            shared.list_journal.reset();
         }
     }
     shared.records.send_modify(|changes| *changes += 1);

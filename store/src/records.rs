@@ -9,6 +9,7 @@ mod growth;
 mod hooks;
 mod legacy;
 mod scanning;
+mod sorting;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -28,6 +29,7 @@ use tokio::sync::watch;
 
 pub use self::hooks::{CommitHook, with_hook, without_hook};
 pub use self::scanning::ScanOrder;
+pub use self::sorting::SortedKeys;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
 use crate::event_log::{EventLog, LogError};

@@ -47,6 +47,7 @@ impl Store {
             records: watch::Sender::new(0),
             commits: Default::default(),
             journal: journal::Journal::default(),
+            list_journal: journal::Journal::default(),
             workspace_journal: journal::Journal::default(),
             compacting: Mutex::default(),
             concealed: Mutex::default(),

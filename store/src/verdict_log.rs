@@ -1,11 +1,10 @@
 //! Finds the verdicts and amendments in the log without loading their reports.
 
-use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
+use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use uuid::Uuid;
 
 use crate::codec::decode_among;
-use crate::database::read;
-use crate::layouts::{EventBody, EventRecord, SubmissionRecord};
+use crate::layouts::{EventBody, EventEntry, EventRecord};
 use crate::tables::Table;
 use crate::{Store, StoreError, keys};
 
@@ -20,18 +19,24 @@ pub struct LoggedVerdict {
     pub judgement: JudgementId,
 }
 
-impl Store {
-    /// Returns the tenant of a submission, without reading its judgement.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn tenant_of(&self, id: SubmissionId) -> Result<Option<TenantId>, StoreError> {
-        let record = self
-            .shared
-            .with(|db| read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id)))?;
-        Ok(record.map(|it| TenantId(it.tenant)))
+impl LoggedVerdict {
+    pub(crate) fn of(seq: u64, entry: &EventEntry) -> Option<Self> {
+        let EventBody::Judged { generation } = entry.event else {
+            return None;
+        };
+        let submission = SubmissionId(Uuid::from_bytes(entry.submission));
+        Some(Self {
+            seq,
+            at: Timestamp(entry.at),
+            judgement: JudgementId {
+                submission,
+                generation,
+            },
+        })
     }
+}
 
+impl Store {
     /// Returns up to `limit` verdicts and amendments that follow the event `since`.
     ///
     /// # Errors
@@ -55,17 +60,7 @@ impl Store {
                     if seq > newest || found.len() == limit {
                         return Ok(found);
                     }
-                    if let EventBody::Judged { generation } = entry.event {
-                        let submission = SubmissionId(Uuid::from_bytes(entry.submission));
-                        found.push(LoggedVerdict {
-                            seq,
-                            at: Timestamp(entry.at),
-                            judgement: JudgementId {
-                                submission,
-                                generation,
-                            },
-                        });
-                    }
+                    found.extend(LoggedVerdict::of(seq, &entry));
                 }
             }
             Ok(found)

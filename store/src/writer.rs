@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use judging::events::{Event, Sequenced};
 use judging::ids::ContentHash;
-use judging::records::{DECISION, WORKSPACE};
+use judging::records::{DECISION, DELIVERY, KEY, WORKSPACE};
 use supervision::Heartbeat;
 use tokio::sync::oneshot;
 
@@ -247,6 +247,8 @@ fn announce_records(shared: &Shared, batch: &mut Batch<'_>) -> bool {
     let has_decisions = journaled.iter().any(|(kind, _)| *kind == DECISION);
     let workspaces = journaled.extract_if(.., |it| it.0 == WORKSPACE);
     shared.workspace_journal.add(workspaces.collect());
+    let listed = journaled.extract_if(.., |it| [KEY, DELIVERY].contains(&it.0));
+    shared.list_journal.add(listed.collect());
     if batch.changes_records || batch.resets_readers {
         records_changed(shared, (!batch.resets_readers).then_some(journaled));
     }

@@ -55,13 +55,13 @@ kinds! {
     /// A team's logo.
     LOGO = "logo" [];
     /// An API key.
-    KEY = "key" [Credential];
+    KEY = "key" [Credential, Journaled];
     /// A browser session.
     SESSION = "session" [Credential];
     /// The webhooks of tenants, and their state.
     WEBHOOK = "webhook" [];
     /// The progress of webhooks, replies and feeds, and dead letters.
-    DELIVERY = "delivery" [Quiet, Expiring];
+    DELIVERY = "delivery" [Quiet, Expiring, Journaled];
     /// Marks a run as no longer visible.
     WITHDRAWN = "withdrawn" [Expiring];
     /// The files that were uploaded for runs.

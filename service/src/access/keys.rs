@@ -201,11 +201,20 @@ impl Access {
     /// Lists the keys of the tenants that the caller manages, oldest first.
     pub fn keys(&self, caller: &Caller, page: &PageQuery) -> Result<Page<KeyView>, Refusal> {
         caller.needs(Scope::Admin)?;
-        let all = self.records.all(&API_KEYS.all())?.into_iter();
-        let own = all.map(|it| it.1).filter(|key| caller.is_of(&key.tenant));
-        let page = page
-            .open("keys")?
-            .sorted(own, |key| (key.created_at, key.id.clone()));
+        let pager = page.open::<(Timestamp, String)>("keys")?;
+        let sort_key = |key: Key| ((key.created_at, key.id), key.tenant);
+        let all = self
+            .key_order
+            .get(&self.records, &API_KEYS.all(), sort_key)?;
+        let first = all.partition_point(|((at, _), _)| Some(at) <= pager.after.as_ref());
+        let own = all[first..]
+            .iter()
+            .filter(|((_, tenant), _)| caller.is_of(tenant));
+        let keys = own.filter_map(|((at, _), hash)| {
+            let found = self.records.get(&API_KEYS.stored_key(hash));
+            found.map(|it| it.filter(|key| key.id == at.1)).transpose()
+        });
+        let page = pager.try_take(keys, |key: &Key| (key.created_at, key.id.clone()))?;
         Ok(page.map(|key| key.view(None)))
     }
 
@@ -237,7 +246,7 @@ impl Access {
         let tenant = self.managed(caller, tenant, role)?;
         new.check(role)?;
         if new.tenant.as_ref().is_some_and(|named| *named != tenant) {
-            return Err(Refusal::invalid("this user belongs to another tenant"));
+            return Err(Refusal::invalid("this user belongs to another tenant").at("/user"));
         }
         let made = Secret(format!("gvl_{id}_{}", random(32)));
         let hash = Hash::of(&new.token.as_ref().unwrap_or(&made).0).to_string();
@@ -312,5 +321,5 @@ fn end(text: &str) -> Result<Timestamp, Refusal> {
     let sentence =
         "expires must be a future time or a duration, such as 2027-06-01T00:00:00Z or 90d";
     at.filter(|at| *at > times::now())
-        .ok_or_else(|| Refusal::invalid(sentence))
+        .ok_or_else(|| Refusal::invalid(sentence).at("/expires"))
 }

@@ -10,7 +10,8 @@ mod of_submissions;
 use std::cmp::Reverse;
 
 use contests::decisions::Signature;
-use judging::ids::{ContentHash, ContestId, SubmissionId};
+use judging::ids::{ContentHash, ContestId, SubmissionId, Timestamp};
+use judging::times::parse_time;
 
 use super::amending::checked_reason;
 use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decisions, UndoBody};
@@ -86,7 +87,15 @@ impl Service {
             (Some(id), None) => {
                 let contest = self.staffed(caller, id, Scope::Read)?;
                 let mut all = self.decisions_about_contest(id).await?;
-                all.extend(self.decisions_about_submissions_of(caller, id).await?);
+                let until = pager
+                    .after
+                    .as_ref()
+                    .and_then(|Reverse((at, _))| parse_time(at));
+                let (until, count) = (until.unwrap_or(Timestamp(i64::MAX)), pager.limit + 1);
+                all.extend(
+                    self.decisions_about_submissions_of(caller, id, until, count)
+                        .await?,
+                );
                 for result in self.jury.store.decided_results(id, None)? {
                     all.extend(of_results::views(&contest, &result));
                 }

@@ -139,15 +139,16 @@ impl Service {
         if search.len() > MAX_SEARCH_BYTES {
             return Err(Refusal::invalid(format!(
                 "search must be at most {MAX_SEARCH_BYTES} bytes"
-            )));
+            ))
+            .at("search"));
         }
         if query
             .limit
             .is_some_and(|limit| !(1..=MAX_PAGE).contains(&limit))
         {
-            return Err(Refusal::invalid(format!(
-                "limit must be between 1 and {MAX_PAGE}"
-            )));
+            return Err(
+                Refusal::invalid(format!("limit must be between 1 and {MAX_PAGE}")).at("limit"),
+            );
         }
         let page = PageQuery {
             limit: query.limit,

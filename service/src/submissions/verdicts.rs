@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actors::sessions::Topic;
 use cluster::cursor::MARGIN;
 use futures_util::StreamExt;
-use judging::ids::SubmissionId;
+use judging::ids::{SubmissionId, TenantId};
 use serde::Serialize;
 use store::event_log::EventLog;
 use store::{LoggedVerdict, State, Store, StoreError};
@@ -17,11 +17,11 @@ use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 const USUAL_PAGE: usize = 100;
-/// The verdicts of all tenants that are read at once, and the number of such reads for a page.
+/// The verdicts that are read at once, and the number of such reads for a page.
 const CHUNK: usize = 256;
 const MAX_CHUNKS: usize = 80;
 
-/// The sequence number of a verdict, and a hash of its id unless it is of another tenant.
+/// The sequence number of a verdict, and a hash of its id unless the caller cannot see it.
 type Position = (u64, String);
 
 /// Verdicts and their changes, oldest first.
@@ -86,8 +86,14 @@ impl Service {
         let mut position = pager.after.clone().unwrap_or_default();
         position.0 = locate(store, &position)?;
         let (mut verdicts, mut has_more, mut read) = (Vec::new(), true, position.0);
+        let mut tenants = vec![caller.tenant.clone()];
+        tenants.extend(caller.inherits.map(|_| TenantId::from("")));
         'page: for _ in 0..MAX_CHUNKS {
-            let chunk = store.verdicts_after(read, CHUNK)?;
+            let chunk = if caller.is_operator() {
+                store.verdicts_after(read, CHUNK)?
+            } else {
+                store.verdicts_of_tenants(&tenants, read, CHUNK)?
+            };
             for one in &chunk {
                 let Some(entry) = self.verdict_entry(store, caller, one)? else {
                     continue;
@@ -102,7 +108,7 @@ impl Service {
                 has_more = false;
                 break;
             };
-            // The cursor passes the verdicts of others late and in whole chunks, so that it does
+            // The cursor passes hidden verdicts late and in whole chunks, so that it does
             // not tell when one of them was made.
             if position.0 < read {
                 position = (read, String::new());
@@ -123,12 +129,14 @@ impl Service {
         caller: &Caller,
         one: &LoggedVerdict,
     ) -> Result<Option<VerdictEntry>, StoreError> {
-        let tenant = store.tenant_of(one.judgement.submission)?;
-        if tenant.is_none_or(|it| it.name().is_some_and(|name| !caller.is_of(name))) {
-            return Ok(None);
-        }
         let found = store
             .view_at(one.judgement)?
+            .filter(|it| {
+                it.submission
+                    .tenant
+                    .name()
+                    .is_none_or(|name| caller.is_of(name))
+            })
             .filter(|it| !it.submission.is_snippet() && !it.submission.tenant.is_for_reruns());
         let Some((found, visibility)) = found.and_then(|it| self.seen(caller, it)) else {
             return Ok(None);

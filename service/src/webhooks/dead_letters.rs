@@ -1,6 +1,8 @@
 //! Webhook events that could not be delivered. Each tenant has a ring buffer of records, because
 //! record keys are never removed.
 
+use std::sync::Arc;
+
 use judging::records::TypedKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -64,14 +66,17 @@ impl Service {
         caller: &Caller,
         page: &PageQuery,
     ) -> Result<Page<DeadLetter>, Refusal> {
-        let all = self.dead_of(managed_tenant(caller, Scope::Read)?)?;
-        Ok(page.open("dead-letters")?.sorted(all, |it| it.id))
+        let tenant = managed_tenant(caller, Scope::Read)?;
+        let (pager, ids) = (page.open::<u64>("dead-letters")?, self.dead_ids(tenant)?);
+        let later = ids[ids.partition_point(|it| Some(it.0) <= pager.after)..].iter();
+        let letters = later.filter_map(|it| self.dead_letter(tenant, it.0).transpose());
+        pager.try_take(letters, |it: &DeadLetter| it.id)
     }
 
     /// Makes one more attempt to deliver a dead letter.
     pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
-        let key = key(managed_tenant(caller, Scope::Submit)?, id);
-        let find = || Ok::<_, Refusal>(self.webhooks.records.get(&key)?.filter(|it| it.id == id));
+        let tenant = managed_tenant(caller, Scope::Submit)?;
+        let (key, find) = (key(tenant, id), || self.dead_letter(tenant, id));
         let dead = find()?.ok_or(Refusal::NoSuch("dead letter"))?;
         self.claim_key().await?;
         let sent = self.send(&dead.letter).await;
@@ -94,7 +99,7 @@ impl Service {
         let known = *numbers.lock();
         let last = match known {
             Some(last) => last,
-            None => self.dead_of(tenant)?.last().map_or(0, |it| it.id),
+            None => self.dead_ids(tenant)?.last().map_or(0, |it| it.0),
         };
         let id = *numbers.lock().insert(last + 1);
         let dead = DeadLetter {
@@ -106,10 +111,15 @@ impl Service {
         Ok(self.webhooks.records.set(&key(tenant, id), &dead).await?)
     }
 
-    fn dead_of(&self, tenant: &str) -> Result<Vec<DeadLetter>, Refusal> {
-        let all = self.webhooks.records.all(&DEAD_LETTERS.below([&tenant]))?;
-        let mut all: Vec<DeadLetter> = all.into_iter().map(|(_, one)| one).collect();
-        all.sort_by_key(|one| one.id);
-        Ok(all)
+    fn dead_letter(&self, tenant: &str, id: u64) -> Result<Option<DeadLetter>, Refusal> {
+        let found = self.webhooks.records.get(&key(tenant, id))?;
+        Ok(found.filter(|it| it.id == id))
+    }
+
+    fn dead_ids(&self, tenant: &str) -> Result<Arc<Vec<(u64, String)>>, Refusal> {
+        let (parts, prefix) = (&self.webhooks, DEAD_LETTERS.below([&tenant]));
+        Ok(parts
+            .dead_letter_ids
+            .get(&parts.records, &prefix, |it| it.id)?)
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use store::Store;
 use store::event_log::EventLog;
-use store::records::Records;
+use store::records::{Records, SortedKeys};
 
 use super::Webhooks;
 use crate::Parts;
@@ -14,6 +14,7 @@ pub(crate) struct WebhookParts {
     pub(super) log: Arc<dyn EventLog>,
     pub(super) records: Records,
     pub(super) settings: Arc<Webhooks>,
+    pub(super) dead_letter_ids: SortedKeys<u64>,
 }
 
 impl WebhookParts {
@@ -23,6 +24,7 @@ impl WebhookParts {
             log: Arc::clone(&parts.log),
             records: parts.records.clone(),
             settings: Arc::clone(&parts.webhooks),
+            dead_letter_ids: SortedKeys::default(),
         }
     }
 }

@@ -50,7 +50,7 @@ impl Service {
     ) -> Result<WorkspaceView, Refusal> {
         let found = self.writable_workspace(caller, id)?;
         if files.is_empty() {
-            return Err(Refusal::invalid("files must not be empty"));
+            return Err(Refusal::invalid("files must not be empty").at("/files"));
         }
         check_files(&files)?;
         self.directory()

@@ -7,7 +7,7 @@ use super::{IndexedRecord, judgement_in};
 use crate::codec::decode_among;
 use crate::database::{Database, applied};
 use crate::fold::Batch;
-use crate::layouts::{AmendmentRecord, EventBody, EventEntry, EventRecord};
+use crate::layouts::{AmendmentRecord, AppliedRecord, EventBody, EventEntry, EventRecord};
 use crate::tables::Table;
 use crate::{StoreError, keys};
 
@@ -16,7 +16,10 @@ const CHUNK: usize = 1024;
 
 /// Brings the index up to date with the log. The database must not be in use.
 pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
-    let (mut reached, end) = (IndexedRecord::read(database)?.seq, applied(database)?);
+    let (indexed, end) = (IndexedRecord::read(database)?.seq, applied(database)?);
+    let listed = database.get(Table::Meta, keys::INDEXED_VERDICTS)?;
+    let listed = listed.and_then(|it| decode_among::<AppliedRecord>("meta", &it));
+    let mut reached = listed.map_or(0, |it| it.seq.min(indexed));
     if reached < end {
         tracing::info!("indexing the stored submissions; this is done once");
     }
@@ -28,8 +31,11 @@ pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
             let Some((last, record)) = keys::last_u64(&key).zip(record) else {
                 continue;
             };
-            for (_, entry) in record.entries(last).filter(|(seq, _)| *seq > reached) {
-                count += usize::from(index(&mut batch, &entry)?);
+            for (seq, entry) in record.entries(last).filter(|(seq, _)| *seq > reached) {
+                // A verdict can be indexed twice, but an acceptance would be counted twice.
+                if seq > indexed || !matches!(entry.event, EventBody::Accepted) {
+                    count += usize::from(index(&mut batch, seq, &entry)?);
+                }
             }
             if count >= CHUNK {
                 batch.seq = last;
@@ -38,6 +44,9 @@ pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
         }
         batch.write_index()?;
         reached = batch.seq;
+        if reached < indexed {
+            batch.writes.remove(&Table::Meta.key(keys::INDEXED));
+        }
         database.commit(batch.writes)?;
         database.sync()?;
     }
@@ -45,7 +54,7 @@ pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
 }
 
 /// Returns false for an event that does not concern the index.
-fn index(batch: &mut Batch<'_>, entry: &EventEntry) -> Result<bool, StoreError> {
+fn index(batch: &mut Batch<'_>, seq: u64, entry: &EventEntry) -> Result<bool, StoreError> {
     let submission = SubmissionId(Uuid::from_bytes(entry.submission));
     let key = |generation| {
         keys::judgement(JudgementId {
@@ -68,7 +77,7 @@ fn index(batch: &mut Batch<'_>, entry: &EventEntry) -> Result<bool, StoreError> 
             let row = batch.value(Table::Amendments, &key(generation))?;
             let row = row.and_then(|it| decode_among::<AmendmentRecord>("amendments", &it));
             if let Some(Ok(amendment)) = row.map(|it| it.amendment()) {
-                batch.index_amendment(&amendment)?;
+                batch.index_amendment(&amendment, seq)?;
             }
         }
         _ => return Ok(false),

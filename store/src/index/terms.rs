@@ -24,6 +24,10 @@ pub(super) enum Term<'a> {
     Verdict(u8),
     /// The version of the package with which it was judged.
     Version(ContentHash),
+    /// Lists the events of a tenant's verdicts and amendments, in place of acceptances.
+    VerdictsOf(&'a str),
+    /// Has a row for each decision about a contest's submissions, by time and submission.
+    DecisionsOf(&'a str),
 }
 
 impl<'a> Term<'a> {
@@ -44,6 +48,8 @@ impl<'a> Term<'a> {
             Self::Unjudged => vec![8],
             Self::Verdict(code) => vec![9, code],
             Self::Version(hash) => [&[10][..], &hash.0].concat(),
+            Self::VerdictsOf(id) => named(11, TenantId::from(id).name().map_or("", |_| id)),
+            Self::DecisionsOf(id) => named(12, id),
         }
     }
 

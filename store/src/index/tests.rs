@@ -19,7 +19,7 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
         let mut one = submission(*n, ["ada", "bob", "eve"][*n as usize % 3]);
         one.tenant = TenantId::named(if n % 400 == 7 { "small" } else { "large" });
         one.problem = ["hello", "bells"][*n as usize % 2].into();
-        one.contest = (n % 50 == 1).then(|| "final".into());
+        one.contest = (n % 50 == 1 || n % 300 == 5).then(|| "final".into());
         one.team = (n % 100 == 1).then(|| "otters".into());
         Event::SubmissionAccepted(Box::new(one))
     };
@@ -51,7 +51,7 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
             verdict: Verdict::Mle,
             score: None,
         },
-        at: Timestamp(3_000_000),
+        at: Timestamp(3_000_000 + i64::try_from(numbers[5]).unwrap()),
         by: "jury".into(),
         reason: None,
     };
@@ -62,7 +62,40 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
         .unwrap();
 }
 
+fn check_verdicts(store: &Store) {
+    let all = store.verdicts_after(0, usize::MAX).unwrap();
+    let tenants = ["small", "large"].map(TenantId::named);
+    for tenants in [&tenants[..1], &tenants[1..], &tenants[..]] {
+        let mut found: Vec<u64> = Vec::new();
+        loop {
+            let since = found.last().copied().unwrap_or(0);
+            let page = store.verdicts_of_tenants(tenants, since, 64).unwrap();
+            found.extend(page.iter().map(|it| it.seq));
+            if page.len() < 64 {
+                break;
+            }
+        }
+        let own = all.iter().filter(|it| {
+            let view = store.view(it.judgement.submission).unwrap();
+            view.is_some_and(|view| tenants.contains(&view.submission.tenant))
+        });
+        assert_eq!(found, Vec::from_iter(own.map(|it| it.seq)));
+    }
+    for (until, numbers) in [
+        (i64::MAX, vec![305]),
+        (3_000_305, vec![5, 305]),
+        (3_000_304, vec![5]),
+    ] {
+        let found =
+            store.decided_submissions(&"final".into(), &Filter::default(), Timestamp(until), 1);
+        let ids = numbers.into_iter().map(id);
+        let stored = ids.filter(|it| store.view(*it).unwrap().is_some());
+        assert_eq!(Vec::from_iter(found.unwrap()), Vec::from_iter(stored));
+    }
+}
+
 fn check(store: &Store) {
+    check_verdicts(store);
     let filters: [fn(&mut Filter); 11] = [
         |_| {},
         |it| it.tenant = Some(TenantId::named("small")),
@@ -129,8 +162,12 @@ async fn lists_are_right_and_cheap_after_an_upgrade_and_after_retention() {
     let outdated = index_rows(&store);
     fill(&store, 300..COUNT).await;
     check(&store);
+    let mut without_verdicts = index_rows(&store);
+    let later_terms = Table::Index.key(&[11])..Table::Index.key(&[13]);
+    without_verdicts.retain(|key, _| !later_terms.contains(key));
+    without_verdicts.remove(&Table::Meta.key(keys::INDEXED_VERDICTS));
     // An older version has continued the store, or has written all of it.
-    for left in [outdated, Writes::new()] {
+    for left in [outdated, Writes::new(), without_verdicts] {
         let removed = index_rows(&store).into_keys().map(|key| (key, None));
         store.close();
         let database = Database::open(&dir.path().join("store"), 1 << 20).unwrap();
@@ -152,7 +189,7 @@ async fn lists_are_right_and_cheap_after_an_upgrade_and_after_retention() {
     store.log().append(unjudged.collect()).await.unwrap();
     while store.delete_before(Timestamp(i64::MAX), 200).await > 0 {}
     assert!(!store.uses_version(version).unwrap());
-    assert_eq!(index_rows(&store).len(), 1, "only the counts remain");
+    assert_eq!(index_rows(&store).len(), 2, "only the meta rows remain");
     let counts = store.shared.with(IndexedRecord::read).unwrap();
     assert_eq!((counts.submissions, counts.peak), (0, COUNT));
 }

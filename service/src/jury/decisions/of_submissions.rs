@@ -2,7 +2,7 @@
 
 use contests::decisions::Signature;
 use judging::amendments::{Action, Amendment, MAX_GENERATIONS};
-use judging::ids::{ContestId, SubmissionId, TeamId};
+use judging::ids::{ContestId, SubmissionId, TeamId, Timestamp};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::records::Transaction;
@@ -15,9 +15,6 @@ use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
 use crate::operations::audit;
 use crate::operations::audit::Subject;
 use crate::{Caller, Refusal, Service, submission_id};
-
-/// Submissions per read of the store.
-const PAGE: usize = 1000;
 
 impl Service {
     pub(super) async fn decide_about_submission(
@@ -90,30 +87,28 @@ impl Service {
         self.decision_view(&head, id)?.ok_or(Refusal::Unconfirmed)
     }
 
+    /// Returns at least the decisions of the time `until`, and the last `count` before it.
     pub(super) async fn decisions_about_submissions_of(
         &self,
         caller: &Caller,
         contest: &ContestId,
+        until: Timestamp,
+        count: usize,
     ) -> Result<Vec<DecisionView>, Refusal> {
         let mut filter = Filter {
             contest: Some(contest.clone()),
             ..Filter::default()
         };
         caller.narrow(&mut filter)?;
+        let contest = contest.clone();
         self.blocking(move |store| {
-            let (mut all, mut before) = (Vec::new(), None);
-            loop {
-                let page = store.list(&filter, before, PAGE)?;
-                for found in page.items {
-                    if matches!(&found.state, State::Judged(it) if it.judgement.generation > 1) {
-                        all.extend(views(store, &found.submission)?);
-                    }
-                }
-                before = page.next;
-                if before.is_none() {
-                    return Ok(all);
+            let mut all = Vec::new();
+            for id in store.decided_submissions(&contest, &filter, until, count)? {
+                if let Some(found) = store.view(id)? {
+                    all.extend(views(store, &found.submission)?);
                 }
             }
+            Ok(all)
         })
         .await
     }

@@ -1,0 +1,109 @@
+//! Keeps the order of lists whose records are stored in another one. A list is read whole at its
+//! first use, and then follows the store's journal.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use judging::records::Prefix;
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+
+use super::{RecordError, Records, value};
+
+/// The most lists that are kept. Those that are furthest behind are dropped first.
+const MAX_LISTS: usize = 64;
+
+/// Sort keys in ascending order, each with the key of its record.
+type Sorted<K> = Arc<Vec<(K, String)>>;
+
+/// The order of API keys or of deliveries by a sort key `K`. Other kinds lack the journal for this.
+pub struct SortedKeys<K>(Mutex<HashMap<String, (u64, Sorted<K>)>>);
+
+impl<K> Default for SortedKeys<K> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<K: Clone + Ord> SortedKeys<K> {
+    /// Returns the order of the records that a prefix selects. Some may be gone when they are read.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn get<T: DeserializeOwned>(
+        &self,
+        records: &Records,
+        prefix: &Prefix<T>,
+        sort_key: impl Fn(T) -> K,
+    ) -> Result<Sorted<K>, RecordError> {
+        let known = self.0.lock().get(&prefix.text).cloned();
+        let since = known.as_ref().map_or(u64::MAX, |it| it.0);
+        let (count, changed) = records.store.shared.list_journal.since(since);
+        let sorted = if let Some(((_, mut sorted), mut changed)) = known.zip(changed) {
+            changed.retain(|it| it.0 == prefix.kind && it.1.starts_with(&prefix.text));
+            let changed: BTreeSet<String> = changed.into_iter().map(|it| it.1).collect();
+            if !changed.is_empty() {
+                let list = Arc::make_mut(&mut sorted);
+                list.retain(|it| !changed.contains(&it.1));
+                for key in changed {
+                    let set = records.known(prefix.kind, &key)?;
+                    if let Some(set) = set.filter(|it| !it.value.is_empty()) {
+                        list.push((sort_key(value(&set)?), key));
+                    }
+                }
+                list.sort();
+            }
+            sorted
+        } else {
+            let all = records.all(prefix)?.into_iter();
+            let mut list: Vec<_> = all.map(|(key, it)| (sort_key(it), key)).collect();
+            list.sort();
+            Arc::new(list)
+        };
+        let mut lists = self.0.lock();
+        lists.insert(prefix.text.clone(), (count, Arc::clone(&sorted)));
+        if lists.len() > MAX_LISTS {
+            let lowest = lists.values().map(|it| it.0).min();
+            lists.retain(|_, it| Some(it.0) != lowest);
+        }
+        Ok(sorted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use judging::records::{DELIVERY, KEY, RecordType};
+
+    use super::*;
+    use crate::tests::temporary;
+
+    #[tokio::test]
+    async fn only_changed_records_are_read_again() {
+        let (_dir, store) = temporary();
+        let records = Records::new(&store, store.clone());
+        for kind in [KEY, DELIVERY] {
+            let numbers = RecordType::<u64, 2>::new(kind, "{list}/{name}");
+            let (order, reads) = (SortedKeys::<u64>::default(), Cell::new(0));
+            let read = || {
+                let sorted = order.get(&records, &numbers.below([&"a"]), |it| {
+                    reads.set(reads.get() + 1);
+                    it
+                });
+                (
+                    Vec::from_iter(sorted.unwrap().iter().map(|it| it.0)),
+                    reads.take(),
+                )
+            };
+            let [x, y, z, other] = ["a/x", "a/y", "a/z", "b/x"].map(|it| numbers.stored_key(it));
+            let writes = vec![x.write(&3), y.write(&1), z.write(&2)];
+            records.write_all(writes).await.unwrap();
+            assert_eq!(read(), (vec![1, 2, 3], 3));
+            assert_eq!(read(), (vec![1, 2, 3], 0));
+            let writes = vec![y.write(&4), z.deletion(), other.write(&0)];
+            records.write_all(writes).await.unwrap();
+            assert_eq!(read(), (vec![3, 4], 1));
+        }
+    }
+}
