@@ -4,6 +4,7 @@
 //! **Invariants**: records, errors and logs contain only hashes, never secrets. A server that has
 //! had an account always requires authentication. Cached data is dropped when any record changes.
 
+pub mod account_list;
 mod account_states;
 pub mod accounts;
 pub mod admin_requests;

@@ -41,7 +41,7 @@ mod viewing;
 pub mod views;
 
 pub(crate) use self::aggregates::Part;
-pub use self::balloons::Balloons;
+pub use self::balloons::{BalloonQuery, Balloons};
 pub use self::checking::ContestCheck;
 pub use self::clarifications::{
     AnnouncementBody, AnswerBody, ClarificationQuery, ClarificationView, Clarifications,

@@ -99,6 +99,8 @@ test("a tenant's admin creates, changes, disables and removes an account", async
   await button(page, "Edit mia").click();
   await button(page, "Remove").click();
   await expect(named(page, "Accounts").getByRole("button")).toHaveText(["ada", "bob"]);
+  await named(page, "Search accounts").fill("BOB");
+  await expect(named(page, "Accounts").getByRole("button")).toHaveText(["bob"]);
   await link(page, "Audit log").click();
   await expect(named(page, "Audit log")).toContainText(
     /user.remove.*user.password.*user.set.*user.enable.*user.disable/s,

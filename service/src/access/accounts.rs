@@ -8,7 +8,7 @@ use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
-use store::records::{ScanOrder, Transaction};
+use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::aggregates::{credentials, validity_of};
@@ -18,7 +18,6 @@ use super::secrets::{Hash, Secret, random};
 use super::{Access, Site};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::paging::{Page, PageQuery};
 use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -211,27 +210,6 @@ impl Access {
         .await?;
         self.closed().await;
         self.view(account, generated)
-    }
-
-    /// Lists the accounts of the tenants that the caller manages.
-    pub fn users(&self, caller: &Caller, page: &PageQuery) -> Result<Page<UserView>, Refusal> {
-        caller.needs(Scope::Admin)?;
-        let pager = page.open::<String>("users")?;
-        let all = self.records.scan(
-            &ACCOUNTS.all(),
-            pager.after.as_deref(),
-            ScanOrder::Ascending,
-        );
-        let own = all.filter(|it| {
-            it.as_ref()
-                .ok()
-                .is_none_or(|(_, it)| caller.is_of(&it.tenant))
-        });
-        let page = pager.try_take(own, |it| it.0.clone())?;
-        page.try_map(|(key, created)| {
-            let current = self.records.consistently(|| self.account(&key))?;
-            self.view(current.unwrap_or(created), None)
-        })
     }
 
     /// Creates an account.

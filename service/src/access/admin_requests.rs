@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::account_list::AccountQuery;
 use super::accounts::{NewRights, NewUser};
 use super::feeds::NewFeed;
 use super::keys::NewKey;
@@ -80,7 +81,10 @@ impl Access {
             }
             AdminRequest::Adopt(name) => json!(self.adopt(by, &name).await?),
             AdminRequest::Retention(request) => self.administer_retention(by, request).await?,
-            AdminRequest::Users => json!(self.users(by, &PageQuery::default())?.items),
+            AdminRequest::Users => {
+                let all = self.read_users(by, &AccountQuery::default(), &PageQuery::default())?;
+                json!(all.items)
+            }
             AdminRequest::CheckUser(new) => json!(self.check_user(by, new)?.key()),
             AdminRequest::AddUser(new) => json!(self.add_user(by, new).await?),
             AdminRequest::SetUser(login, new) => json!(self.set_user(by, &login, new).await?),

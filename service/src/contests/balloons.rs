@@ -8,9 +8,10 @@ mod index;
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
+use contests::Search;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 pub(super) use self::index::BalloonIndexes;
 use self::index::{Key, solves};
@@ -26,6 +27,16 @@ use crate::{Caller, Refusal, Scope, Service};
 pub(super) struct Delivery {
     at: Timestamp,
     by: String,
+}
+
+/// Selects balloons.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct BalloonQuery {
+    /// A part of the team's name or location. At most 200 bytes.
+    search: Option<String>,
+    /// Only those to deliver, or only the delivered ones with the latest delivery first.
+    delivered: Option<bool>,
 }
 
 /// The balloons of a contest: first those to deliver, each part in the order of the solves.
@@ -65,9 +76,11 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
+        query: &BalloonQuery,
         page: &PageQuery,
     ) -> Result<Balloons, Refusal> {
         self.may_deliver(caller, id, Scope::Read)?;
+        let (search, delivered) = (Search::new(query.search.as_deref())?, query.delivered);
         let (pager, is_whole) = (page.open::<Key>("balloons")?, page.is_whole());
         self.contests.boards.prepare(id).await;
         let table = self.balloon_table(id)?;
@@ -78,7 +91,7 @@ impl Service {
         let read = move || {
             indexes
                 .current(&records, &table)
-                .map(|it| it.page(&pager, is_whole))
+                .map(|it| it.page(&pager, is_whole, &search, delivered))
         };
         let page = self.blocking(move |_| Ok(read())).await??;
         Ok(Balloons {

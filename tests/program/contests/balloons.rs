@@ -1,4 +1,4 @@
-//! The role of balloon runners.
+//! The role of balloon runners, and searches for balloons and accounts.
 
 use serde_json::{Value, json};
 
@@ -62,4 +62,48 @@ fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
         };
         assert_eq!(arena.send(&runner, line, body).status, 403, "{line}");
     }
+}
+
+#[test]
+fn balloons_and_accounts_are_filtered_before_they_are_paged() {
+    let arena = Arena::open();
+    arena.create(&json!({"teams": [{"id": "otters", "location": "Café"}, {"id": "newts"}]}));
+    let walk = |path: &str, list: &str, field: &str| {
+        let (mut found, mut cursor) = (Vec::new(), String::new());
+        loop {
+            let page = arena.get(&arena.organiser, &format!("{path}&limit=1{cursor}"));
+            found.extend(page[list][0][field].as_str().map(str::to_owned));
+            let Some(next) = page["nextCursor"].as_str() else {
+                return found.join(" ");
+            };
+            assert!(page[list][0].is_object(), "{page}");
+            cursor = format!("&cursor={next}");
+        }
+    };
+    let post = |path: &str| arena.ok(&arena.organiser, &format!("POST {path}"), &Value::Null);
+    let teams = |query: &str| {
+        walk(
+            &format!("contests/final/balloons?{query}"),
+            "balloons",
+            "team",
+        )
+    };
+    arena.judged(&arena.newts, "newts", RIGHT);
+    arena.judged(&arena.otters, "otters", RIGHT);
+    post("contests/final/balloons/newts/sum");
+    assert_eq!(teams("delivered=false"), "otters");
+    assert_eq!(teams("search=CAFE"), "otters");
+    assert_eq!(teams("search=newt"), "newts");
+    assert_eq!(teams("search=cafe&delivered=true"), "");
+    post("contests/final/balloons/otters/sum");
+    assert_eq!(teams("delivered=true"), "otters newts");
+
+    let names = |search: &str| walk(&format!("admin/users?search={search}"), "users", "name");
+    post("contests/final/teams/otters/members/guest");
+    post("admin/users/a/newt/disable");
+    assert_eq!(names("a/BOS"), "boss");
+    assert_eq!(names("otters"), "guest otter");
+    assert_eq!(names("team"), "guest newt otter");
+    assert_eq!(names("disabled"), "newt");
+    assert_eq!(names("operator"), "");
 }

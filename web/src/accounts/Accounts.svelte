@@ -2,30 +2,31 @@
 <script lang="ts">
   import { listContests } from "../contest/lists";
   import Failure from "../parts/Failure.svelte";
-  import { collate, count, matches, moment } from "../parts/format";
+  import { count, moment } from "../parts/format";
+  import { Listing } from "../parts/listing.svelte";
+  import Search from "../parts/Search.svelte";
   import Table from "../parts/Table.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
+  import { me } from "../state/me.svelte";
   import AccountDialog from "./AccountDialog.svelte";
   import { Passwords } from "./passwords.svelte";
   import Slips from "./Slips.svelte";
 
   const PAGE = 100;
-  const users = new Reading(() => unwrap(api.GET("/api/v1/admin/users")));
+  let search = $state("");
+  const users = new Listing(async (cursor) => {
+    const query = { search: search || undefined, limit: PAGE, cursor };
+    const page = await unwrap(api.GET("/api/v1/admin/users", { params: { query } }));
+    return { ...page, items: page.users };
+  });
   /** The latest contests. Older ones are shown by their ids. */
   const list = new Reading(() => listContests({ order: "start", limit: PAGE }));
   const contests = $derived(list.value?.contests ?? []);
   const passwords = new Passwords();
-  let search = $state("");
-  let wanted = $state(PAGE);
   let dialog = $state.raw<{ user?: Schemas["UserView"] }>();
-  const all = $derived(users.value?.users ?? []);
-  const hasTenants = $derived(all.some((one) => one.tenant !== all[0]?.tenant));
-  const found = $derived(
-    all
-      .filter((one) => matches(search, one.name, one.tenant, one.role, one.team, one.disabled ? "disabled" : ""))
-      .sort((a, b) => collate(a.tenant, b.tenant) || collate(a.name, b.name)),
-  );
+  const found = $derived(users.items);
+  const hasTenants = $derived(found.some((one) => one.tenant !== me.identity?.tenant));
   const nameOf = (id: string) => contests.find((one) => one.id === id)?.name ?? id;
   const dutyOf = ({ team, judgeOf, participations = [] }: Schemas["UserView"]) =>
     [
@@ -38,24 +39,24 @@
 
   function onclose() {
     dialog = undefined;
-    users.again();
+    users.reading.again();
   }
 </script>
 
 <Slips {passwords} title="" />
 <section class="card stack">
   <div class="row">
-    <h2>{count(all.length, "account")}</h2>
-    <input class="push" type="search" aria-label="Search accounts" placeholder="Search" size="14" bind:value={search} />
+    <h2>{users.hasMore ? `${found.length}+ accounts` : count(found.length, "account")}</h2>
+    <span class="push"><Search label="Search accounts" bind:value={search} /></span>
     <button class="primary" onclick={() => (dialog = {})}>New account</button>
   </div>
-  <Failure of={users} />
+  <Failure of={users.reading} />
   {#if found.length}
     <Table
       name="Accounts"
       heads={["Name", ...(hasTenants ? ["Tenant"] : []), "Role", "Team or contests", "Last signed in"]}
     >
-      {#each found.slice(0, wanted) as user (`${user.tenant}/${user.name}`)}
+      {#each found as user (`${user.tenant}/${user.name}`)}
         <tr>
           <td>
             <button class="plain" aria-label="Edit {user.login}" onclick={() => (dialog = { user })}>
@@ -70,8 +71,8 @@
         </tr>
       {/each}
     </Table>
-    {#if found.length > wanted}<button onclick={() => (wanted += PAGE)}>Show more</button>{/if}
-  {:else if users.value}<p class="muted">No matching accounts.</p>{/if}
+    {#if users.hasMore}<button onclick={() => users.more()}>Show more</button>{/if}
+  {:else if users.reading.value}<p class="muted">No matching accounts.</p>{/if}
   <small>To create the accounts of many teams at once, import a spreadsheet under “Manage” in their contest.</small>
 </section>
 {#if dialog}<AccountDialog user={dialog.user} {contests} {passwords} {onclose} />{/if}

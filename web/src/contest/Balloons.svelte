@@ -1,42 +1,48 @@
 <!-- The balloons to deliver, for a runner with a phone. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
-  import { matches, moment } from "../parts/format";
+  import { moment } from "../parts/format";
+  import { Listing } from "../parts/listing.svelte";
+  import Search from "../parts/Search.svelte";
   import Title from "../parts/Title.svelte";
-  import { api, byId, unwrap, type Schemas } from "../server/api";
-  import { Action, Reading } from "../server/requests.svelte";
+  import { api, unwrap, type Schemas } from "../server/api";
+  import { Action } from "../server/requests.svelte";
   import { colourOf, inkOn } from "./colours";
   import { isFrozen } from "./phase";
   import type { TabProps } from "./tabs";
 
   const { contest, context }: TabProps = $props();
-  /** The most balloons that each list shows. */
-  const MAX_SHOWN = 120;
+  const PAGE = 60;
   /** The contest reports only deliveries, so new balloons are polled. */
   const REFRESH = 4000;
-  const list = new Reading(() => {
-    void context.balloonChanges;
-    return unwrap(api.GET("/api/v1/contests/{id}/balloons", byId(context.id)));
-  }, REFRESH);
-  const marking = new Action();
   let search = $state("");
-  const all = $derived(list.value?.balloons.filter((one) => matches(search, one.teamName, one.location)) ?? []);
-  const due = $derived(all.filter((one) => !one.deliveredAt));
-  const delivered = $derived(
-    all.filter((one) => one.deliveredAt).sort((a, b) => (b.deliveredAt ?? "").localeCompare(a.deliveredAt ?? "")),
-  );
+  const list = (delivered: boolean) =>
+    new Listing(async (cursor) => {
+      void context.balloonChanges;
+      const params = {
+        path: { id: context.id },
+        query: { delivered, search: search || undefined, limit: PAGE, cursor },
+      };
+      const page = await unwrap(api.GET("/api/v1/contests/{id}/balloons", { params }));
+      return { ...page, items: page.balloons };
+    }, REFRESH);
+  const [due, delivered] = [list(false), list(true)];
+  const waiting = $derived(`${due.items.length}${due.hasMore ? "+" : ""} to deliver`);
+  const marking = new Action();
+  /** A balloon that moves between two requests can be on both pages. */
+  const byKey = (balloons: Schemas["Balloon"][]) => new Map(balloons.map((one) => [`${one.team}/${one.problem}`, one]));
 
   async function toggle({ team, problem, deliveredAt }: Schemas["Balloon"]) {
     const route = "/api/v1/contests/{id}/balloons/{team}/{problem}";
     const request = { params: { path: { id: context.id, team, problem } } };
     await unwrap(deliveredAt ? api.DELETE(route, request) : api.POST(route, request));
-    list.again();
+    for (const one of [due, delivered]) one.reading.again();
   }
 </script>
 
-{#snippet cards(name: string, balloons: Schemas["Balloon"][])}
+{#snippet cards(name: string, balloons: Listing<Schemas["Balloon"]>)}
   <ul class="tiles" aria-label={name}>
-    {#each balloons.slice(0, MAX_SHOWN) as one (`${one.team}/${one.problem}`)}
+    {#each byKey(balloons.items) as [key, one] (key)}
       {const colour = $derived(colourOf(one))}
       <li class="card">
         <span class="balloon" style:--colour={colour} style:color={inkOn(colour)}><b class="clip">{one.label}</b></span>
@@ -54,23 +60,21 @@
       </li>
     {/each}
   </ul>
-  {#if balloons.length > MAX_SHOWN}<p class="muted">
-      And {balloons.length - MAX_SHOWN} more. Search to find them.
-    </p>{/if}
+  {#if balloons.hasMore}<button onclick={() => balloons.more()}>Show more</button>{/if}
 {/snippet}
 
-<Title of="{due.length ? `${due.length} to deliver · ` : ''}Balloons" />
+<Title of="{due.items.length ? `${waiting} · ` : ''}Balloons" />
 <div class="row">
   <h1>Balloons</h1>
-  <span class="badge">{due.length} to deliver</span>
-  <input class="push" type="search" aria-label="Search balloons" placeholder="Team or location" bind:value={search} />
+  <span class="badge">{waiting}</span>
+  <span class="push"><Search label="Search balloons" placeholder="Team or location" bind:value={search} /></span>
 </div>
 {#if isFrozen(contest)}<p class="note wait">Solves during the freeze get no balloon until the thaw.</p>{/if}
-<Failure of={list} /><Failure of={marking} />
-{#if due.length}{@render cards("To deliver", due)}{:else if list.value}<p class="card muted">
+<Failure of={(due.reading.error ? due : delivered).reading} /><Failure of={marking} />
+{#if due.items.length}{@render cards("To deliver", due)}{:else if due.reading.value}<p class="card muted">
     No balloon is waiting.
   </p>{/if}
-{#if delivered.length}<h2>Already delivered</h2>
+{#if delivered.items.length}<h2>Already delivered</h2>
   {@render cards("Already delivered", delivered)}{/if}
 
 <style>

@@ -45,12 +45,6 @@ export const points = (score?: number | null) => `${+(score ?? 0).toFixed(2)}`;
 /** Compares names in the order of the user's language. */
 export const collate = new Intl.Collator(undefined, { numeric: true }).compare;
 
-const plain = (text: string) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
-
-/** Whether one of the texts contains what was searched for, ignoring case and accents. */
-export const matches = (search: string, ...texts: (string | null | undefined)[]) =>
-  !search || plain(texts.join(" ")).includes(plain(search.trim()));
-
 export const count = (n: number, one: string, many = `${one}s`) =>
   `${n < 10_000 ? n : n.toLocaleString("en")} ${n === 1 ? one : many}`;
 

@@ -18,7 +18,9 @@
   const contests = new Reading(() => listContests({ order: "start", limit: 100 }), 30_000);
   const problems = new Reading(() => unwrap(api.GET("/api/v1/problems", { params: { query: { limit: 1000 } } })));
   const languages = new Reading(() => unwrap(api.GET("/api/v1/languages")), 30_000);
-  const users = new Reading(async () => (me.isOpen ? undefined : unwrap(api.GET("/api/v1/admin/users"))));
+  const users = new Reading(async () =>
+    me.isOpen ? undefined : unwrap(api.GET("/api/v1/admin/users", { params: { query: { limit: 100 } } })),
+  );
   const retention = new Reading(() => unwrap(api.GET("/api/v1/admin/retention")), 30_000);
   /** The status is polled, because gauges have no events. */
   let past = $state.raw<SystemStatus[]>([]);
@@ -73,9 +75,14 @@
 <div class="columns">
   {#if users.value}
     <section class="card">
-      <h2><b>{accounts.length}</b> {accounts.length === 1 ? "account" : "accounts"}</h2>
+      <h2>
+        <b>{accounts.length}{users.value.nextCursor ? "+" : ""}</b>
+        {accounts.length === 1 ? "account" : "accounts"}
+      </h2>
       <p class="muted">
-        {roles.map((role) => count(accounts.filter((one) => one.role === role).length, role)).join(" · ")}
+        {#if !users.value.nextCursor}{roles
+            .map((role) => count(accounts.filter((one) => one.role === role).length, role))
+            .join(" · ")}{/if}
       </p>
       <p class="row"><a class="button" href="/system?accounts">Manage accounts</a></p>
     </section>

@@ -7,6 +7,7 @@
 
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
+use gavel_service::access::account_list::AccountQuery;
 use gavel_service::access::accounts::{NewRights, NewUser, UserView};
 use gavel_service::access::keys::{KeyView, NewKey};
 use gavel_service::access::tenants::TenantView;
@@ -167,14 +168,15 @@ pub(crate) async fn adopt(
 }
 
 /// Lists accounts.
-#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin", params(PageQuery),
+#[utoipa::path(get, path = "/api/v1/admin/users", tag = "admin", params(AccountQuery, PageQuery),
     responses((status = 200, body = Users)))]
 pub(crate) async fn list_users(
     access: web::Data<Access>,
     Authenticated(caller): Authenticated,
+    query: web::Query<AccountQuery>,
     page: web::Query<PageQuery>,
 ) -> ApiResult {
-    let page = access.users(&caller, &page)?;
+    let page = access.into_inner().users(caller, query.0, page.0).await?;
     Ok(HttpResponse::Ok().json(Users {
         users: page.items,
         next_cursor: page.next_cursor,

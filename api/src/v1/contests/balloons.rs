@@ -2,7 +2,7 @@
 
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
-use gavel_service::contests::Balloons;
+use gavel_service::contests::{BalloonQuery, Balloons};
 use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
 
@@ -12,15 +12,16 @@ use crate::middleware::identity::Authenticated;
 
 /// Lists a balloon for each solved problem that the public scoreboard shows.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/balloons", operation_id = "list_balloons", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), PageQuery),
+    params(("id" = String, Path, description = "a contest's id"), BalloonQuery, PageQuery),
     responses((status = 200, body = Balloons), (status = 404, body = ErrorBody)))]
 pub(crate) async fn list(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<ContestId>,
+    query: web::Query<BalloonQuery>,
     page: web::Query<PageQuery>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.balloons(&caller, &id, &page).await?))
+    Ok(HttpResponse::Ok().json(service.balloons(&caller, &id, &query, &page).await?))
 }
 
 /// Marks a balloon as delivered.

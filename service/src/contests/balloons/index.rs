@@ -1,13 +1,15 @@
 //! Keeps the balloons of a contest in the order of their list. An index is built at its first use,
 //! and then follows the scoreboard and the store's journal.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use actors::scoreboard::Table;
 use contests::scoreboards::{CompactCell, Difference, Line, Standings};
-use contests::{Contest, SharedMap};
+use contests::{Contest, Search, SharedMap};
 use judging::records::BALLOON;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records};
 
 use super::{Balloon, Delivery};
@@ -18,8 +20,17 @@ use crate::views::times;
 /// The most contests whose index is kept. Each holds on to one version of a scoreboard.
 const MAX_CONTESTS: usize = 16;
 
-/// Whether a balloon was delivered, its minute, its team and its problem.
-pub(super) type Key = (bool, u64, String, String);
+/// A balloon's section, its minute, its team and its problem.
+pub(super) type Key = (Section, u64, String, String);
+
+/// A part of the index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Section {
+    Due,
+    Delivered,
+    /// The delivered balloons again, by the time of their delivery.
+    Latest(Reverse<i64>),
+}
 
 /// The indexes, the most recently used one first.
 #[derive(Default)]
@@ -76,9 +87,30 @@ impl BalloonIndexes {
 
 impl Index {
     /// Only the whole list has ties in the order of the ranks, which can change between two pages.
-    pub(super) fn page(&self, pager: &Pager<Key>, is_whole: bool) -> Page<Balloon> {
-        let later = self.order.after(pager.after.as_ref());
-        let mut page = pager.take(later, |it| it.0.clone());
+    pub(super) fn page(
+        &self,
+        pager: &Pager<Key>,
+        is_whole: bool,
+        search: &Search,
+        delivered: Option<bool>,
+    ) -> Page<Balloon> {
+        let latest = |at| Section::Latest(Reverse(at));
+        let (first, last) = match delivered {
+            None => (Section::Due, Section::Delivered),
+            Some(false) => (Section::Due, Section::Due),
+            Some(true) => (latest(i64::MAX), latest(i64::MIN)),
+        };
+        let start: Key = (first, 0, String::new(), String::new());
+        let matches = |line: &Line| {
+            let team = self.contest.teams.get(&line.team.id);
+            let location = team.and_then(|it| it.location.as_deref());
+            search.finds(&line.team.name) || location.is_some_and(|it| search.finds(it))
+        };
+        let later = self.order.after(pager.after.as_ref().max(Some(&start)));
+        let found = later
+            .take_while(|(key, _)| key.0 <= last)
+            .filter(|(_, solve)| matches(&solve.0));
+        let mut page = pager.take(found, |it| it.0.clone());
         if is_whole {
             page.items
                 .sort_by_key(|&(key, solve)| (key.0, key.1, &solve.0, solve.1.problem));
@@ -140,13 +172,18 @@ impl Index {
     fn set(&mut self, line: &Arc<Line>, is_added: bool) {
         for cell in solves(line) {
             let (team, problem) = (&line.team.id, &self.contest.problems[cell.problem].id);
-            let is_delivered = self.deliveries.contains_key(&format!("{team}/{problem}"));
-            let minute = cell.time.unwrap_or(0);
-            let key = (is_delivered, minute, team.to_string(), problem.to_string());
-            match is_added {
-                true => self.order.insert(key, (Arc::clone(line), *cell)),
-                false => self.order.remove(&key),
+            let sections = match self.deliveries.get(&format!("{team}/{problem}")) {
+                Some(it) => vec![Section::Delivered, Section::Latest(Reverse(it.at.0))],
+                None => vec![Section::Due],
             };
+            let minute = cell.time.unwrap_or(0);
+            for section in sections {
+                let key = (section, minute, team.to_string(), problem.to_string());
+                match is_added {
+                    true => self.order.insert(key, (Arc::clone(line), *cell)),
+                    false => self.order.remove(&key),
+                };
+            }
         }
     }
 }
@@ -189,7 +226,8 @@ mod tests {
     fn teams(index: &Index) -> String {
         let (mut query, mut found) = (PageQuery::default().or_limit(1), String::new());
         loop {
-            let page = index.page(&query.open("balloons").unwrap(), false);
+            let pager = query.open("balloons").unwrap();
+            let page = index.page(&pager, false, &Search::default(), None);
             found.extend(page.items.into_iter().map(|it| it.team));
             query.cursor = page.next_cursor;
             if query.cursor.is_none() {

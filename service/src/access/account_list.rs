@@ -1,0 +1,74 @@
+//! The list of accounts. A search reads accounts until its page is full.
+
+use std::sync::Arc;
+
+use contests::Search;
+use serde::Deserialize;
+use store::records::ScanOrder;
+use utoipa::IntoParams;
+
+use super::Access;
+use super::accounts::{Account, UserView};
+use super::records::ACCOUNTS;
+use crate::paging::{Page, PageQuery};
+use crate::{Caller, Refusal, Scope};
+
+/// Selects accounts.
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct AccountQuery {
+    /// A part of `TENANT/NAME`, the role, a team's id or the word `disabled`. At most 200 bytes.
+    search: Option<String>,
+}
+
+impl Access {
+    /// Lists the accounts of the tenants that the caller manages.
+    ///
+    /// # Errors
+    /// If the caller is not an admin, a parameter is invalid, or the store cannot be read.
+    pub async fn users(
+        self: Arc<Self>,
+        caller: Caller,
+        query: AccountQuery,
+        page: PageQuery,
+    ) -> Result<Page<UserView>, Refusal> {
+        let found = supervision::blocking(move || self.read_users(&caller, &query, &page)).await;
+        found.map_err(|error| Refusal::failed("list accounts", &error))?
+    }
+
+    pub(super) fn read_users(
+        &self,
+        caller: &Caller,
+        query: &AccountQuery,
+        page: &PageQuery,
+    ) -> Result<Page<UserView>, Refusal> {
+        caller.needs(Scope::Admin)?;
+        let pager = page.open::<String>("users")?;
+        let search = Search::new(query.search.as_deref())?;
+        let all = self.records.scan(
+            &ACCOUNTS.all(),
+            pager.after.as_deref(),
+            ScanOrder::Ascending,
+        );
+        let found = all.map(|record| -> Result<Option<Account>, Refusal> {
+            let (key, created) = record?;
+            if !caller.is_of(&created.tenant) {
+                return Ok(None);
+            }
+            let current = self.records.consistently(|| self.account(&key))?;
+            Ok(current.filter(|it| search.is_empty() || self.matches_account(&search, it)))
+        });
+        let page = pager.try_take(found.filter_map(Result::transpose), Account::key)?;
+        page.try_map(|it| self.view(it, None))
+    }
+
+    fn matches_account(&self, search: &Search, account: &Account) -> bool {
+        let participations = self.participations(&account.id);
+        let rights = account.rights.clone().shown_with(&participations);
+        search.finds(&format!("{}/{}", account.tenant, account.name))
+            || search.finds(&format!("{:?}", rights.role))
+            || rights.team.is_some_and(|it| search.finds(&it))
+            || participations.iter().any(|it| search.finds(&it.team))
+            || (account.disabled && search.finds("disabled"))
+    }
+}
