@@ -41,6 +41,9 @@
   $effect(() => onsight && report(element, onsight));
 </script>
 
+{#snippet position()}<span class={row.medal} title={row.medal && `${row.medal} medal`}>{rank}</span>{/snippet}
+{#snippet name()}<bdi class="clip">{row.teamName}</bdi><small class="clip" dir="auto">{below}</small>{/snippet}
+
 <tr
   bind:this={element}
   aria-rowindex={isPinned ? undefined : place + 1}
@@ -48,13 +51,26 @@
   {@attach watch}
 >
   <td class="rank">
-    <span class={row.medal} title={row.medal && `${row.medal} medal`}>{rank}</span>
+    <!-- A pinned row lies over other rows, so its button is in a column where they have none. -->
+    {#if isPinned}
+      <button
+        title="Your history"
+        aria-label="Rank {rank}, your history"
+        aria-haspopup="dialog"
+        onclick={() => onchoose(row.teamId)}
+      >
+        {@render position()}
+      </button>
+    {:else}{@render position()}{/if}
   </td>
   <th scope="row" class="team">
     {#if hasLogos}<Logo {contestId} team={row.teamId} name={row.teamName} logo={row.logo} />{/if}
-    <button class="plain" title={row.teamName} aria-haspopup="dialog" onclick={() => onchoose(row.teamId)}>
-      <bdi class="clip">{row.teamName}</bdi><small class="clip" dir="auto">{below}</small>
-    </button>
+    {#if isPinned}<div class="who" title={row.teamName}>{@render name()}</div>
+    {:else}
+      <button class="plain who" title={row.teamName} aria-haspopup="dialog" onclick={() => onchoose(row.teamId)}>
+        {@render name()}
+      </button>
+    {/if}
   </th>
   <td class="figure solved">{first}</td>
   {#if second}<td class="figure penalty">{second}</td>{/if}
