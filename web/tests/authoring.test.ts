@@ -1,7 +1,7 @@
 import type { Page } from "@playwright/test";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { button, expect, link, look, named, signIn, test, write } from "./fixtures";
+import { button, expect, link, look, named, signIn, signOut, test, write } from "./fixtures";
 
 const NAME = "Sum <img src=x id=made>";
 const SUM = "print(sum(map(int, input().split())))";
@@ -69,7 +69,7 @@ test("a tenant's admin creates, edits, verifies and publishes a problem, and a u
   await button(page, "Save visibility").click();
   await expect(page.locator(".badge").first()).toHaveText("tenant");
 
-  await button(page, "Sign out").click();
+  await signOut(page);
   await signIn(page, "acme/bob");
   await link(page, NAME).click();
   await write(page, SUM);

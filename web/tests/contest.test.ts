@@ -10,8 +10,10 @@ import {
   manage,
   named,
   passwordOn,
+  problemLink,
   row,
   signIn,
+  signOut,
   tab,
   test,
   upload,
@@ -34,7 +36,7 @@ Overflowing Otters;University of Kessel;Room 2;Students
 `;
 
 async function submit(page: Page, label: string, source: string, verdict: string) {
-  await link(page, `Problem ${label}`).first().click();
+  await problemLink(page, label).click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText(`${label}.`);
   await write(page, source);
   await button(page, "Submit").click();
@@ -62,7 +64,7 @@ async function create({ organiser }: People) {
   await button(organiser, "Add Greetings").click();
   await button(organiser, "Move Greetings up").click();
   await button(organiser, "Save").click();
-  await expect(link(organiser, "Problem A")).toHaveAttribute("title", "Greetings");
+  await expect(problemLink(organiser, "A")).toHaveAttribute("title", "Greetings");
   await look(organiser, "contest-problems");
   await manage(organiser, "Check");
   await expect(named(organiser, "Findings")).toContainText(/no teams/i);
@@ -110,7 +112,7 @@ async function admit({ organiser, jury, team }: People, url: string) {
   await button(team, "Change password").click();
   await expect(team.getByText("Your password was changed")).toBeVisible();
   await look(team, "own-password");
-  await button(team, "Sign out").click();
+  await signOut(team);
   await signIn(team, login);
   await manage(organiser, "Check");
   await expect(organiser.getByText("1 of 2 signed in")).toBeVisible();
@@ -188,7 +190,7 @@ async function solve({ jury, team, spectator }: People) {
 async function intervene({ organiser, team, spectator }: People) {
   await act(organiser, "Pause");
   await expect(spectator.getByRole("timer")).toContainText("Paused");
-  await link(team, "Problem B").first().click();
+  await problemLink(team, "B").click();
   await write(team, RIGHT);
   await button(team, "Submit").click();
   await expect(team.getByRole("alert")).toContainText("paused");

@@ -1,5 +1,5 @@
 import type { Locator } from "@playwright/test";
-import { button, cell, expect, link, look, named, signIn, test, write } from "./fixtures";
+import { button, cell, expect, link, look, named, problemLink, signIn, signOut, test, write } from "./fixtures";
 import { PASSWORD, RIGHT, WRONG } from "./server";
 
 test("a newcomer sees the demo move, chooses a team, and gets a verdict", async ({ page, server }) => {
@@ -13,7 +13,7 @@ test("a newcomer sees the demo move, chooses a team, and gets a verdict", async 
   await page.getByLabel("Play as").selectOption("otters");
   expect(server.command("demo", "--contest", "cup", "--every", "200ms")).toContain("nothing left");
   await expect(page.locator(".board .first").first()).toBeVisible();
-  await link(page, "Problem A").click();
+  await problemLink(page, "A").click();
   await write(page, RIGHT);
   await button(page, "Submit").click();
   await expect(named(page, "Last submission")).toContainText("Accepted");
@@ -42,7 +42,7 @@ test("the whole path of a contestant by keyboard", async ({ page, server }) => {
   await keyboard.press("Tab");
   await keyboard.type(`${PASSWORD}\n`);
   await reach(link(page, "Winter Cup"));
-  await reach(link(page, "Problem A"));
+  await reach(problemLink(page, "A"));
   await reach(named(page, "Source"), "End");
   await keyboard.type(WRONG);
   await keyboard.press("Control+Enter");
@@ -117,9 +117,9 @@ test("a team is notified of its own verdicts on request, and sees nothing of ano
   await expect(named(page, "Submission")).toHaveText(/^Otters may not read the sources of others\s*$/);
   await page.goto(`${server.url}/contests/cup/jury`);
   await expect(page.locator("h1")).toHaveText("This page is for the jury");
-  await link(page, "Problem A").click();
+  await problemLink(page, "A").click();
   await write(page, "a draft");
-  await button(page, "Sign out").click();
+  await signOut(page);
   await signIn(page, "herons");
   await page.goto(`${server.url}/contests/cup/problems/A`);
   await expect(named(page, "Source")).toContainText("Type a program");
@@ -165,7 +165,7 @@ test("the problem page fills the window, and the feedback level is shown honestl
   await expect(last).toContainText("exit code 0");
   expect(await page.evaluate(() => document.documentElement.scrollHeight)).toBe(900);
   expect((await editor()).height).toBeGreaterThan(17 * 21);
-  await expect(link(page, "Problem A")).toHaveAttribute("title", /Solved/);
+  await expect(problemLink(page, "A")).toHaveAttribute("title", /Solved/);
   await server.ask("/api/v1/contests/cup", { feedback: "verdict" }, "PATCH");
   await page.reload();
   await expect(last).toContainText("1 of 1 samples passed");

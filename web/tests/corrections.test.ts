@@ -1,4 +1,4 @@
-import { button, cell, expect, link, look, named, row, signIn, tab, test, write } from "./fixtures";
+import { button, cell, expect, link, look, named, row, signIn, signOut, tab, test, write } from "./fixtures";
 import { RIGHT } from "./server";
 
 test("corrections and second answers reach a team, and a runner brings its balloon", async ({
@@ -68,11 +68,14 @@ test("corrections and second answers reach a team, and a runner brings its ballo
   await page.emulateMedia({ media: "screen" });
 
   await server.submit("otters", RIGHT);
-  await button(staff, "Sign out").click();
+  await signOut(staff);
   await signIn(staff, "runner");
   await link(staff, "Enter").click();
   await button(staff, "Delivered").click();
   await expect(named(staff, "Already delivered")).toContainText("runner");
+  await expect(named(staff, "To deliver")).toBeHidden();
+  await named(staff, "Search balloons").fill("herons");
+  await expect(named(staff, "Already delivered")).toBeHidden();
   await expect(link(staff, "Jury")).toHaveCount(0);
 
   await tab(page, "Scoreboard");

@@ -54,6 +54,15 @@ export const cell = (page: Page, team: string, at = 0) => row(page, team).locato
 export const tab = (page: Page, name: string, of = "Contest") =>
   page.getByRole("navigation", { name: of }).getByRole("link", { name }).click();
 
+/** A problem's link in the navigation. Its card has the same name until the title is loaded. */
+export const problemLink = (page: Page, label: string) =>
+  page.getByRole("navigation", { name: "Contest" }).getByRole("link", { name: `Problem ${label}`, exact: true });
+
+/** Signs out, and waits for the home page that this loads. */
+export async function signOut(page: Page) {
+  await Promise.all([page.waitForEvent("load"), button(page, "Sign out").click()]);
+}
+
 export async function manage(page: Page, name: string) {
   await tab(page, "Manage");
   await page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name, exact: true }).click();

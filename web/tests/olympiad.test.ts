@@ -1,9 +1,9 @@
 import type { Page } from "@playwright/test";
-import { button, expect, link, look, manage, named, row, signIn, tab, test, write } from "./fixtures";
+import { button, expect, link, look, manage, named, problemLink, row, signIn, tab, test, write } from "./fixtures";
 import { RIGHT, WRONG } from "./server";
 
 async function submit(page: Page, source: string, verdict: string) {
-  await link(page, "Problem A").click();
+  await problemLink(page, "A").click();
   await write(page, source);
   await button(page, "Submit").click();
   await expect(named(page, "Last submission")).toContainText(verdict);
@@ -32,6 +32,7 @@ test("an olympiad with a hidden scoreboard and two start times", async ({ server
   await button(admin, "Edit Herons").click();
   await named(admin, "Extra time").fill("40m");
   await button(admin, "Save").click();
+  await expect(admin.getByRole("dialog")).toBeHidden();
 
   // Otters were given a start half an hour ago.
   await change("/teams/otters", { startedAt: new Date(Date.now() - 30 * 60_000).toISOString() });

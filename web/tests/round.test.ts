@@ -1,5 +1,5 @@
 import type { Page } from "@playwright/test";
-import { button, cell, expect, link, look, manage, named, row, signIn, tab, test } from "./fixtures";
+import { button, cell, expect, link, look, manage, named, row, signIn, signOut, tab, test } from "./fixtures";
 import { RIGHT, WRONG } from "./server";
 
 const TEAMS = 30_000;
@@ -41,8 +41,6 @@ test("the scoreboard of 30,000 teams opens, scrolls, finds a team and stays live
   console.log(`${opening} bytes up to the first rows, including scripts`);
   expect(opening).toBeGreaterThan(20_000);
   expect(opening).toBeLessThan(500_000);
-  // A pinned row covers a part of another, which axe-core would report as too small.
-  await look(page, "round", { isBrief: true });
 
   await signIn(page, "otters");
   await expect(page.locator(".pinned")).toContainText(nameOf(25_000));
@@ -60,6 +58,18 @@ test("the scoreboard of 30,000 teams opens, scrolls, finds a team and stays live
   expect(received()).toBeLessThan(10_000);
   await scroll(0);
   await expect(names.first()).toHaveText(nameOf(29_000));
+  await look(page, "round", { isBrief: true });
+  await button(page, "Rank 2, your history").click();
+  await expect(page.getByRole("dialog")).toContainText(nameOf(25_000));
+  await button(page, "Close").click();
+  await row(page, nameOf(1)).getByRole("button").focus();
+  const edge = (of: string, side: "top" | "bottom") =>
+    page.locator(of).evaluate((one, side) => one.getBoundingClientRect()[side], side);
+  for (let step = 0; step < 20; step++) {
+    await page.keyboard.press("Tab");
+    expect(await edge(":focus", "bottom")).toBeLessThanOrEqual(await edge(".pinned", "top"));
+  }
+  await scroll(0);
 
   await named(page, "Search teams").fill("team 21234");
   await expect(names).toHaveText([nameOf(21_234)]);
@@ -70,7 +80,7 @@ test("the scoreboard of 30,000 teams opens, scrolls, finds a team and stays live
   await named(page, "Organisation").selectOption("School 1999");
   await expect(names).toHaveCount(TEAMS / 2000);
 
-  await button(page, "Sign out").click();
+  await signOut(page);
   await signIn(page, "admin");
   await link(page, "Open Round").waitFor();
   received();
@@ -88,6 +98,6 @@ test("the scoreboard of 30,000 teams opens, scrolls, finds a team and stays live
   await button(page, "Save").click();
   await expect(button(page, "Edit Renamed")).toBeVisible();
   await link(page, "Gavel").click();
-  await expect(page.getByText("30,000 teams")).toBeVisible();
+  await expect(page.getByRole("article")).toContainText("30,000 teams");
   expect(received()).toBeLessThan(1_000_000);
 });
