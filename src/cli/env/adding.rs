@@ -64,7 +64,7 @@ pub(super) struct Args {
     /// The version that selects it in Piston's API, such as 3.12.0
     #[arg(long, value_name = "VERSION")]
     piston_version: Option<String>,
-    /// Only registers the environments of an exported file, as a gateway needs them
+    /// Only registers the environments of an exported file, without building them
     #[arg(long, requires = "file")]
     no_build: bool,
     /// Does not test whether the requested packages can be imported

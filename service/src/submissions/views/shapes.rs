@@ -273,7 +273,7 @@ pub struct ProvenanceView {
     /// verdicts.
     #[serde(default)]
     pub pool: String,
-    /// The sandbox backend: `native`, `docker`, `microvm` or `trusted`.
+    /// The sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`.
     pub wall: String,
     /// Why a fallback pool was used instead of the intended one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -126,8 +126,10 @@ impl<'a> Machine<'a> {
     }
 
     /// Cuts and restores the power. Returns the state that clients had seen before.
-    fn power_cut(&mut self, number: u32) -> Replica {
+    fn power_cut(&mut self, number: u32, load: &Load) -> Replica {
         let seen = Replica::read(self.gateways[0].url());
+        // The clients are at full speed again when the power fails.
+        load.take(20);
         for member in self.gateways.iter().chain([&self.host]) {
             member.signal(Signal::STOP);
         }
@@ -163,7 +165,7 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
     let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for number in 1..=CUTS {
         load.take(40);
-        let seen = all.power_cut(number);
+        let seen = all.power_cut(number, &load);
         let began = Instant::now();
         for gateway in &all.gateways {
             gateway.becomes_ready(WAIT_TIMEOUT * 3);
