@@ -65,6 +65,10 @@ impl Socket {
                 if opcode == 1 {
                     return String::from_utf8(payload).context("a text frame that is not text");
                 }
+                if opcode == 9 {
+                    // An empty pong with a zero mask. The server drops a client that sends none.
+                    self.stream.write_all(&[0x8a, 0x80, 0, 0, 0, 0]).await?;
+                }
                 continue;
             }
             if self.stream.read_buf(&mut self.buffer).await? == 0 {

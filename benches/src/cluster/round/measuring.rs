@@ -1,6 +1,6 @@
 //! The measured parts of a round.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::Context;
 
@@ -57,6 +57,18 @@ impl Round {
         ])
     }
 
+    /// Decodes the watchers' messages only after `end`. They share one thread, so decoding one
+    /// would delay the next, and the baseline's listeners decode nothing.
+    async fn receive_until(&self, end: Instant) -> anyhow::Result<()> {
+        for watcher in &self.watchers {
+            watcher.borrow_mut().unread = Some(Vec::new());
+        }
+        tokio::time::sleep_until(end.into()).await;
+        self.watchers
+            .iter()
+            .try_for_each(|it| it.borrow_mut().catch_up())
+    }
+
     /// Times single verdicts from the judgehost to each watcher, and broadcasts of the same size.
     pub(super) async fn latency(&self) -> anyhow::Result<Figure> {
         let bare = Server::bare()?;
@@ -75,6 +87,7 @@ impl Round {
                     .context("a probe was not judged")
             })
             .await?;
+            self.receive_until(ended + Duration::from_secs(1)).await?;
             let arrivals: Vec<(Instant, usize)> = eventually(async || {
                 let all = self
                     .watchers

@@ -26,6 +26,8 @@ pub(super) struct Watcher {
     /// When it last learnt of a solve, and the size of that message.
     pub(super) last_solve: Option<(Instant, usize)>,
     pub(super) bytes: usize,
+    /// If set, messages are only collected here with their times of arrival.
+    pub(super) unread: Option<Vec<(Instant, String)>>,
     /// Why its last connection ended.
     pub(super) error: String,
     pub(super) solved: [usize; PROBLEMS],
@@ -94,12 +96,13 @@ pub(super) async fn follow(watcher: Rc<RefCell<Watcher>>, gateways: [SocketAddr;
 }
 
 async fn follow_at(watcher: &RefCell<Watcher>, address: SocketAddr) -> anyhow::Result<()> {
+    watcher.borrow_mut().catch_up()?;
     let request = watcher.borrow().subscription();
     let mut socket = Socket::open(address, None).await?;
     socket.send(&request).await?;
     loop {
         let text = socket.text().await?;
-        watcher.borrow_mut().apply(&text)?;
+        watcher.borrow_mut().receive(text)?;
     }
 }
 
@@ -112,7 +115,21 @@ impl Watcher {
         json!({"type": "subscribe", "payload": payload}).to_string()
     }
 
-    fn apply(&mut self, text: &str) -> anyhow::Result<()> {
+    /// Applies the collected messages, and stops collecting.
+    pub(super) fn catch_up(&mut self) -> anyhow::Result<()> {
+        let mut unread = self.unread.take().into_iter().flatten();
+        unread.try_for_each(|(arrived, text)| self.apply(arrived, &text))
+    }
+
+    fn receive(&mut self, text: String) -> anyhow::Result<()> {
+        let Some(unread) = &mut self.unread else {
+            return self.apply(Instant::now(), &text);
+        };
+        unread.push((Instant::now(), text));
+        Ok(())
+    }
+
+    fn apply(&mut self, arrived: Instant, text: &str) -> anyhow::Result<()> {
         let Message { r#type, payload } = serde_json::from_str(text)?;
         ensure!(r#type == "standings", "received {text}");
         self.bytes += text.len();
@@ -142,7 +159,7 @@ impl Watcher {
         }
         for totals in payload.totals {
             if std::mem::replace(&mut self.solved[totals.problem], totals.solved) < totals.solved {
-                self.last_solve = Some((Instant::now(), text.len()));
+                self.last_solve = Some((arrived, text.len()));
             }
         }
         self.cursor = payload.cursor;
