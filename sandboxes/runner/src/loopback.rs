@@ -117,7 +117,7 @@ pub(crate) fn bring_up() -> Result<()> {
     let (socket, _) = sys::packet_pair()?;
     // SAFETY: `ifreq` is plain data for which zero is valid.
     let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
-    request.ifr_name[..2].copy_from_slice(&b"lo".map(u8::cast_signed));
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(|it| libc::c_char::from_ne_bytes([it])));
     request.ifr_ifru.ifru_flags = libc::IFF_UP as libc::c_short;
     // SAFETY: the pointer is to a whole `ifreq`.
     sys::check(unsafe { libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS, &raw const request) })
