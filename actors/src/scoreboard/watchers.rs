@@ -14,8 +14,10 @@ use crate::sessions::{Content, Frame, Outbox};
 
 /// The most messages or rows that are not followed by a pause.
 const FREE_ITEMS: usize = 64;
-/// The pause for each message or row. Sending one takes a small part of it.
-const PAUSE: Duration = Duration::from_micros(100);
+/// The pause for each subscriber. A message takes about a tenth of it, mostly in the socket.
+const MESSAGE_PAUSE: Duration = Duration::from_micros(400);
+/// The pause for each row of a heavy update.
+const ROW_PAUSE: Duration = Duration::from_micros(100);
 
 /// What an update costs a subscriber. The two sorts have their own pauses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,16 +70,15 @@ impl Watchers {
 
     pub(super) fn send(&mut self, table: &Arc<Table>, seq: u64) {
         let Some(sent) = &mut self.sent else { return };
-        let (old, mut items) = (
-            std::mem::replace(sent, Arc::clone(table)),
-            self.sessions.len(),
-        );
+        let old = std::mem::replace(sent, Arc::clone(table));
+        let (messages, mut rows) = (self.sessions.len(), 0);
         if self.traffic == Traffic::Heavy && old.epoch == table.epoch {
-            items = items.max(Difference::between(&old.standings, &table.standings).row_count());
+            rows = Difference::between(&old.standings, &table.standings).row_count();
         }
-        if items > FREE_ITEMS {
+        if messages.max(rows) > FREE_ITEMS {
+            let pause = (MESSAGE_PAUSE * messages as u32).max(ROW_PAUSE * rows as u32);
             // After a quiet time, a submission and its verdict are both sent at once.
-            self.paused_until = (self.paused_until + PAUSE * items as u32).max(Instant::now());
+            self.paused_until = (self.paused_until + pause).max(Instant::now());
         }
         self.push(&Frame::new(seq, Content::Board(Arc::clone(table))));
     }
