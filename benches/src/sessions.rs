@@ -14,6 +14,8 @@ use super::ws_load::{Socket, open_all, receive_all};
 const SESSIONS: usize = 5_000;
 const TEAMS: usize = 300;
 const ROUNDS: u32 = 30;
+/// The server merges the changes within this time for so many sessions.
+const MERGING: Duration = Duration::from_secs(2);
 const CONTEST: &str = "bench";
 
 /// Measures both servers, alternating.
@@ -54,6 +56,7 @@ async fn compare(
     followers = sockets;
     let broadcast = post("/broadcast", &sample);
     for _ in 0..rounds {
+        tokio::time::sleep(MERGING).await;
         let (sockets, latencies, _) = round(listeners, &mut to_bare, &broadcast, |_| true).await?;
         listeners = sockets;
         baselines.extend(latencies);
