@@ -2,6 +2,8 @@
 //! baseline is the same broadcast by a bare actix server. Latency is measured from the request that
 //! causes the event to its receipt by each session.
 
+use std::time::Duration;
+
 use anyhow::bail;
 use serde_json::json;
 
