@@ -474,11 +474,11 @@ check_page-lints() {
     --typeRoots web/node_modules/@types --types node "${scripts[@]}"
 }
 
-# run_playwright PROJECT: web/playwright.config.ts says which files a project has.
-run_playwright() {
+# playwright PROJECT: web/playwright.config.ts says which files a project has.
+playwright() {
   build
   as_root env PATH="$PATH" GAVEL="$gavel" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web run playwright -- --project="$1"
 }
 
-tests_page() { run_playwright contests; }
-tests_page-features() { run_playwright features; }
+tests_page() { playwright contests; }
+tests_page-features() { playwright features; }
