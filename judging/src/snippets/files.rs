@@ -1,6 +1,7 @@
 //! The files of a snippet, which may be binary, in directories or in a zip archive. The service
 //! layer only checks an archive's index. The judge unpacks it.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::io::{Cursor, Read};
 
@@ -52,7 +53,7 @@ impl File {
 /// Normalises a path to forward slashes and removes `./`.
 #[must_use]
 pub fn plain_path(path: &str) -> String {
-    let mut plain = String::new();
+    let mut plain = String::with_capacity(path.len() + 1);
     for part in path.split(['/', '\\']).filter(|part| *part != ".") {
         plain.push_str(part);
         plain.push('/');
@@ -127,9 +128,9 @@ impl Snippet {
     }
 
     pub(super) fn check_files(&self) -> Result<(), DraftError> {
-        let mut paths: Vec<_> = self.files.iter().map(|file| file.path.clone()).collect();
+        let mut paths = Vec::from_iter(self.files.iter().map(|file| Cow::from(&file.path)));
         self.each_entry(|path, _, _| {
-            paths.push(path);
+            paths.push(path.into());
             Ok(())
         })?;
         if paths.is_empty() {
