@@ -1,6 +1,8 @@
 //! `growth`: what a server with 300,000 judged submissions costs, against one with 30,000. The
-//! cases are a small tenant's first page, a restart, and the memory after that restart.
+//! cases are a small tenant's first page, a restart, the memory after that restart, and the size
+//! of the database.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Instant;
 
@@ -18,7 +20,12 @@ const SUBMISSIONS: u32 = 300_000;
 const OF_SMALL_TENANT: u32 = 3;
 const ROUNDS: u32 = 5;
 const REQUESTS: u32 = 200;
-const CASES: [(&str, &str); 3] = [("list", "us"), ("restart", "ms"), ("memory", "MiB")];
+const CASES: [(&str, &str); 4] = [
+    ("list", "us"),
+    ("restart", "ms"),
+    ("memory", "MiB"),
+    ("disk", "MiB"),
+];
 const SETTINGS: &[&str] = &["languages.only=c"];
 
 /// Measures the two stores alternately.
@@ -69,7 +76,7 @@ fn prepare(dir: &Path, count: u32, output: &Output) -> anyhow::Result<String> {
 }
 
 /// Starts the server, and returns a figure for each of the cases.
-fn measure(dir: &Path, token: &str, output: &Output) -> anyhow::Result<[f64; 3]> {
+fn measure(dir: &Path, token: &str, output: &Output) -> anyhow::Result<[f64; 4]> {
     let server = Server::gavel(dir, SETTINGS)?;
     let restart = cpu_ms(server.pid())?;
     await_rest(&server, output)?;
@@ -91,5 +98,21 @@ fn measure(dir: &Path, token: &str, output: &Output) -> anyhow::Result<[f64; 3]>
         }
         Ok(median(&mut times))
     })?;
-    Ok([list, restart, resident_mib(server.pid())?])
+    let disk = allocated_bytes(&dir.join("data/store"))? as f64 / f64::from(1 << 20);
+    Ok([list, restart, resident_mib(server.pid())?, disk])
+}
+
+/// Returns the disk space of the files below a directory.
+fn allocated_bytes(dir: &Path) -> std::io::Result<u64> {
+    let mut total = 0;
+    for entry in std::fs::read_dir(dir)? {
+        let entry = entry?;
+        total += match entry.metadata() {
+            Ok(metadata) if metadata.is_dir() => allocated_bytes(&entry.path())?,
+            Ok(metadata) => metadata.blocks() * 512,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => 0,
+            Err(error) => return Err(error),
+        };
+    }
+    Ok(total)
 }
