@@ -77,7 +77,9 @@ export function replayer({ frozenRows, tieKeys, steps, finalRows }: Plan) {
     let rank = 0;
     return lines.map(({ row, tieKey }, at) => {
       if (tieKey !== lines[at - 1]?.tieKey) rank = at + 1;
-      return { ...row, rank, medal: at >= settled ? last.get(row.teamId)?.medal : undefined };
+      // A settled team can still be tied with one above it that has results to reveal.
+      const final = at >= settled ? last.get(row.teamId) : undefined;
+      return { ...row, rank: final?.rank ?? rank, medal: final?.medal };
     });
   };
 }
