@@ -1,4 +1,5 @@
 import type { Page } from "@playwright/test";
+import { replayer, scenesOf, type Plan } from "../src/results/ceremony";
 import { button, expect, look, named, signIn, tab, test } from "./fixtures";
 import { RIGHT, WRONG, type Server } from "./server";
 
@@ -87,4 +88,19 @@ test("the resolver leads from the frozen to the live scoreboard and back", async
   await audience.goto(`file://${server.dir}/scoreboard.html`);
   await expect(audience.locator("tbody bdi")).toHaveText(["Otters", "Moths", "Badgers", "Herons", "Newts"]);
   await expect(audience.locator(".gold")).toHaveCSS("background-color", "rgb(247, 205, 70)");
+});
+
+test("a settled team has its final rank while it is tied with a frozen one", () => {
+  const row = (teamId: string, rank: number) => ({ teamId, rank, problems: [] });
+  const plan = {
+    frozenRows: [row("newts", 1), row("otters", 1)],
+    tieKeys: [0, 0],
+    steps: [{ from: 0, to: 0, problem: 0, tieKey: 1 }],
+    finalRows: [row("newts", 1), row("otters", 2)],
+    awards: [],
+  } as unknown as Plan;
+  const ranks = scenesOf(plan)
+    .map(replayer(plan))
+    .map((rows) => rows[1]?.rank);
+  expect(ranks.slice(0, 3)).toEqual([1, 2, 2]);
 });
