@@ -223,24 +223,25 @@ impl Editor<'_> {
         is_new: bool,
     ) -> Result<(), DefinitionError> {
         let is_function = self.path(FUNCTION_FILE).exists();
-        if !is_function && (body.args.is_some() || body.expected.is_some()) {
-            return Err(invalid(
-                format!("{at}args"),
-                "is only for a problem with a function",
-            ));
-        }
-        for (field, other, has_both) in [
-            ("input", "args", body.input.is_some() && body.args.is_some()),
+        for (text, value, has_text, has_value) in [
+            ("input", "args", body.input.is_some(), body.args.is_some()),
             (
                 "output",
                 "expected",
-                body.output.is_some() && body.expected.is_some(),
+                body.output.is_some(),
+                body.expected.is_some(),
             ),
         ] {
-            if has_both {
+            if has_value && !is_function {
                 return Err(invalid(
-                    format!("{at}{field}"),
-                    format!("cannot be combined with {other}"),
+                    format!("{at}{value}"),
+                    format!("is only for a problem with a function; use {text}"),
+                ));
+            }
+            if has_value && has_text {
+                return Err(invalid(
+                    format!("{at}{text}"),
+                    format!("cannot be combined with {value}"),
                 ));
             }
         }

@@ -176,6 +176,11 @@ fn every_error_names_its_field() {
         ),
         (
             "testcases",
+            json!([{"input": "", "expected": "", "sample": true}]),
+            "testcases[0].expected: is only for a problem with a function; use output",
+        ),
+        (
+            "testcases",
             json!([one("../x")]),
             "testcases[0].group: there is no",
         ),

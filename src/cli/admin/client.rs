@@ -113,7 +113,8 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     let stored = data.join("store").metadata();
     ensure!(
         may_be_new || stored.is_ok(),
-        "{shown} has no store: pass the server's directory with --data, or run gavel admin init"
+        "{shown} has no store: pass the server's directory with --data (the installed service \
+         has /var/lib/gavel), or run gavel admin init"
     );
     let is_new = stored.is_err();
     ensure_owner(data)?;
@@ -127,7 +128,8 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     if is_new {
         let whole = std::path::absolute(data)?;
         anstream::eprintln!(
-            "note: {} is a new store; a server with another --data is not affected",
+            "note: {} is a new store; a server with another --data is not affected. \
+             For the installed service, add --data /var/lib/gavel",
             whole.display()
         );
     }

@@ -108,11 +108,11 @@ fn next_steps(place: &ServerOptions) {
         .collect();
     println!(
         "
-Authentication is now required. Next steps:
+Authentication is now required for this data directory. Next steps:
   export GAVEL_KEY=$(gavel admin key add --role operator{at})  # for gavel submit and watch
   gavel admin tenant add NAME{at}  # for each platform
   gavel admin key add --tenant NAME{at}  # its key
-  gavel admin user import teams.csv{at}  # accounts of teams
+  gavel admin user import users.csv{at}  # many accounts at once
   gavel serve --listen 0.0.0.0:8443 --set http.tls.certificate=FILE --set http.tls.key=FILE{at}"
     );
 }

@@ -63,9 +63,11 @@ impl Show {
             return;
         }
         let print = |mark: &str, name: String, what: String| {
-            let first_line = what.lines().next().unwrap_or_default();
             let name = format!("{}/{name}", done.problem);
-            self.print(&plain(&format!("{mark} {name:<48} {first_line}")));
+            self.print(&plain(&format!(
+                "{mark} {name:<48} {}",
+                first_and_last_line(&what)
+            )));
         };
         for bad in &done.inputs.invalid_inputs {
             let what = format!("input validator {} {}", bad.validator, bad.reason);
@@ -129,6 +131,17 @@ impl Show {
             Some(bar) => bar.suspend(write),
             None => write(),
         }
+    }
+}
+
+/// Shortens a program's message to one line. Python names the error in the last line, and most
+/// other languages in the first.
+fn first_and_last_line(text: &str) -> String {
+    let mut lines = text.lines();
+    let first = lines.next().unwrap_or_default();
+    match lines.next_back() {
+        Some(last) => format!("{first} ... {}", last.trim()),
+        None => first.to_owned(),
     }
 }
 
@@ -259,4 +272,19 @@ fn summary_text(summary: &Summary<'_>) -> String {
         time(cost.compile_cpu_ms),
     ));
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_and_last_line;
+
+    #[test]
+    fn a_traceback_keeps_its_error() {
+        let traceback = "Traceback:\n  File \"v.py\", line 3\nAssertionError: n is too large\n";
+        assert_eq!(
+            first_and_last_line(traceback),
+            "Traceback: ... AssertionError: n is too large"
+        );
+        assert_eq!(first_and_last_line("wrong format\n"), "wrong format");
+    }
 }

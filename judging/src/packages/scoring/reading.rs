@@ -23,14 +23,17 @@ pub(in crate::packages) fn read(
     let Context { tree, metadata, .. } = *context;
     let file = tree.find_file(&tree.top(), SCORING_FILE)?;
     let Some(file) = file.as_ref().filter(|_| metadata.is_extended) else {
+        let mut checked = score_rules::check(tree, metadata, groups);
         if let Some(file) = &file {
             let version = extended::EXTENDED_VERSION;
-            tree.warn(
-                &file.path,
-                format!("has no effect unless problem_format_version is {version}"),
-            );
+            let warning = format!("has no effect unless problem_format_version is {version}");
+            // A package that is refused shows no warnings.
+            if let Err(PackageError::Rule { rule, .. }) = &mut checked {
+                *rule = format!("{rule}; {SCORING_FILE} {warning}");
+            }
+            tree.warn(&file.path, warning);
         }
-        return score_rules::check(tree, metadata, groups).map(|()| None);
+        return checked.map(|()| None);
     };
     refuse_group_rules(context, groups)?;
     let (fields, _) = Fields::read(tree, file)?;

@@ -181,6 +181,21 @@ fn rules_without_a_meaning_are_refused() {
 }
 
 #[test]
+fn a_refusal_of_groups_says_that_the_scoring_file_was_not_read() {
+    let draft = draft(&one("max"))
+        .file(
+            "problem.yaml",
+            "problem_format_version: 2025-09\ntype: scoring",
+        )
+        .file("data/secret/test_group.yaml", "require_pass: [missing]");
+    let error = draft.load().unwrap_err().to_string();
+    assert!(
+        error.contains("scoring.yaml has no effect unless"),
+        "{error}"
+    );
+}
+
+#[test]
 fn a_standard_package_is_judged_without_the_extensions() {
     let draft = draft(&one("max"))
         .file(
