@@ -207,25 +207,36 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
 )]
 struct Document;
 
-static WHOLE: LazyLock<Value> = LazyLock::new(whole);
+/// What requests look up: the document without the content of its responses, which would take most
+/// of the memory.
+static OUTLINE: LazyLock<Value> = LazyLock::new(|| {
+    let mut document = json!(Document::openapi());
+    for (path, item) in members(&mut document["paths"]) {
+        rules::describe(path, item);
+        for (_, operation) in members(item) {
+            members(&mut operation["responses"]).for_each(|(_, it)| *it = Value::Null);
+        }
+    }
+    document
+});
 
-/// Returns the description of a request's route, or null.
+/// Returns the parameters, body and statuses of a request's route, or null.
 pub(crate) fn operation_of(request: &HttpRequest) -> &'static Value {
     let method = request.method().as_str().to_lowercase();
-    &WHOLE["paths"][request.match_pattern().unwrap_or_default()][method]
+    &OUTLINE["paths"][request.match_pattern().unwrap_or_default()][method]
 }
 
 /// Follows the reference of a schema, if it is one.
 pub(crate) fn resolved(schema: &Value) -> &Value {
     let target = schema["$ref"]
         .as_str()
-        .and_then(|it| WHOLE.pointer(it.strip_prefix('#')?));
+        .and_then(|it| OUTLINE.pointer(it.strip_prefix('#')?));
     target.unwrap_or(schema)
 }
 
 /// The document as JSON.
 pub(crate) async fn document() -> impl Responder {
-    static TEXT: LazyLock<String> = LazyLock::new(|| WHOLE.to_string());
+    static TEXT: LazyLock<String> = LazyLock::new(|| whole().to_string());
     HttpResponse::Ok()
         .content_type("application/json")
         .body(TEXT.as_str())
