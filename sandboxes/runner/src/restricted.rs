@@ -123,32 +123,46 @@ impl<'a> Restricted<'a> {
             return self.run.cpu_ns;
         }
         let is_crowded = self.is_crowded();
+        self.run.host_threads = sys::host_threads();
         if is_crowded {
             self.signal(libc::SIGSTOP);
-            // After a sample, the scheduler would give each thread as much time as the worker took.
-            // This fails on a machine with one CPU.
-            self.run.has_moved = self.run.has_moved || sys::avoid_cpu(self.cpu).is_ok();
+            self.leave_cpu();
         }
+        // A fork bomb can also start during a sample. The kernel may then move the worker.
+        let is_unpinned = !self.run.has_moved && sys::allow_any_cpu().is_ok();
         let began = sys::own_cpu_ns();
         self.run.cpu_ns = self.sample();
         self.run.due = sys::now_ns() + MIN_INTERVAL_NS.max(sys::own_cpu_ns() - began);
         if is_crowded {
             self.signal(libc::SIGCONT);
         }
+        if is_unpinned && self.is_crowded() {
+            self.leave_cpu();
+        }
+        if is_unpinned && !self.run.has_moved {
+            // After a failure, `settle` tries again and reports the error.
+            self.run.has_moved = sys::return_to_cpu(self.cpu).is_err();
+        }
         self.run.cpu_ns
+    }
+
+    /// Moves the worker away from a crowd. After a sample, the scheduler would give each thread as
+    /// much time as the worker took. This has no effect on a machine with one CPU.
+    fn leave_cpu(&mut self) {
+        self.run.has_moved = self.run.has_moved || sys::avoid_cpu(self.cpu).is_ok();
     }
 
     /// Whether to pause the run during a sample, because it has many threads or is forking quickly.
     /// The worker shares its CPU, and would otherwise wait for seconds behind a fork bomb.
-    fn is_crowded(&mut self) -> bool {
-        let before = std::mem::replace(&mut self.run.host_threads, sys::host_threads());
+    fn is_crowded(&self) -> bool {
         let has_forked = |pid| {
             self.run.last_ns.len() > 1
                 || read_proc(self.proc, &format!("{pid}/task/{pid}/children"))
                     .is_ok_and(|it| !it.is_empty())
         };
         self.run.threads > CROWD
-            || (self.run.host_threads > before + 2 && self.run.group.is_some_and(has_forked))
+            || (sys::host_threads() > self.run.host_threads + 2
+                && self.run.group.is_some_and(has_forked))
     }
 
     fn sample(&mut self) -> u64 {

@@ -17,8 +17,8 @@ pub(crate) use self::mounts::{
     attach, chroot, detach, mount, mount_named, name_host, pivot_here, protect, setns, unshare,
 };
 pub(crate) use self::restricting::{
-    as_runner, avoid_cpu, chmod_at, cpu_ns_of, fchmod, group_of, hard_limit, has_children,
-    host_threads, kill, path_of, return_to_cpu, set_times, shorten_time_slice,
+    allow_any_cpu, as_runner, avoid_cpu, chmod_at, cpu_ns_of, fchmod, group_of, hard_limit,
+    has_children, host_threads, kill, path_of, return_to_cpu, set_times, shorten_time_slice,
 };
 pub(crate) use self::signals::{block_sigpipe, child_dies_within, reset_signals, watch_children};
 pub(crate) use self::supervising::{copy_descriptor, flock};

@@ -122,7 +122,12 @@ pub(crate) fn avoid_cpu(cpu: u32) -> Result<()> {
     run_on(|it| it != cpu as usize)
 }
 
-/// Pins this process again after [`avoid_cpu`].
+/// Lets the kernel move this process.
+pub(crate) fn allow_any_cpu() -> Result<()> {
+    run_on(|_| true)
+}
+
+/// Pins this process again after [`avoid_cpu`] or [`allow_any_cpu`].
 pub(crate) fn return_to_cpu(cpu: u32) -> Result<()> {
     run_on(|it| it == cpu as usize)
 }
