@@ -168,7 +168,10 @@ async fn authorize<B: MessageBody + 'static>(
 
 /// Tells another gateway how far this one is.
 async fn replica(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
-    let status = state.log.as_ref().ok_or_else(absent)?.status();
+    let log = state.log.as_ref().ok_or_else(absent)?;
+    // A peer asks because it has trouble with the broker, which an idle gateway would not notice.
+    log.suspect_outage();
+    let status = log.status();
     Ok(HttpResponse::Ok().json(status.map_err(gavel_service::Refusal::from)?))
 }
 

@@ -22,6 +22,7 @@ mod history;
 mod horizon;
 mod markers;
 mod meaning;
+mod outage;
 mod reader;
 mod repair;
 mod rereading;
@@ -132,6 +133,7 @@ pub(crate) struct Shared {
     lacks_history: watch::Sender<bool>,
     /// Set while the replica reads a stream that has everything that the replica has.
     pub(crate) attachment: watch::Sender<Option<Attachment>>,
+    pub(crate) outage: outage::Outage,
 }
 
 /// Metadata that is sent with a submission but is not part of it.
@@ -178,6 +180,7 @@ impl StreamLog {
                 missed: AtomicBool::new(false),
                 lacks_history: watch::Sender::new(false),
                 attachment: watch::Sender::new(None),
+                outage: outage::Outage::default(),
             }),
         }
     }

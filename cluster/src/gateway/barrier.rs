@@ -21,6 +21,8 @@ use crate::stream_log::Attachment;
 const MAX_WAIT: Duration = Duration::from_secs(5);
 /// How long a request waits at a gateway that is cut off, and how long a probe waits.
 const SHORT_WAIT: Duration = Duration::from_secs(1);
+/// A round that takes this long starts a check for an outage of the stream.
+const SLOW_ROUND: Duration = Duration::from_millis(400);
 /// The delay after a failed round.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The interval at which a gateway without requests looks for signs of trouble.
@@ -105,9 +107,8 @@ impl ReadBarrier {
     pub fn state(&self) -> Result<(), Stale> {
         self.ended.borrow().1.clone()?;
         let shared = &self.peers.log.shared;
-        let has_broker = *shared.broker.state().borrow() == BrokerState::Up;
         match shared.lag() {
-            Some(lag) if lag <= MAX_WAIT || !has_broker => Ok(()),
+            Some(lag) if lag <= MAX_WAIT || !shared.has_broker() => Ok(()),
             _ => Err(Stale::Behind),
         }
     }
@@ -123,6 +124,10 @@ impl ReadBarrier {
 
     /// Runs the rounds, forever.
     pub async fn run(self: Arc<Self>) {
+        tokio::join!(self.run_rounds(), self.peers.log.shared.watch_for_outages());
+    }
+
+    async fn run_rounds(&self) {
         let mut failing_since = None;
         loop {
             let (number, began) = (
@@ -166,7 +171,7 @@ impl ReadBarrier {
     async fn await_demand(&self, last: u64) {
         let shared = &self.peers.log.shared;
         let looks_current = || {
-            *shared.broker.state().borrow() == BrokerState::Up
+            shared.has_broker()
                 && shared.attachment.borrow().is_some()
                 && shared.lag().is_some_and(|lag| lag < IDLE_INTERVAL)
         };
@@ -185,9 +190,25 @@ impl ReadBarrier {
         tokio::select! {
             biased;
             _ = broker.wait_for(|it| *it != BrokerState::Up) => {}
+            () = self.stream_outage() => {
+                // Requests keep waiting if a peer objects. It may notice the outage in a moment, or
+                // the stream may only be electing a leader.
+                return self.peers.check_without_broker().await.map_err(|_| Stale::Behind);
+            }
             result = self.through_stream() => return result,
         }
         self.peers.check_without_broker().await
+    }
+
+    /// Waits until the broker is known to store nothing in the stream.
+    async fn stream_outage(&self) {
+        let mut is_active = self.peers.log.shared.outage.is_active.subscribe();
+        while timeout(SLOW_ROUND, is_active.wait_for(|it| *it))
+            .await
+            .is_err()
+        {
+            self.peers.log.suspect_outage();
+        }
     }
 
     async fn through_stream(&self) -> Result<(), Stale> {

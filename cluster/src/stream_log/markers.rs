@@ -22,8 +22,8 @@ const RESEND_AFTER: Duration = Duration::from_millis(250);
 const STORED_EVERY: u64 = 64;
 
 impl Shared {
-    /// Sends a marker, and returns whether it was read back in time.
-    pub(crate) async fn pass_marker(&self) -> bool {
+    /// Returns a new id, and a marker with that id.
+    pub(super) fn new_marker(&self) -> (String, Message) {
         let id = uuid::Uuid::new_v4().simple().to_string();
         let properties = BasicProperties::default()
             .with_type(RELEASED.into())
@@ -34,6 +34,12 @@ impl Shared {
             body: b"[]".to_vec(),
             properties: with_header(properties, AT, AMQPValue::LongLongInt(self.clock.now().0)),
         };
+        (id, marker)
+    }
+
+    /// Sends a marker, and returns whether it was read back in time.
+    pub(crate) async fn pass_marker(&self) -> bool {
+        let (id, marker) = self.new_marker();
         let echo = pin!(self.echoes.expect(id).came());
         metrics::counter!("gavel_read_barriers_total").increment(1);
         self.publisher.transient(marker.clone());

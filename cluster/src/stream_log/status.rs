@@ -7,7 +7,6 @@ use store::StoreError;
 use store::event_log::EventLog;
 
 use super::StreamLog;
-use crate::broker::BrokerState;
 
 /// One uninterrupted period of reading the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,11 +56,10 @@ impl StreamLog {
     /// [`StoreError`] when the store cannot be read.
     pub fn status(&self) -> Result<ReplicaStatus, StoreError> {
         let shared = &self.shared;
-        let has_broker = *shared.broker.state().borrow() == BrokerState::Up;
-        let is_attached = has_broker && shared.attachment.borrow().is_some();
+        let is_attached = shared.is_connected() && shared.attachment.borrow().is_some();
         Ok(ReplicaStatus {
             name: shared.name.clone(),
-            has_broker,
+            has_broker: shared.has_broker(),
             is_attached,
             is_repairing: shared.store.is_ahead()?,
             offset: shared.store.position()?.map(|it| it.offset),

@@ -152,10 +152,17 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
         reply.status == 503
     });
     let began = Instant::now();
-    // A gateway that is still connected cannot rule out a majority that accepts changes elsewhere.
-    let listed = client::get(three.gateways[0].url(), "/api/v1/submissions").unwrap();
-    let is_deferred = listed.status == 503 && listed.retry_after.is_some();
-    assert!(listed.status == 200 || is_deferred, "{listed:?}");
+    // Existing data stays readable, once both gateways have noticed that nothing is confirmed.
+    let list = |at: &Member| client::get(at.url(), "/api/v1/submissions").unwrap();
+    within("existing data is readable", GAP, || {
+        three.gateways.iter().all(|it| list(it).status == 200)
+    });
+    while began.elapsed() < GAP * 2 {
+        for listed in three.gateways().map(list) {
+            assert_eq!(listed.status, 200, "{listed:?}");
+        }
+        std::thread::sleep(Duration::from_millis(200));
+    }
     three.fixture.broker.run("heal", &[]);
     load.take(20);
     eprintln!(
