@@ -45,11 +45,19 @@ fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
     // One opens the old store, one reads the old stream.
     upgrade(&mut first);
     let fresh = fixture.gateway("g3");
-    let after = fixture.all_agree(&[&first, &fresh, &last], &taken);
-    assert_eq!(
-        (after.submissions, after.events),
-        (before.submissions, before.events)
-    );
+    let mut upgraded = fixture.all_agree(&[&first, &fresh], &taken);
+    // These fields are newer than the first release.
+    for submission in upgraded.submissions.values_mut() {
+        let is_accepted = submission["verdict"] == "AC";
+        let fields = submission.as_object_mut().unwrap();
+        assert_eq!(fields.remove("solved"), Some(json!(is_accepted)));
+        assert_eq!(fields.remove("maxScore"), Some(json!(null)));
+    }
+    for after in [upgraded, fixture.all_agree(&[&last], &taken)] {
+        assert_eq!(after.submissions, before.submissions);
+        assert_eq!(after.events, before.events);
+        assert_eq!(after.last_seq, before.last_seq);
+    }
 
     let load = Load::start(&fixture.directory, std::time::Duration::from_millis(300));
     write_concurrently(&fixture, &[&first, &fresh, &last], "mixed");
