@@ -80,13 +80,16 @@ impl ReadBarrier {
         if self.wanted.fetch_max(needed, Ordering::SeqCst) < needed {
             self.wake.notify_one();
         }
+        let shared = &self.peers.log.shared;
         let decided = ended.wait_for(|(round, result)| match result {
             Ok(()) => *round >= needed,
-            Err(Stale::CutOff(_)) => arrived.elapsed() >= SHORT_WAIT,
+            // While the connection is open, the stream may only be electing a leader.
+            Err(Stale::CutOff(_)) => arrived.elapsed() >= SHORT_WAIT && !shared.is_connected(),
             Err(Stale::Behind) => false,
         });
         match timeout(MAX_WAIT, decided).await {
             Ok(Ok(ended)) => ended.1.clone(),
+            _ if !shared.has_broker() => self.state().and(Err(Stale::Behind)),
             _ => Err(Stale::Behind),
         }
     }
@@ -190,11 +193,7 @@ impl ReadBarrier {
         tokio::select! {
             biased;
             _ = broker.wait_for(|it| *it != BrokerState::Up) => {}
-            () = self.stream_outage() => {
-                // Requests keep waiting if a peer objects. It may notice the outage in a moment, or
-                // the stream may only be electing a leader.
-                return self.peers.check_without_broker().await.map_err(|_| Stale::Behind);
-            }
+            () = self.stream_outage() => {}
             result = self.through_stream() => return result,
         }
         self.peers.check_without_broker().await

@@ -152,13 +152,22 @@ fn row_05_without_a_majority_admission_says_so_and_recovers() {
         reply.status == 503
     });
     let began = Instant::now();
-    // Existing data stays readable, once both gateways have noticed that nothing is confirmed.
+    // Existing data stays readable, once both gateways have noticed that nothing is confirmed. Only
+    // a gateway that missed the last changes refuses.
     let list = |at: &Member| client::get(at.url(), "/api/v1/submissions").unwrap();
+    let mut current = Vec::new();
     within("existing data is readable", GAP, || {
-        three.gateways.iter().all(|it| list(it).status == 200)
+        current = three.gateways().to_vec();
+        current.retain(|it| {
+            !client::get(it.url(), "/readyz")
+                .unwrap()
+                .text
+                .contains("is ahead")
+        });
+        !current.is_empty() && current.iter().all(|it| list(it).status == 200)
     });
     while began.elapsed() < GAP * 2 {
-        for listed in three.gateways().map(list) {
+        for listed in current.iter().copied().map(list) {
             assert_eq!(listed.status, 200, "{listed:?}");
         }
         std::thread::sleep(Duration::from_millis(200));
