@@ -21,6 +21,8 @@ use crate::sandbox::{
 
 /// No further dialect is tried once compiling has used this much CPU time.
 const TRIED_FOR: Duration = Duration::from_secs(15);
+/// A message up to this length is searched without a change of thread.
+const SHORT_MESSAGE_BYTES: usize = 1024;
 /// The maximum number of output files. No legitimate compilation produces this many.
 const MOST_FILES: u32 = 4096;
 
@@ -100,13 +102,40 @@ impl CompileFailure {
 
     /// Whether precompiled files may have caused the failure. They may be damaged, they use memory,
     /// and a precompiled header instantiates templates that the source may want to specialise.
-    fn may_be_due_to_preparation(&self, plan: &CompilePlan, message: &str) -> bool {
-        let mut prepared = plan.language.prepare.iter();
-        !matches!(self, Self::Rejected(_))
+    async fn may_be_due_to_preparation(
+        &self,
+        plan: &CompilePlan,
+        message: &str,
+    ) -> Result<bool, BackendError> {
+        if !matches!(self, Self::Rejected(_))
             || message.contains(CRASHED)
             || message.contains(prepared::INSIDE)
-            || prepared.any(|made| Pattern::any(&made.may_cause, message))
+        {
+            return Ok(true);
+        }
+        let (language, message) = (Arc::clone(&plan.language), message.to_owned());
+        search_message(message.len(), move || {
+            let mut prepared = language.prepare.iter();
+            prepared.any(|made| Pattern::any(&made.may_cause, &message))
+        })
+        .await
     }
+}
+
+/// Runs a search in a compiler message of this many bytes. Matching a language's patterns against a
+/// long one is slow, and the caller's thread also drives all other judgements.
+async fn search_message<T: Send + 'static>(
+    bytes: usize,
+    search: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, BackendError> {
+    if bytes <= SHORT_MESSAGE_BYTES {
+        return Ok(search());
+    }
+    let found = tokio::task::spawn_blocking(search).await;
+    found.map_err(|error| BackendError::Step {
+        step: "search the compiler's output",
+        source: error.into(),
+    })
 }
 
 /// Compiles a program. The sandbox cannot be reused, and the caller must destroy it.
@@ -126,7 +155,7 @@ pub async fn compile(
     let mut failure = carry_out(sandbox, plan, &plan.steps, &mut report).await?;
     if let Some(why) = &failure
         && !plan.unprepared.is_empty()
-        && why.may_be_due_to_preparation(plan, &report.message)
+        && why.may_be_due_to_preparation(plan, &report.message).await?
     {
         report.message.clear();
         failure = carry_out(sandbox, plan, &plan.unprepared, &mut report).await?;
@@ -134,7 +163,7 @@ pub async fn compile(
     if let Some(failure) = failure
         && !compiles_in_another_dialect(sandbox, plan, &mut report).await?
     {
-        report.explain(plan);
+        report.explain(plan).await?;
         report.result = Err(failure);
         return Ok(report);
     }
@@ -192,7 +221,7 @@ async fn compiles_in_another_dialect(
     let first = report.message.clone();
     let mut tried = Vec::new();
     while report.cpu <= TRIED_FOR
-        && let Some(next) = plan.language.next_dialect(&tried, &first, &report.message)
+        && let Some(next) = next_dialect(plan, &tried, &first, &report.message).await?
         && let Some(steps) = plan.dialects.get(next)
     {
         tried.push(next);
@@ -203,6 +232,21 @@ async fn compiles_in_another_dialect(
     }
     report.message = first;
     Ok(false)
+}
+
+async fn next_dialect(
+    plan: &CompilePlan,
+    tried: &[usize],
+    first: &str,
+    latest: &str,
+) -> Result<Option<usize>, BackendError> {
+    let (language, tried) = (Arc::clone(&plan.language), tried.to_vec());
+    let (first, latest) = (first.to_owned(), latest.to_owned());
+    let bytes = first.len().max(latest.len());
+    search_message(bytes, move || {
+        language.next_dialect(&tried, &first, &latest)
+    })
+    .await
 }
 
 impl CompileReport {
@@ -217,12 +261,19 @@ impl CompileReport {
     }
 
     /// Prepends the language's hints for confusing compiler messages.
-    fn explain(&mut self, plan: &CompilePlan) {
-        for hint in &plan.language.hints {
-            if let Some(explanation) = hint.explain(&self.message, &plan.version) {
-                self.message = format!("{explanation}\n{}", self.message);
+    async fn explain(&mut self, plan: &CompilePlan) -> Result<(), BackendError> {
+        let (language, version) = (Arc::clone(&plan.language), plan.version.clone());
+        let mut message = std::mem::take(&mut self.message);
+        self.message = search_message(message.len(), move || {
+            for hint in &language.hints {
+                if let Some(explanation) = hint.explain(&message, &version) {
+                    message = format!("{explanation}\n{message}");
+                }
             }
-        }
+            message
+        })
+        .await?;
+        Ok(())
     }
 
     pub(super) fn add(
@@ -387,5 +438,18 @@ impl From<CollectedFile> for Produced {
             content: Content::File(Arc::new(file.file)),
             executable: file.executable,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn other_tasks_run_while_a_long_message_is_searched() {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        tokio::spawn(async move { sender.send(()) });
+        let search = move || receiver.recv_timeout(Duration::from_secs(30));
+        assert_eq!(search_message(64 << 10, search).await.unwrap(), Ok(()));
     }
 }

@@ -1,5 +1,6 @@
 //! A WebSocket client that records how the connection was closed.
 
+use std::future::ready;
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
@@ -49,7 +50,10 @@ impl Socket {
     }
 
     fn next(&mut self) -> Message {
-        let next = async { tokio::time::timeout(MESSAGE_TIMEOUT, self.socket.next()).await };
+        // Pings would extend the wait forever.
+        let mut messages =
+            (&mut self.socket).filter(|it| ready(!matches!(it, Ok(Message::Ping(_)))));
+        let next = async { tokio::time::timeout(MESSAGE_TIMEOUT, messages.next()).await };
         let next = self.runtime.block_on(next).expect("a message in time");
         next.expect("a close frame before the end").unwrap()
     }
