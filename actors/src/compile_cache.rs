@@ -19,7 +19,7 @@ use sandboxes::languages::{
     Toolchain,
 };
 use sandboxes::sandbox::BackendError;
-use store::room;
+use store::disk_space;
 use tokio::task::JoinError;
 
 use self::disk::DiskCache;
@@ -228,7 +228,7 @@ impl CompileCache {
         loop {
             let (disk, key, compiled) = (Arc::clone(&self.disk), key.clone(), compiled.clone());
             match supervision::blocking(move || disk.insert(&key, &compiled)).await? {
-                Err(ArtifactError::Io { source, .. }) if room::is_lacking(&source) => {
+                Err(ArtifactError::Io { source, .. }) if disk_space::is_lacking(&source) => {
                     tracing::warn!(
                         "the disk is full; waiting for space to store a compiled program"
                     );

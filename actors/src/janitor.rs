@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use actix::prelude::*;
 use store::event_log::LogError;
-use store::retention_policy::RetentionConfig;
+use store::retention::policy::RetentionConfig;
 use store::{ErasureStage, Target};
 use supervision::impl_supervision_handlers;
 

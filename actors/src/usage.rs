@@ -12,7 +12,7 @@ use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::REJUDGING;
 use judging::submissions::Submission;
 use serde::Deserialize;
-use store::retention_policy::Policy;
+use store::retention::policy::Policy;
 use store::{Store, StoreError, Target};
 
 use crate::contests::Contests;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use actors::admission::AdmissionConfig;
 use actors::judge::{ForkPolicy, Transcripts};
 use serde::{Deserialize, Serialize};
-use store::retention_policy::RetentionConfig;
+use store::retention::policy::RetentionConfig;
 
 use super::access::{Access, ProxyHeader, Tls};
 use super::canary::Canary;

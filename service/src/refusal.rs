@@ -154,7 +154,7 @@ impl Refusal {
 
     /// Logs a failure of ours. The client learns the cause only if it is a full disk.
     pub fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
-        if store::room::is_cause_of(cause) {
+        if store::disk_space::is_cause_of(cause) {
             tracing::warn!(step, cause = in_full(cause), "the disk is full");
             return Self::DiskFull;
         }

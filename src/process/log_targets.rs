@@ -61,6 +61,25 @@ const REGROUPED: &[(&str, &str)] = &[
     ),
 ];
 
+/// The modules of the store that log and have moved since `83e43fd`.
+const STORE_FOLDERS: &[(&str, &str)] = &[
+    ("store::ballast", "store::database::ballast"),
+    ("store::codec", "store::schema::codec"),
+    ("store::commits", "store::records::commits"),
+    ("store::compaction", "store::database::compaction"),
+    ("store::damage", "store::recovery::damage"),
+    ("store::decisions", "store::queries::decisions"),
+    ("store::excuses", "store::writer::interruptions"),
+    ("store::fold", "store::writer::fold"),
+    ("store::groups", "store::schema::groups"),
+    ("store::heads", "store::queries::heads"),
+    ("store::opening", "store::database::open"),
+    ("store::reads", "store::queries::reads"),
+    ("store::record_sets", "store::records::record_sets"),
+    ("store::retention_guard", "store::retention::guard"),
+    ("store::snapshot", "store::replica::snapshot"),
+];
+
 /// The groups into which the modules of `gavel::http` were sorted.
 const API_GROUPS: [&str; 3] = ["v1", "ws", "middleware"];
 
@@ -78,13 +97,14 @@ pub(super) fn with_current_names(filter: &str) -> String {
             directives.extend(API_GROUPS.map(|group| format!("{new}::{group}{rest}")));
         }
     }
-    let regrouped = Vec::from_iter(
-        REGROUPED
+    for moves in [REGROUPED, STORE_FOLDERS] {
+        let added = moves
             .iter()
-            .flat_map(|(old, new)| regrouped(&directives, old, new)),
-    );
-    // A later directive replaces one with the same target, so the user's own come last.
-    [regrouped, directives].concat().join(",")
+            .flat_map(|(old, new)| regrouped(&directives, old, new));
+        // A later directive replaces one with the same target, so the user's own come last.
+        directives = [added.collect(), directives].concat();
+    }
+    directives.join(",")
 }
 
 /// Returns the directives that give the module `new` the levels that it had as `old`.
@@ -122,9 +142,14 @@ mod tests {
             ("actors=debug", "store::writer", true),
             ("actors::store=warn,actors=debug", "store::writer", false),
             ("actors::store::writer=debug", "store::writer", true),
-            ("actors::store::writer=debug", "store::fold", false),
-            ("store=warn,actors=debug", "store::fold", false),
-            ("actors::janitor=debug", "store::retention_guard", true),
+            ("actors::store::writer=debug", "store::index", false),
+            ("store=warn,actors=debug", "store::index", false),
+            ("actors::janitor=debug", "store::retention::guard", true),
+            (
+                "store::compaction=debug",
+                "store::database::compaction",
+                true,
+            ),
             ("actors::judge=debug", "supervision::root", false),
             (
                 "gavel::contests=debug",

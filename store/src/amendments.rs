@@ -11,15 +11,16 @@ use judging::judgements::VerdictReport;
 use judging::records::REJUDGING;
 use judging::verdicts::Verdict;
 
-use crate::codec::CodecError;
 use crate::database::read;
-use crate::fold::{Batch, Ignored};
-use crate::generations::{durable_rows, generation, parse, rows};
-use crate::layouts::{AmendmentRecord, EventBody, JudgementRecord};
-use crate::reads::summary;
-use crate::tables::Table;
-use crate::views::{State, SubmissionView, VerdictSummary};
-use crate::{Fetch, Store, StoreError, keys};
+use crate::database::tables::Table;
+use crate::queries::generations::{durable_rows, generation, parse, rows};
+use crate::queries::reads::summary;
+use crate::queries::views::{State, SubmissionView, VerdictSummary};
+use crate::schema::codec::CodecError;
+use crate::schema::keys;
+use crate::schema::layouts::{AmendmentRecord, EventBody, JudgementRecord};
+use crate::writer::fold::{Batch, Ignored};
+use crate::{Fetch, Store, StoreError};
 
 /// What an amendment did to its submission.
 #[derive(Clone, Debug, PartialEq)]

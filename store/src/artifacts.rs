@@ -32,8 +32,9 @@ pub use self::files::artifact_path;
 use self::queue::Queue;
 pub use self::remote::ObjectTier;
 use self::remote::Remote;
+use crate::StoreError;
 use crate::bucket::CONCURRENCY;
-use crate::{StoreError, damage};
+use crate::recovery::damage;
 
 /// A listing of the directory that the next pass continues.
 type Listing = Box<dyn Iterator<Item = Found> + Send>;

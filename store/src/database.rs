@@ -6,6 +6,21 @@
 //! [`Database::sync`] also calls fdatasync on its own descriptor of the data file. Directory
 //! entries are synced once, on opening.
 
+pub(crate) mod ballast;
+pub(crate) mod blobs;
+pub(crate) mod checkpoint;
+pub(crate) mod compaction;
+pub(crate) mod disk;
+pub(crate) mod free_segments;
+pub(crate) mod inspection;
+pub(crate) mod layer;
+pub(crate) mod lock;
+pub(crate) mod open;
+pub(crate) mod redo;
+pub(crate) mod rows;
+pub(crate) mod sled_files;
+pub(crate) mod tables;
+
 use std::any::Any;
 use std::ops::Bound;
 use std::path::Path;
@@ -15,15 +30,16 @@ use std::thread::JoinHandle;
 use parking_lot::Mutex;
 use supervision::panic_text;
 
-use crate::changes::Changes;
-use crate::checkpoint::Commit;
-use crate::codec::{Record, decode};
-use crate::disk::Disk;
-use crate::layouts::AppliedRecord;
-use crate::redo::Redo;
-use crate::rows::{Chunk, Found};
-use crate::tables::{Table, Writes};
-use crate::{StoreError, keys, opening};
+use crate::StoreError;
+use crate::backup::changes::Changes;
+use crate::database::checkpoint::Commit;
+use crate::database::disk::Disk;
+use crate::database::redo::Redo;
+use crate::database::rows::{Chunk, Found};
+use crate::database::tables::{Table, Writes};
+use crate::schema::codec::{Record, decode};
+use crate::schema::keys;
+use crate::schema::layouts::AppliedRecord;
 
 /// Commits block when the backlog for sled reaches this multiple of the batch size.
 const BEHIND: u64 = 4;
@@ -43,7 +59,7 @@ pub(crate) struct Database {
 impl Database {
     /// Opens or creates the database in `dir`. The caller holds the lock of the data directory.
     pub(crate) fn open(dir: &Path, cache_bytes: u64) -> Result<Self, StoreError> {
-        let (disk, redo) = opening::open(dir, cache_bytes)?;
+        let (disk, redo) = open::open(dir, cache_bytes)?;
         Ok(Self {
             disk: Arc::new(disk),
             redo: Mutex::new(redo),

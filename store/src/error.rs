@@ -3,8 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::CodecError;
 use crate::bucket::BucketError;
-use crate::{CodecError, room};
+use crate::disk_space;
 
 /// An error of the store.
 #[derive(Debug, thiserror::Error)]
@@ -158,7 +159,7 @@ impl StoreError {
             | Self::Artifact { source, .. }
             | Self::Sync(source)
             | Self::Read(sled::Error::Io(source))
-            | Self::Write(sled::Error::Io(source)) => room::is_lacking(source),
+            | Self::Write(sled::Error::Io(source)) => disk_space::is_lacking(source),
             _ => false,
         }
     }

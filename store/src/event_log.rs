@@ -1,8 +1,10 @@
 //! The interface to the event log, which appends events and reads them in one total order. A single
 //! server uses a sled tree, and a cluster uses a RabbitMQ stream.
 
+pub(crate) mod cursors;
 mod embedded;
 mod follower;
+pub(crate) mod recent;
 
 use std::sync::Arc;
 

@@ -14,14 +14,16 @@ use supervision::{Escalation, Supervision};
 use tokio::sync::{Notify, watch};
 
 use crate::artifacts::{Artifacts, ObjectTier};
-use crate::damage::classify;
 use crate::database::Database;
+use crate::disk_space;
 use crate::error::StoreError;
-use crate::excuses::InterruptedAttempts;
-use crate::intake::Intake;
-use crate::recent::Recent;
-use crate::retention_guard::Guard;
-use crate::{journal, room, unlogged};
+use crate::event_log::recent::Recent;
+use crate::records::recent_changes;
+use crate::recovery::damage::classify;
+use crate::replica::unlogged;
+use crate::retention::guard::Guard;
+use crate::writer::interruptions::InterruptedAttempts;
+use crate::writer::queue::Intake;
 
 /// The store's location and resource limits.
 #[derive(Clone, Debug)]
@@ -53,7 +55,7 @@ impl StoreConfig {
             dir: dir.into(),
             cache_bytes: 4 << 20,
             redo_bytes: 4 << 20,
-            reserve_bytes: room::RESERVE,
+            reserve_bytes: disk_space::RESERVE,
             is_replica: false,
             object_tier: None,
             raise_priority: || Ok(()),
@@ -82,11 +84,11 @@ pub(crate) struct Shared {
     /// Counts the batches with commits, and is locked while one becomes visible. Lock it after
     /// `database`.
     pub(crate) commits: RwLock<u64>,
-    pub(crate) journal: journal::Journal,
+    pub(crate) journal: recent_changes::Journal,
     /// Workspaces change often, and would push the contests out of their journal.
-    pub(crate) workspace_journal: journal::Journal,
+    pub(crate) workspace_journal: recent_changes::Journal,
     /// The changes of API keys and deliveries, for their sorted lists.
-    pub(crate) list_journal: journal::Journal,
+    pub(crate) list_journal: recent_changes::Journal,
     /// Held during a compaction.
     pub(crate) compacting: Mutex<()>,
     /// The running judgements whose progress is not counted; see `numbering.rs`.

@@ -5,6 +5,7 @@
 //! find. A row's key ends with an upper bound of its numbers, which is `u64::MAX` for the newest
 //! row, and the rows of a term do not overlap. The index can be rebuilt from the other tables.
 
+pub(crate) mod arrivals;
 pub(crate) mod catching_up;
 pub(crate) mod changes;
 pub(crate) mod search;
@@ -18,13 +19,14 @@ use judging::amendments::{Action, Amendment};
 use judging::ids::{JudgementId, SubmissionId};
 
 use self::terms::Term;
-use crate::codec::{Record, decode_among};
-use crate::convert::{VERDICTS, extras_of, verdict_code};
+use crate::StoreError;
 use crate::database::Database;
-use crate::fold::Batch;
-use crate::layouts::{AppliedRecord, JudgementBody, JudgementRecord, SubmissionRecord};
-use crate::tables::Table;
-use crate::{StoreError, keys};
+use crate::database::tables::Table;
+use crate::schema::codec::{Record, decode_among};
+use crate::schema::convert::{VERDICTS, extras_of, verdict_code};
+use crate::schema::keys;
+use crate::schema::layouts::{AppliedRecord, JudgementBody, JudgementRecord, SubmissionRecord};
+use crate::writer::fold::Batch;
 
 /// The numbers in a row after a split.
 const ROW_NUMBERS: usize = 256;

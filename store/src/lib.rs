@@ -9,127 +9,56 @@
 #![forbid(unsafe_code)]
 
 mod amendments;
-mod arrivals;
 mod artifacts;
-mod audit;
-mod ballast;
-mod blobs;
-mod bodies;
+mod backup;
 pub mod bucket;
-mod bundles;
-mod changes;
-mod checkpoint;
-mod codec;
-mod commit_log;
-mod commits;
-mod compaction;
-mod convert;
-mod damage;
-#[cfg(test)]
-mod damage_tests;
 mod database;
-mod decisions;
-mod deferred;
-mod disk;
-mod erasures;
+pub mod disk_space;
 mod error;
 pub mod event_log;
-mod excuses;
-mod expiry;
-mod expiry_keys;
-mod export;
-mod fold;
-mod followers;
-mod free_segments;
-mod generations;
-#[cfg(test)]
-mod golden;
-mod groups;
 mod handle;
-mod heads;
-mod histories;
-mod holders;
 mod index;
-mod inspection;
-mod intake;
-mod journal;
-mod kept_rows;
-mod keys;
-mod layer;
-mod layouts;
-mod loader;
-mod lock;
-mod news;
-mod numbering;
-mod offline;
-mod opening;
-mod packs;
-mod pages;
-mod position;
-mod progress;
-mod purging;
 mod queries;
-#[cfg(test)]
-mod read_error_tests;
-mod reads;
-mod recent;
-mod record_sets;
 pub mod records;
 mod recovery;
-mod redo;
 mod replica;
-mod requests;
-mod results;
-mod retention;
-pub mod retention_guard;
-pub mod retention_policy;
-pub mod room;
-mod rows;
-mod run_verdicts;
-mod rush;
+pub mod retention;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
-mod sled_files;
-mod snapshot;
+mod schema;
 mod startup;
-mod tables;
-mod tally;
-mod team_history;
 #[cfg(test)]
 mod tests;
-mod unlogged;
-mod users;
-mod verdict_log;
-mod verdict_metrics;
-mod views;
 mod writer;
 
 pub(crate) use self::handle::Shared;
 pub use self::handle::{Store, StoreConfig};
 pub use amendments::Amended;
 pub use artifacts::{ObjectTier, artifact_path};
-pub use bodies::Fetch;
-pub use codec::CodecError;
-pub use compaction::Compacted;
-pub use convert::content_of;
-pub use damage::ensure_complete;
-pub use erasures::ErasureStage;
+pub use backup::export::ExportSink;
+pub use backup::loader::{Loader, Restoring};
+pub use backup::progress::Progress;
+pub use database::compaction::Compacted;
 pub use error::StoreError;
-pub use expiry::IndexRange;
-pub use expiry_keys::{Kind, Target};
-pub use export::ExportSink;
-pub use heads::{CurrentResult, Head};
-pub use histories::{Generation, RunSummary, SubmissionHistory};
-pub use journal::RecordKey;
-pub use loader::{Loader, Restoring};
-pub use numbering::{block_start, progress_number};
-pub use progress::Progress;
-pub use recovery::{Losses, Report, Revoke, StoppedStore};
-pub use requests::{Aside, Cleanup, Deferral, Deletion, Folded, KeptRow, Position, Replicated};
-pub use tally::Tally;
-pub use users::Listed;
-pub use verdict_log::LoggedVerdict;
-pub use views::{
+pub use queries::bodies::Fetch;
+pub use queries::heads::{CurrentResult, Head};
+pub use queries::histories::{Generation, RunSummary, SubmissionHistory};
+pub use queries::users::Listed;
+pub use queries::verdict_log::LoggedVerdict;
+pub use queries::views::{
     ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,
     VerdictSummary,
+};
+pub use records::recent_changes::RecordKey;
+pub use recovery::damage::ensure_complete;
+pub use recovery::{Losses, Report, Revoke, StoppedStore};
+pub use retention::erasures::ErasureStage;
+pub use retention::expiry::IndexRange;
+pub use retention::tally::Tally;
+pub use schema::codec::CodecError;
+pub use schema::convert::content_of;
+pub use schema::event_numbers::{block_start, progress_number};
+pub use schema::expiry_keys::{Kind, Target};
+pub use writer::requests::{
+    Aside, Cleanup, Deferral, Deletion, Folded, KeptRow, Position, Replicated,
 };

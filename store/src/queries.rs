@@ -1,5 +1,21 @@
 //! Queries on the store.
 
+pub(crate) mod bodies;
+pub(crate) mod decisions;
+pub(crate) mod generations;
+pub(crate) mod heads;
+pub(crate) mod histories;
+pub(crate) mod holders;
+pub(crate) mod pages;
+#[cfg(test)]
+mod read_error_tests;
+pub(crate) mod reads;
+pub(crate) mod run_verdicts;
+pub(crate) mod team_history;
+pub(crate) mod users;
+pub(crate) mod verdict_log;
+pub(crate) mod views;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -12,22 +28,23 @@ use judging::submissions::Submission;
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use crate::arrivals::{newest_first, oldest_first};
 use crate::artifacts::{Artifacts, Found};
-use crate::bodies::{Fetch, Prefetched};
-use crate::codec::{decode, decode_among};
-use crate::convert::{cancellation, priority_from, submission_from, verdict_from};
+use crate::database::tables::Table;
 use crate::database::{Database, read};
 use crate::event_log::LogError;
-use crate::generations::{self, durable_rows};
-use crate::layouts::{
+use crate::index::arrivals::{newest_first, oldest_first};
+use crate::queries::bodies::{Fetch, Prefetched};
+use crate::queries::generations::durable_rows;
+use crate::queries::reads::{event_at, state};
+use crate::queries::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
+use crate::schema::codec::{decode, decode_among};
+use crate::schema::convert::{cancellation, priority_from, submission_from, verdict_from};
+use crate::schema::keys;
+use crate::schema::layouts::{
     IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
 };
-use crate::reads::{event_at, state};
-use crate::requests::{Cleanup, Request};
-use crate::tables::Table;
-use crate::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
-use crate::{Store, StoreError, keys};
+use crate::writer::requests::{Cleanup, Request};
+use crate::{Store, StoreError};
 
 impl Store {
     /// One submission with its sources. Blocks while it downloads evicted ones.

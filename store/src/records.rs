@@ -5,9 +5,13 @@
 //! **Invariant**: when a write returns successfully, it is durable on this server and has taken
 //! effect.
 
+pub(crate) mod commit_log;
+pub(crate) mod commits;
 mod growth;
 mod hooks;
 mod legacy;
+pub(crate) mod recent_changes;
+pub(crate) mod record_sets;
 mod scanning;
 mod sorting;
 #[cfg(test)]

@@ -3,6 +3,12 @@
 //! **Invariants**: a check changes nothing. A recovery deletes nothing: the damaged database is
 //! moved aside once the new one is complete, and an interrupted recovery can be run again.
 
+pub(crate) mod audit;
+pub(crate) mod damage;
+#[cfg(test)]
+mod damage_tests;
+pub(crate) mod offline;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -11,17 +17,18 @@ use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use judging::records::RecordSet;
 use serde::{Deserialize, Serialize};
 
-use super::artifacts::{Artifacts, ObjectTier};
-use super::audit::{self, Findings, Output};
-use super::checkpoint::Checkpoint;
-use super::codec::encode;
-use super::export::{Export, ExportSink};
-use super::loader::Loader;
-use super::offline::OfflineDatabase;
-use super::progress::Progress;
-use super::tables::Table;
-use super::{StoreError, damage, keys};
-use crate::layouts::{RecordRow, add_to_digest};
+use crate::StoreError;
+use crate::artifacts::{Artifacts, ObjectTier};
+use crate::backup::export::{Export, ExportSink};
+use crate::backup::loader::Loader;
+use crate::backup::progress::Progress;
+use crate::database::checkpoint::Checkpoint;
+use crate::database::tables::Table;
+use crate::recovery::audit::{Findings, Output};
+use crate::recovery::offline::OfflineDatabase;
+use crate::schema::codec::encode;
+use crate::schema::keys;
+use crate::schema::layouts::{RecordRow, add_to_digest};
 
 /// The result of a check or a recovery.
 #[derive(Clone, Debug, Default)]
@@ -74,8 +81,8 @@ impl StoppedStore {
                 data: data.to_owned(),
             });
         }
-        let lock = super::lock::lock_dir(data)?;
-        super::compaction::files::install(data, &|_| {})?;
+        let lock = crate::database::lock::lock_dir(data)?;
+        crate::database::compaction::files::install(data, &|_| {})?;
         Ok(Self {
             data: data.to_owned(),
             _lock: lock,

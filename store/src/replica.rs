@@ -4,6 +4,12 @@
 //! replica resumes exactly where its state ends. Entries at or before the position are skipped.
 //! Events are applied by the same code as for the embedded log.
 
+pub(crate) mod deferred;
+pub(crate) mod kept_rows;
+pub(crate) mod position;
+pub(crate) mod snapshot;
+pub(crate) mod unlogged;
+
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
@@ -13,16 +19,18 @@ use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use tokio::sync::oneshot;
 
-use crate::codec::{Record, decode};
 use crate::database::read;
-use crate::deferred::has_turn;
+use crate::database::tables::Table;
 use crate::event_log::LogError;
-use crate::fold::Batch;
-use crate::position::{PositionRecord, position};
-use crate::recent::weight;
-use crate::requests::{Aside, Folded, Position, Replicated, Replication, Request};
-use crate::tables::Table;
-use crate::{Store, StoreError, keys, record_sets};
+use crate::event_log::recent::weight;
+use crate::records::record_sets;
+use crate::replica::deferred::has_turn;
+use crate::replica::position::{PositionRecord, position};
+use crate::schema::codec::{Record, decode};
+use crate::schema::keys;
+use crate::writer::fold::Batch;
+use crate::writer::requests::{Aside, Folded, Position, Replicated, Replication, Request};
+use crate::{Store, StoreError};
 
 /// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
 /// Version 1 added records, version 2 amendments, and version 3 commits.

@@ -1,19 +1,28 @@
 //! Applies the steps of a cleanup, and deletes submissions with all their data.
 
+pub(crate) mod erasures;
+pub(crate) mod expiry;
+pub mod guard;
+pub mod policy;
+pub(crate) mod purge;
+pub(crate) mod results;
+pub(crate) mod tally;
+
 use judging::ids::{JudgementId, SubmissionId};
 
+use crate::StoreError;
 use crate::artifacts::{Artifacts, Found};
-use crate::codec::decode_among;
-use crate::expiry::drop_outputs;
-use crate::expiry_keys::{Target, copies_of};
-use crate::fold::{Batch, rows};
-use crate::layouts::{
+use crate::database::tables::Table;
+use crate::retention::expiry::drop_outputs;
+use crate::schema::codec::decode_among;
+use crate::schema::expiry_keys::{Target, copies_of};
+use crate::schema::keys;
+use crate::schema::layouts::{
     AmendmentRecord, AppliedRecord, EventRecord, IdempotencyRecord, JudgementRecord, RunEntry,
     SubmissionRecord, entry_bodies, judgement_bodies, run_entry_bodies,
 };
-use crate::requests::{Cleanup, Deletion};
-use crate::tables::Table;
-use crate::{StoreError, keys};
+use crate::writer::fold::{Batch, rows};
+use crate::writer::requests::{Cleanup, Deletion};
 
 /// Returns the number of deleted submissions.
 pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize, StoreError> {
@@ -255,9 +264,9 @@ mod tests {
     use judging::ids::Timestamp;
     use judging::verdicts::Verdict;
 
-    use super::super::database::Database;
-    use super::super::samples::{accepted, deletion, judged, submission};
     use super::*;
+    use crate::database::Database;
+    use crate::samples::{accepted, deletion, judged, submission};
 
     /// Otherwise the verdict would remain forever without its submission.
     #[test]

@@ -12,7 +12,7 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use uuid::Uuid;
 
-use super::{Cleanup, Deletion, Store};
+use crate::{Cleanup, Deletion, Store};
 
 /// The `n`-th submission id: ids sort as their numbers do.
 pub fn id(n: u64) -> SubmissionId {
@@ -169,6 +169,6 @@ impl Store {
 
 /// Counts the files in the shards of a data directory's artifacts, and directly among them.
 pub fn artifact_count(data: &std::path::Path) -> usize {
-    let artifacts = super::artifacts::Artifacts::at(data, None).expect("it opens");
+    let artifacts = crate::artifacts::Artifacts::at(data, None).expect("it opens");
     artifacts.names().expect("it lists").count()
 }

@@ -10,14 +10,18 @@ use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use crate::artifacts::Artifacts;
-use crate::damage::{self, ensure_complete};
 use crate::database::Database;
+use crate::database::{compaction, lock};
 use crate::error::StoreError;
-use crate::excuses::InterruptedAttempts;
+use crate::event_log::recent::Recent;
 use crate::handle::{Shared, Store, StoreConfig};
-use crate::intake::Intake;
-use crate::recent::Recent;
-use crate::{arrivals, compaction, journal, lock, unlogged, writer};
+use crate::index::arrivals;
+use crate::records::recent_changes;
+use crate::recovery::damage::{self, ensure_complete};
+use crate::replica::unlogged;
+use crate::writer;
+use crate::writer::interruptions::InterruptedAttempts;
+use crate::writer::queue::Intake;
 
 /// How long startup waits for free disk space. Waiting keeps a service manager from treating the
 /// restarts as a crash loop.
@@ -46,9 +50,9 @@ impl Store {
             artifacts,
             records: watch::Sender::new(0),
             commits: Default::default(),
-            journal: journal::Journal::default(),
-            list_journal: journal::Journal::default(),
-            workspace_journal: journal::Journal::default(),
+            journal: recent_changes::Journal::default(),
+            list_journal: recent_changes::Journal::default(),
+            workspace_journal: recent_changes::Journal::default(),
             compacting: Mutex::default(),
             concealed: Mutex::default(),
             intake: Intake::default(),

@@ -12,9 +12,9 @@ use supervision::clock::{Clock, ManualClock};
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
 
-use super::samples::{accepted, compile, first, id, judged, report, run, started, submission};
-use super::{Filter, Phase, State, Store, StoreConfig, StoreError};
 use crate::event_log::{EventLog, LogError};
+use crate::samples::{accepted, compile, first, id, judged, report, run, started, submission};
+use crate::{Filter, Phase, State, Store, StoreConfig, StoreError};
 
 fn clock() -> Arc<dyn Clock> {
     Arc::new(ManualClock::new(Timestamp(5_000_000)))
@@ -136,7 +136,7 @@ async fn large_bodies_become_artifacts_and_come_back() {
         Event::Judged(Box::new(verdict.clone())),
     ];
     store.log().append(events).await.expect("it appends");
-    assert_eq!(super::samples::artifact_count(dir.path()), 3);
+    assert_eq!(crate::samples::artifact_count(dir.path()), 3);
     store.close();
     let store = open(dir.path());
     let content = large.files[0].content.clone();

@@ -7,6 +7,14 @@
 //! Each batch syncs its artifacts, writes the transaction, flushes and calls fdatasync, becomes
 //! visible to readers, sends the replies, and wakes the followers of the log, in that order.
 
+pub(crate) mod batch_size;
+pub(crate) mod fold;
+pub(crate) mod interruptions;
+pub(crate) mod queue;
+pub(crate) mod requests;
+pub(crate) mod verdict_metrics;
+pub(crate) mod wakeups;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -17,17 +25,19 @@ use judging::records::{DECISION, DELIVERY, KEY, WORKSPACE};
 use supervision::Heartbeat;
 use tokio::sync::oneshot;
 
-use crate::ballast::Ballast;
+use crate::database::ballast::Ballast;
 use crate::database::{Database, applied};
+use crate::disk_space::{self, Room};
 use crate::error::in_full;
 use crate::event_log::LogError;
-use crate::fold::Batch;
-use crate::intake::Taken;
-use crate::news::{WakeSchedule, reach, records_changed, wake};
-use crate::requests::Request;
-use crate::room::{self, Room};
-use crate::rush::{LINGER, LoadEstimate};
-use crate::{Shared, StoreError, arrivals, replica, retention, snapshot};
+use crate::index::arrivals;
+use crate::replica::snapshot;
+use crate::writer::batch_size::{LINGER, LoadEstimate};
+use crate::writer::fold::Batch;
+use crate::writer::queue::Taken;
+use crate::writer::requests::Request;
+use crate::writer::wakeups::{WakeSchedule, reach, records_changed, wake};
+use crate::{Shared, StoreError, replica, retention};
 
 /// Maximum number of records per group commit.
 const MAX_RECORDS: usize = 100;
@@ -146,13 +156,13 @@ fn check_disk(shared: &Shared, ballast: &mut Ballast<'_>, will_write: bool) -> b
 }
 
 fn room(shared: &Shared) -> Room {
-    room::at(&shared.config.dir, shared.config.reserve_bytes)
+    disk_space::at(&shared.config.dir, shared.config.reserve_bytes)
 }
 
 /// A reply that is held back until the commit is durable.
 enum PendingReply {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
-    Replicate(super::requests::Reply, Vec<super::requests::Folded>),
+    Replicate(requests::Reply, Vec<requests::Folded>),
     Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
     Clean(oneshot::Sender<Result<usize, LogError>>, usize),
 }
@@ -227,7 +237,7 @@ fn commit(
     metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
     metrics::histogram!("gavel_store_batch_appends").record(replies.len() as f64);
     metrics::counter!("gavel_events_total").increment(events.len() as u64);
-    super::verdict_metrics::record(&events);
+    verdict_metrics::record(&events);
     *shared.concealed.lock() = std::mem::take(&mut batch.concealed);
     let has_decisions = announce_records(shared, &mut batch);
     show(shared, &events);
@@ -330,7 +340,7 @@ fn reopen(shared: &Shared) -> Result<(), StoreError> {
     if std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| drop(old))).is_err() {
         tracing::error!("the failed database panicked while it was closed");
     }
-    super::compaction::files::install(&shared.config.dir, &|_| {})?;
+    crate::database::compaction::files::install(&shared.config.dir, &|_| {})?;
     let dir = shared.config.dir.join("store");
     let opened = Database::open(&dir, shared.config.cache_bytes)?;
     arrivals::complete(&opened)?;
@@ -339,7 +349,8 @@ fn reopen(shared: &Shared) -> Result<(), StoreError> {
     let database = slot.insert(opened);
     let published = *shared.durable.borrow();
     tracing::warn!(newest, published, "the store was opened again");
-    let missed = super::reads::events(database, &shared.artifacts, published, newest, usize::MAX)?;
+    let missed =
+        crate::queries::reads::events(database, &shared.artifacts, published, newest, usize::MAX)?;
     drop(slot);
     shared.recent.clear();
     records_changed(shared, None);

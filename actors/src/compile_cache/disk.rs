@@ -15,8 +15,8 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use sandboxes::languages::{Artifact, ArtifactError, Compiled};
-use store::room;
-use store::room::Room;
+use store::disk_space;
+use store::disk_space::Room;
 
 /// Entries kept open: enough for every problem of a contest and its validators.
 const OPEN_ENTRIES: usize = 128;
@@ -192,7 +192,7 @@ impl DiskCache {
     /// Evicts the least recently used entries, except `keep`, until the cache fits its bound and
     /// the disk has its reserve for verdicts.
     fn evict(&self, index: &mut Index, keep: &str) {
-        let is_disk_short = || room::at(&self.root, room::RESERVE) < Room::Plenty;
+        let is_disk_short = || disk_space::at(&self.root, disk_space::RESERVE) < Room::Plenty;
         while index.total_bytes > self.bound_bytes || is_disk_short() {
             let others = index.entries.iter().filter(|(key, _)| *key != keep);
             let Some(oldest) = others.min_by_key(|(_, entry)| entry.used) else {

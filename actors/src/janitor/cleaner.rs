@@ -7,8 +7,8 @@ use contests::scoreboards::Outcome;
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
 use store::event_log::LogError;
-use store::retention_guard::Guard;
-use store::retention_policy::Policy;
+use store::retention::guard::Guard;
+use store::retention::policy::Policy;
 use store::{Cleanup, CurrentResult, Deletion, ErasureStage, Head, Store, StoreError, Target};
 
 use super::scan::{Chunk, Scan};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use judging::ids::Timestamp;
-use store::retention_policy::{Period, Policy};
+use store::retention::policy::{Period, Policy};
 use store::{Head, IndexRange, Store, StoreError, Target};
 
 use crate::contests::{Files, Registry};

@@ -8,7 +8,7 @@ use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
-use store::retention_guard::Guard;
+use store::retention::guard::Guard;
 use store::samples::{compile, id, judged, report, submission};
 use store::{Filter, Store, StoreConfig};
 use supervision::clock::ManualClock;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use actix::prelude::*;
 use sandboxes::languages::{Preamble, PrecompileError};
 use sandboxes::sandbox::{BackendError, in_full};
-use store::room;
+use store::disk_space;
 use supervision::Supervision;
 use tokio::time::{sleep, timeout};
 
@@ -111,7 +111,7 @@ impl Work {
         let root = &self.warm.config.directory;
         let built = async {
             let path = root.join(uuid::Uuid::now_v7().to_string());
-            if !room::remains_after(root.parent().unwrap_or(root), preamble.max_bytes()) {
+            if !disk_space::remains_after(root.parent().unwrap_or(root), preamble.max_bytes()) {
                 let source = std::io::ErrorKind::StorageFull.into();
                 return Err(PrecompileError::Keep { path, source });
             }

@@ -151,7 +151,7 @@ impl SubsystemBuilder<'_> {
         settings.is_replica = is_replica;
         settings.raise_priority = sandboxes::precedence::take;
         if self.launch.in_background {
-            judging::reserve::enforce(store::room::remains_after);
+            judging::reserve::enforce(store::disk_space::remains_after);
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
         }
         if self.is_temporary {

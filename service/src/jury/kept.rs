@@ -11,7 +11,7 @@ use contests::Contest;
 use contests::kept::KeptResult;
 use judging::ids::{ContestId, SubmissionId};
 use judging::submissions::Submission;
-use store::retention_policy::Policy;
+use store::retention::policy::Policy;
 use store::{Head, Store, StoreError, Target};
 
 use crate::views::times;

@@ -261,7 +261,7 @@ pub(super) fn changes_files(body: &ProblemBody) -> bool {
 }
 
 pub(super) fn broken(error: packages::PackageError) -> Refusal {
-    if store::room::is_cause_of(&error) {
+    if store::disk_space::is_cause_of(&error) {
         return Refusal::DiskFull;
     }
     let (code, message) = (error.code(), actors::in_full(&error));

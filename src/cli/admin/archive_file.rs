@@ -71,7 +71,8 @@ impl ArchiveFile {
 
 impl Write for ArchiveFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let leaves_room = |data: &PathBuf| store::room::remains_after(data, bytes.len() as u64);
+        let leaves_room =
+            |data: &PathBuf| store::disk_space::remains_after(data, bytes.len() as u64);
         if !self.data.iter().all(leaves_room) {
             let reason = "the disk is nearly full, and the server needs the rest of it";
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));

@@ -9,10 +9,11 @@ use std::time::Duration;
 use judging::ids::ContentHash;
 
 use super::Found;
+use crate::database::tables::Table;
 use crate::event_log::LogError;
-use crate::requests::Cleanup;
-use crate::tables::Table;
-use crate::{Store, StoreError, keys};
+use crate::schema::keys;
+use crate::writer::requests::Cleanup;
+use crate::{Store, StoreError};
 
 /// Artifacts per step.
 const BATCH_SIZE: usize = 256;

@@ -4,7 +4,7 @@ use std::io;
 
 use judging::ids::ContentHash;
 
-use crate::tables::Table;
+use crate::database::tables::Table;
 use crate::{Shared, Store, StoreError};
 
 impl Store {

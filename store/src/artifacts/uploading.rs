@@ -15,15 +15,16 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::queue;
-use crate::checkpoint::Commit;
-use crate::codec::decode_among;
 use crate::database::Database;
-use crate::layouts::{
+use crate::database::checkpoint::Commit;
+use crate::database::tables::Table;
+use crate::schema::codec::decode_among;
+use crate::schema::keys;
+use crate::schema::layouts::{
     Body, EventBody, EventRecord, JudgementRecord, RunEntry, SubmissionRecord, judgement_bodies,
     run_bodies,
 };
-use crate::tables::Table;
-use crate::{Store, StoreError, keys};
+use crate::{Store, StoreError};
 
 /// A batch ends after about this many events or files.
 const BATCH_EVENTS: usize = 2000;

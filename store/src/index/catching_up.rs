@@ -4,12 +4,13 @@ use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use uuid::Uuid;
 
 use super::{IndexedRecord, judgement_in};
-use crate::codec::decode_among;
+use crate::StoreError;
+use crate::database::tables::Table;
 use crate::database::{Database, applied};
-use crate::fold::Batch;
-use crate::layouts::{AmendmentRecord, AppliedRecord, EventBody, EventEntry, EventRecord};
-use crate::tables::Table;
-use crate::{StoreError, keys};
+use crate::schema::codec::decode_among;
+use crate::schema::keys;
+use crate::schema::layouts::{AmendmentRecord, AppliedRecord, EventBody, EventEntry, EventRecord};
+use crate::writer::fold::Batch;
 
 /// Acceptances and verdicts per commit. An interrupted start continues after the last commit.
 const CHUNK: usize = 1024;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::terms::Term;
-use crate::layouts::SubmissionRecord;
+use crate::schema::layouts::SubmissionRecord;
 
 /// What a batch changes in the index.
 #[derive(Default)]

@@ -8,12 +8,13 @@ use uuid::Uuid;
 
 use super::terms::Term;
 use super::{judgement_in, numbers_in};
-use crate::codec::decode_among;
-use crate::convert::{VERDICTS, verdict_code};
+use crate::database::tables::Table;
 use crate::database::{Database, read};
-use crate::layouts::{ArrivalsRecord, EventRecord, SubmissionRecord};
-use crate::tables::Table;
-use crate::{Filter, Phase, Store, StoreError, keys};
+use crate::schema::codec::decode_among;
+use crate::schema::convert::{VERDICTS, verdict_code};
+use crate::schema::keys;
+use crate::schema::layouts::{ArrivalsRecord, EventRecord, SubmissionRecord};
+use crate::{Filter, Phase, Store, StoreError};
 
 /// A search in progress.
 pub(crate) struct Search<'a> {

@@ -2,9 +2,9 @@
 
 use judging::ids::{ContentHash, TenantId};
 
-use crate::convert::extras_of;
-use crate::keys;
-use crate::layouts::{JudgementBody, SubmissionRecord};
+use crate::schema::convert::extras_of;
+use crate::schema::keys;
+use crate::schema::layouts::{JudgementBody, SubmissionRecord};
 
 /// A property of submissions.
 #[derive(Clone, Copy)]

@@ -5,9 +5,9 @@ use judging::ids::{ContentHash, TenantId, Timestamp};
 use judging::verdicts::Verdict;
 
 use super::*;
+use crate::database::tables::Writes;
 use crate::event_log::EventLog;
 use crate::samples::{id, judged, started, submission};
-use crate::tables::Writes;
 use crate::tests::{open, temporary};
 use crate::{Filter, Phase, Store};
 

@@ -11,13 +11,14 @@ use uuid::Uuid;
 
 use super::terms::Term;
 use super::{IndexRecord, numbers_in};
-use crate::codec::decode_among;
+use crate::database::tables::Table;
 use crate::database::{Database, read};
-use crate::fold::Batch;
-use crate::generations::rows;
-use crate::layouts::{EventRecord, SubmissionRecord};
-use crate::tables::Table;
-use crate::{Filter, LoggedVerdict, Store, StoreError, keys};
+use crate::queries::generations::rows;
+use crate::schema::codec::decode_among;
+use crate::schema::keys;
+use crate::schema::layouts::{EventRecord, SubmissionRecord};
+use crate::writer::fold::Batch;
+use crate::{Filter, LoggedVerdict, Store, StoreError};
 
 impl Batch<'_> {
     pub(super) fn list_verdict(&mut self, of: &SubmissionRecord, seq: u64, is_listed: bool) {

@@ -4,7 +4,7 @@
 use judging::records::{ACCOUNT, CONTEST, LOGO, REJUDGING, RUN_FILE, RecordSet, WEBHOOK};
 
 use super::{RecordError, Records};
-use crate::room;
+use crate::disk_space;
 
 const BULK_KINDS: [&str; 6] = [ACCOUNT, CONTEST, LOGO, REJUDGING, RUN_FILE, WEBHOOK];
 /// A change that adds no more than this is never refused.
@@ -45,7 +45,7 @@ impl Records {
         let config = &self.store.shared.config;
         let reserves = if added <= SMALL_BYTES { 1 } else { 2 };
         added <= CORRECTION_BYTES
-            || room::free_and_reserved(&config.dir, config.reserve_bytes)
+            || disk_space::free_and_reserved(&config.dir, config.reserve_bytes)
                 .is_none_or(|(free, reserved)| free >= AMPLIFICATION * added + reserves * reserved)
     }
 }

@@ -4,10 +4,11 @@ use judging::records::{Prefix, RecordSet};
 use serde::de::DeserializeOwned;
 
 use super::{RecordError, Records, value};
-use crate::codec::decode_among;
-use crate::layouts::RecordRow;
-use crate::tables::Table;
-use crate::{StoreError, keys};
+use crate::StoreError;
+use crate::database::tables::Table;
+use crate::schema::codec::decode_among;
+use crate::schema::keys;
+use crate::schema::layouts::RecordRow;
 
 /// The rows that are read at once.
 const CHUNK: usize = 32;

@@ -6,7 +6,7 @@ use gavel_service::operations::backup::{Archive, restore};
 use judging::units::Span;
 use serde_json::Value;
 use store::records::Records;
-use store::retention_policy::{PERIOD_NAMES, Period, TENANT_PERIODS};
+use store::retention::policy::{PERIOD_NAMES, Period, TENANT_PERIODS};
 
 use super::state::{Phase, State, those};
 use super::world::World;

@@ -24,7 +24,7 @@ const SOURCES: &[&str] = &[
     "actors/src/admission/shedding.rs",
     "actors/src/admission/token_bucket.rs",
     "actors/src/breaker.rs",
-    "store/src/retention_policy.rs",
+    "store/src/retention/policy.rs",
 ];
 
 const HEADER: &str = "| Key | Variable | Default | Meaning |\n|---|---|---|---|\n";

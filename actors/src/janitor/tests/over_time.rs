@@ -10,8 +10,8 @@ use judging::records::{CONTEST, ERASURE, RETENTION, RecordType};
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::records::Records;
-use store::retention_guard::GUARD_FILE;
-use store::retention_policy::Policy;
+use store::retention::guard::GUARD_FILE;
+use store::retention::policy::Policy;
 use store::{Kind, Position, Replicated};
 
 use super::*;

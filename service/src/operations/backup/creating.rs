@@ -17,7 +17,7 @@ use crate::views::times;
 /// measured again, but with other results.
 const SMALL_FILES: [&str; 4] = [
     access::MARKER,
-    store::retention_guard::GUARD_FILE,
+    store::retention::guard::GUARD_FILE,
     "excused.json",
     "time-limits.json",
 ];

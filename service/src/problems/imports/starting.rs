@@ -220,7 +220,7 @@ impl Service {
     pub(super) fn room_for_tests(&self, mut bytes: u64) -> Result<u64, ProblemError> {
         let root = &self.problems.imports.root;
         // Tests from a judgehost are on the disk twice while they are unpacked.
-        while !store::room::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
+        while !store::disk_space::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
             if bytes <= MIN_FREE_BYTES {
                 return Err(ProblemError::NoRoom);
             }

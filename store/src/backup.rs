@@ -1,0 +1,6 @@
+//! Copies all rows out of a running store, and into a new one.
+
+pub(crate) mod changes;
+pub(crate) mod export;
+pub(crate) mod loader;
+pub(crate) mod progress;

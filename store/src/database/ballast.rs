@@ -1,0 +1,63 @@
+//! Disk space that the store occupies in advance, so that it can still commit a verdict or a
+//! deletion after another program has filled the disk.
+//!
+//! **Invariant**: the space belongs to a file without a name. It is freed when the store thread
+//! fails or the process ends, which leaves room to open the database again.
+
+use std::fs::File;
+
+use rustix::fs::{FallocateFlags, fallocate};
+
+use crate::StoreConfig;
+use crate::disk_space::{self, Room};
+
+/// Half of the reserve, in addition to it.
+pub(crate) struct Ballast<'a> {
+    config: &'a StoreConfig,
+    file: Option<File>,
+    /// Whether it was last taken from a disk with plenty of room.
+    is_whole: bool,
+    is_lent: bool,
+}
+
+impl<'a> Ballast<'a> {
+    pub(crate) fn new(config: &'a StoreConfig) -> Self {
+        Self {
+            config,
+            file: None,
+            is_whole: false,
+            is_lent: false,
+        }
+    }
+
+    /// Frees the space for a write on a full disk. Takes it back when the writes are over, so that
+    /// the other program does not get it.
+    pub(crate) fn adjust(&mut self, room: Room, will_write: bool) {
+        match room {
+            Room::None if will_write => {
+                self.is_lent |= self.file.take().is_some();
+                self.is_whole = false;
+            }
+            Room::Plenty if !self.is_whole => self.take(room),
+            _ if self.is_lent && !will_write => self.take(room),
+            _ => {}
+        }
+    }
+
+    fn take(&mut self, room: Room) {
+        (self.file, self.is_whole, self.is_lent) = (None, room == Room::Plenty, false);
+        let dir = &self.config.dir;
+        let space = disk_space::free_and_reserved(dir, self.config.reserve_bytes);
+        let bytes = space.map_or(0, |(free, reserved)| free.min(reserved / 2));
+        if bytes == 0 {
+            return;
+        }
+        let taken = tempfile::tempfile_in(dir).and_then(|file| {
+            let file = &*self.file.insert(file);
+            Ok(fallocate(file, FallocateFlags::empty(), 0, bytes)?)
+        });
+        if let Err(error) = taken {
+            tracing::debug!(%error, "failed to set disk space aside");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Reads the jury's [decisions about contests](contests::decisions).
+
+use contests::decisions::{ContestDecision, PAUSES};
+use judging::ids::{ContestId, ProblemId};
+use judging::records::{DECISION, RecordType};
+use judging::submissions::Submission;
+
+use crate::error::in_full;
+use crate::{Store, StoreError};
+
+impl Store {
+    /// Returns the penalties or the pauses of a contest, including those that were undone.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store or one of these decisions cannot be read.
+    pub fn decisions(
+        &self,
+        which: RecordType<ContestDecision, 2>,
+        contest: &ContestId,
+    ) -> Result<Vec<ContestDecision>, StoreError> {
+        let all = self.parsed_records(DECISION, &which.below([contest]).text)?;
+        Ok(all.into_iter().map(|(_, decision)| decision).collect())
+    }
+
+    /// Whether the judging of a contest's problem is paused. It is `None` if that never happened.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store or one of the contest's pauses cannot be read.
+    pub fn pause_of(
+        &self,
+        contest: &ContestId,
+        problem: &ProblemId,
+    ) -> Result<Option<bool>, StoreError> {
+        let all = self.decisions(PAUSES, contest)?.into_iter();
+        let own = all.filter(|it| it.is_pause_of(problem));
+        Ok(own.map(|it| it.undone.is_none()).max())
+    }
+
+    /// Whether a submission's problem has been paused at any time since it was received.
+    ///
+    /// # Errors
+    /// As [`Store::pause_of`].
+    pub fn was_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let Some(contest) = &submission.contest else {
+            return Ok(false);
+        };
+        let all = self.decisions(PAUSES, contest)?.into_iter();
+        let mut own = all.filter(|it| it.is_pause_of(&submission.problem));
+        Ok(own.any(|it| it.undone.is_none_or(|end| end.at >= submission.received_at)))
+    }
+
+    /// Whether the judging of a submission's problem is paused.
+    ///
+    /// # Errors
+    /// As [`Store::pause_of`].
+    pub fn is_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let Some(contest) = &submission.contest else {
+            return Ok(false);
+        };
+        Ok(self.pause_of(contest, &submission.problem)? == Some(true))
+    }
+
+    /// Whether a submission must wait: its problem is paused, or the pauses cannot be read.
+    #[must_use]
+    pub fn must_wait(&self, submission: &Submission) -> bool {
+        self.is_paused(submission).unwrap_or_else(|error| {
+            let error = in_full(&error);
+            tracing::error!(submission = %submission.id, error, "failed to read pauses; waiting");
+            true
+        })
+    }
+
+    /// Whether the waiting submissions to a problem may be judged. It is false while the pauses
+    /// cannot be read, which [`Store::must_wait`] logs.
+    #[must_use]
+    pub fn may_resume(&self, contest: &ContestId, problem: &ProblemId) -> bool {
+        matches!(self.pause_of(contest, problem), Ok(None | Some(false)))
+    }
+}

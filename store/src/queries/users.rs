@@ -1,0 +1,196 @@
+//! Finds the users that have submissions or tallies. The keys of both tables begin with
+//! [`keys::of_user`], so a search takes one lookup for each user, whatever they have submitted.
+
+use std::collections::BTreeMap;
+
+use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+
+use crate::database::Database;
+use crate::database::tables::Table;
+use crate::index::arrivals::newest_first;
+use crate::queries::heads::Head;
+use crate::schema::keys;
+use crate::{Store, StoreError};
+
+const TABLES: [Table; 2] = [Table::Arrivals, Table::Tallies];
+
+/// An entry of a user's list of submissions.
+#[derive(Clone, Copy, Debug)]
+pub struct Listed {
+    /// The submission's id.
+    pub id: SubmissionId,
+    /// Its sequence number in the log.
+    pub seq: u64,
+    /// When it was received.
+    pub received_at: Timestamp,
+}
+
+/// Parses a text that begins with its length.
+fn text_at(key: &[u8], at: usize) -> Option<&str> {
+    let (length, rest) = key.get(at..)?.split_first_chunk()?;
+    std::str::from_utf8(rest.get(..u32::from_be_bytes(*length) as usize)?).ok()
+}
+
+fn of_tenant(tenant: &str) -> Vec<u8> {
+    [keys::all_users().0, keys::text(tenant)].concat()
+}
+
+impl Store {
+    /// Returns the values of the tenant field that refer to no tenant; see [`judging::tenants`].
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn unnamed_tenants(&self) -> Result<Vec<TenantId>, StoreError> {
+        let mut all = Vec::new();
+        self.shared.with(|db| {
+            for table in TABLES {
+                let (mut from, end) = keys::all_users();
+                while let Some(row) = db.range(table, &from, &end).next() {
+                    let key = row?.0;
+                    let Some(tenant) = text_at(&key, 1) else {
+                        break;
+                    };
+                    from = keys::behind_tenant(&of_tenant(tenant));
+                    all.push(TenantId::from(tenant));
+                }
+            }
+            Ok(())
+        })?;
+        all.retain(|it| it.name().is_none());
+        all.sort();
+        all.dedup();
+        Ok(all)
+    }
+
+    /// Returns those of `tenants` in which a user has data.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn tenants_with(
+        &self,
+        user: &UserId,
+        tenants: Vec<TenantId>,
+    ) -> Result<Vec<TenantId>, StoreError> {
+        self.shared.with(|db| {
+            let mut found = Vec::new();
+            for tenant in tenants {
+                let prefix = keys::of_user(tenant.as_str(), user.as_str());
+                let row = TABLES.iter().find_map(|it| db.prefix(*it, &prefix).next());
+                found.extend(row.transpose()?.map(|_| tenant));
+            }
+            Ok(found)
+        })
+    }
+
+    /// Returns the first `limit` users whose names sort after `after`, each with those of `tenants`
+    /// in which they have data.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn users(
+        &self,
+        tenants: &[TenantId],
+        after: &str,
+        limit: usize,
+    ) -> Result<BTreeMap<UserId, Vec<TenantId>>, StoreError> {
+        let mut page = UserPage {
+            after,
+            limit,
+            users: BTreeMap::new(),
+        };
+        for tenant in tenants {
+            for table in TABLES {
+                self.shared.with(|db| page.add(db, table, tenant))?;
+            }
+        }
+        Ok(page.users)
+    }
+
+    /// Returns the next submissions of a user after a sequence number, oldest first. The result is
+    /// empty only at the end.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn submissions_of(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        after: u64,
+    ) -> Result<Vec<Listed>, StoreError> {
+        let listed = |head: Head| Listed {
+            id: head.submission.id,
+            seq: head.seq,
+            received_at: head.submission.received_at,
+        };
+        Ok(self
+            .heads_of(tenant, user, after)?
+            .into_iter()
+            .map(listed)
+            .collect())
+    }
+
+    /// Reads the heads of a user's submissions.
+    pub fn heads_of(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        after: u64,
+    ) -> Result<Vec<Head>, StoreError> {
+        self.heads_in(&keys::of_user(tenant.as_str(), user.as_str()), after)
+    }
+
+    /// Returns the ids of a user's newest submissions.
+    pub fn newest_of(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        limit: usize,
+    ) -> Result<Vec<SubmissionId>, StoreError> {
+        let list = keys::of_user(tenant.as_str(), user.as_str());
+        self.shared
+            .with(|db| newest_first(db, &list, None).take(limit).collect())
+    }
+}
+
+struct UserPage<'a> {
+    after: &'a str,
+    limit: usize,
+    users: BTreeMap<UserId, Vec<TenantId>>,
+}
+
+impl UserPage<'_> {
+    /// Keys sort by the length of the name first. So for each length, this jumps to `after` and
+    /// reads until the names are beyond the page.
+    fn add(&mut self, db: &Database, table: Table, tenant: &TenantId) -> Result<(), StoreError> {
+        let prefix = of_tenant(tenant.as_str());
+        let (mut from, end) = (prefix.clone(), keys::behind_tenant(&prefix));
+        while let Some(row) = db.range(table, &from, &end).next() {
+            let key = row?.0;
+            let Some(name) = text_at(&key, prefix.len()) else {
+                break;
+            };
+            let same_length = &key[..prefix.len() + size_of::<u32>()];
+            // No name contains this byte, and nothing that follows a name begins with it.
+            let behind = |name: &[u8]| [same_length, name, &[u8::MAX]].concat();
+            from = behind(name.as_bytes());
+            if name <= self.after {
+                let start = &self.after.as_bytes()[..name.len().min(self.after.len())];
+                from = from.max([same_length, start].concat());
+                continue;
+            }
+            let tenants = self.users.entry(name.into()).or_default();
+            if tenants.last() != Some(tenant) {
+                tenants.push(tenant.clone());
+            }
+            if self.users.len() > self.limit
+                && self
+                    .users
+                    .pop_last()
+                    .is_some_and(|it| it.0.as_str() == name)
+            {
+                from = behind(&[]);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,333 @@
+//! Snapshots: all rows between two group commits and the artifacts they refer to. A new replica
+//! starts from a peer's snapshot.
+//!
+//! **Invariants**: the rows are from a single point in time, and no commit waits for an export. An
+//! import is atomic: the snapshot is loaded into a separate database on disk, which then replaces
+//! the current one.
+
+mod parts;
+mod version_1;
+mod version_2;
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
+use supervision::Heartbeat;
+use tokio::sync::oneshot;
+
+use self::parts::{Part, invalid, read_array};
+use crate::database::Database;
+use crate::database::checkpoint::Checkpoint;
+use crate::error::in_full;
+use crate::event_log::LogError;
+use crate::writer::requests::{Request, Snapshot, SnapshotReply};
+use crate::{ExportSink, Loader, Position, Shared, Store, StoreError};
+
+const TICK_INTERVAL: Duration = Duration::from_millis(50);
+
+impl Store {
+    /// Writes a snapshot to `out` while commits continue. Blocks.
+    ///
+    /// # Errors
+    /// See [`Store::export_all`].
+    pub fn write_snapshot(&self, out: &mut dyn Write) -> Result<(), StoreError> {
+        version_2::write(self, out)
+    }
+
+    /// Writes a snapshot in the format that older gateways read. This needs disk space for a
+    /// temporary copy of the store. Blocks.
+    ///
+    /// # Errors
+    /// See [`Store::export_all`].
+    pub fn write_snapshot_version_1(&self, out: &mut dyn Write) -> Result<(), StoreError> {
+        version_1::write(self, out)
+    }
+
+    /// Exports the store, and the artifacts that arrived ahead of the events that refer to them.
+    fn export_for_peer(&self, sink: &mut dyn ExportSink) -> Result<(), StoreError> {
+        self.export_all(sink)?;
+        for hash in self.shared.kept.hashes() {
+            if let Some(content) = self.artifact(hash)? {
+                sink.artifact(&hash, &content).map_err(StoreError::Export)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces this store's content with a snapshot. Local data is lost, so the snapshot is
+    /// rejected unless its log offset is greater than `beyond`.
+    pub fn import(
+        &self,
+        from: &Path,
+        beyond: Option<u64>,
+    ) -> BoxFuture<'static, Result<(), LogError>> {
+        let file = from.to_owned();
+        self.snapshot(Snapshot { file, beyond })
+    }
+
+    /// Returns the data directory.
+    #[must_use]
+    pub fn directory(&self) -> &Path {
+        &self.shared.config.dir
+    }
+
+    fn snapshot(&self, snapshot: Snapshot) -> BoxFuture<'static, Result<(), LogError>> {
+        let (reply, answer) = oneshot::channel();
+        let request = Request::Snapshot { snapshot, reply };
+        if self.shared.intake.push(request, 0).is_err() {
+            return ready(Err(LogError::Busy)).boxed();
+        }
+        let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
+        answer
+            .map(move |answer| answer.unwrap_or_else(|_| Err(lost())))
+            .boxed()
+    }
+}
+
+fn at(path: &Path) -> impl Fn(io::Error) -> StoreError + '_ {
+    move |source| StoreError::Artifact {
+        path: path.to_owned(),
+        source,
+    }
+}
+
+/// Handles a snapshot request. An invalid snapshot fails the request but not the store. A large one
+/// takes minutes, so the heartbeat is ticked meanwhile.
+pub(crate) fn answer(shared: &Shared, snapshot: Snapshot, reply: SnapshotReply, beat: &Heartbeat) {
+    let done = std::thread::scope(|scope| {
+        let importing = scope.spawn(|| import(shared, &snapshot.file, snapshot.beyond));
+        while !importing.is_finished() {
+            beat.tick();
+            std::thread::sleep(TICK_INTERVAL);
+        }
+        importing
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    });
+    let done = done.map_err(|error| LogError::Failed(in_full(&error)));
+    // The caller may have stopped waiting.
+    drop(reply.send(done));
+}
+
+fn import(shared: &Shared, from: &Path, beyond: Option<u64>) -> Result<(), StoreError> {
+    let dir = shared.config.dir.join("store");
+    let (next, old) = (dir.with_extension("next"), dir.with_extension("old"));
+    Loader::discard(&next)?;
+    Loader::discard(&old)?;
+    let reached = fill(shared, from, &next).map(|at| at.map(|at| at.offset));
+    if !reached.as_ref().is_ok_and(|reached| *reached > beyond) {
+        Loader::discard(&next)?;
+        return Err(reached.err().unwrap_or(StoreError::Behind));
+    }
+    let mut slot = shared.database.write();
+    drop(slot.take());
+    fs::rename(&dir, &old).map_err(at(&dir))?;
+    fs::rename(&next, &dir).map_err(at(&next))?;
+    fs::rename(Checkpoint::path(&next), Checkpoint::path(&dir)).map_err(at(&next))?;
+    let opened = Database::open(&dir, shared.config.cache_bytes)?;
+    let newest = crate::database::applied(&opened)?;
+    *slot = Some(opened);
+    drop(slot);
+    shared.recent.clear();
+    crate::writer::wakeups::records_changed(shared, None);
+    crate::writer::wakeups::reach(shared, newest);
+    crate::writer::wakeups::wake(shared);
+    tracing::warn!(newest, "replaced this store with a peer's snapshot");
+    // A failure only wastes disk space.
+    let _ = fs::remove_dir_all(&old);
+    Ok(())
+}
+
+/// Loads a snapshot into a new database and stores its artifacts. Returns the snapshot's log
+/// position.
+fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<Option<Position>, StoreError> {
+    let mut input = BufReader::new(File::open(from).map_err(at(from))?);
+    let read = match &read_array(&mut input)? {
+        version_1::MAGIC => version_1::read,
+        version_2::MAGIC => version_2::read,
+        _ => return Err(invalid("it has an unknown format")),
+    };
+    let mut loader = Loader::create(next)?;
+    read(&mut input, &mut |part| match part {
+        Part::Row(key, value) => loader.put(key, Some(value)),
+        Part::Rows(rows) => loader.add_exported(&rows),
+        Part::Artifact(hash, content) => shared.artifacts.write(std::iter::once((&hash, &content))),
+    })?;
+    loader.finish()?;
+    crate::replica::position::position(&Database::open(next, shared.config.cache_bytes)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use judging::events::Event;
+    use judging::ids::Timestamp;
+    use judging::verdicts::Verdict;
+
+    use super::*;
+    use crate::event_log::EventLog;
+    use crate::samples::{accepted, id, judged, submission};
+    use crate::{Position, Replicated, StoreConfig};
+    use supervision::clock::ManualClock;
+    use supervision::{Faults, Supervision};
+
+    fn open(dir: &Path) -> Store {
+        let tree = Supervision::new(Faults::off(), |_| {});
+        let clock = Arc::new(ManualClock::new(Timestamp(9)));
+        Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
+    }
+
+    fn entry(offset: u64, event: Event) -> Replicated {
+        let anchor = format!("m{offset}");
+        Replicated {
+            position: Position { offset, anchor },
+            at: Timestamp(1),
+            events: vec![event],
+            deferral: None,
+            aside: None,
+            restored: false,
+            decides: false,
+        }
+    }
+
+    type Export = fn(&Store, &mut dyn Write) -> Result<(), StoreError>;
+
+    #[tokio::test]
+    async fn a_peer_becomes_what_the_other_one_is() {
+        check_round_trip(Store::write_snapshot).await;
+        check_round_trip(Store::write_snapshot_version_1).await;
+    }
+
+    /// Commits an event, and waits for it, whenever a piece of the snapshot is written.
+    struct Committing<'a> {
+        store: &'a Store,
+        commits: u64,
+        written: Vec<u8>,
+    }
+
+    impl Write for Committing<'_> {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.commits += 1;
+            let entry = entry(self.commits, accepted(self.commits));
+            let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+            runtime.block_on(self.store.replicate(vec![entry])).unwrap();
+            self.written.write(bytes)
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn commits_continue_during_an_export_and_the_snapshot_is_consistent() {
+        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (store, peer) = (open(here.path()), open(there.path()));
+        // The artifact is written while the rows are still being read.
+        let mut large = submission(1000, "user");
+        large.files[0].content = vec![b'x'; 50_000];
+        let large = entry(0, Event::SubmissionAccepted(Box::new(large)));
+        store.replicate(vec![large]).await.unwrap();
+        let mut out = Committing {
+            store: &store,
+            commits: 0,
+            written: Vec::new(),
+        };
+        std::thread::scope(|scope| {
+            scope.spawn(|| store.write_snapshot(&mut out).unwrap());
+        });
+        let file = here.path().join("snapshot");
+        fs::write(&file, &out.written).unwrap();
+        peer.import(&file, None).await.unwrap();
+        let reached = peer.position().unwrap().unwrap().offset;
+        assert!(1 < reached && reached < out.commits, "{reached}");
+        for number in 1..=out.commits {
+            assert_eq!(peer.has_submission(id(number)).unwrap(), number <= reached);
+        }
+    }
+
+    async fn check_round_trip(export: Export) {
+        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let store = open(here.path());
+        let mut large = submission(2, "user");
+        large.files[0].content = vec![b'x'; 50_000];
+        let entries = vec![
+            entry(4, accepted(1)),
+            entry(5, Event::SubmissionAccepted(Box::new(large.clone()))),
+            entry(9, judged(1, Verdict::Wa)),
+        ];
+        store.replicate(entries).await.expect("it folds");
+        let file = here.path().join("snapshot");
+        let early = store
+            .keep_artifact(b"its event comes later".to_vec())
+            .unwrap();
+        export(&store, &mut File::create(&file).unwrap()).expect("it exports");
+        let peer = open(there.path());
+        peer.log()
+            .append(vec![accepted(7)])
+            .await
+            .expect("it appends");
+        let mut grown = peer.log().watch();
+        grown.mark_unchanged();
+        peer.import(&file, Some(8)).await.expect("it imports");
+        assert!(
+            peer.import(&file, Some(9)).await.is_err(),
+            "no further than itself"
+        );
+        assert!(peer.artifact(early).unwrap().is_some());
+        assert!(grown.has_changed().expect("it is open"));
+        assert_eq!(peer.position().unwrap(), store.position().unwrap());
+        assert_eq!(peer.submission(id(2)).unwrap(), Some(large));
+        assert_eq!(
+            peer.latest_judgement(id(1)).unwrap(),
+            store.latest_judgement(id(1)).unwrap()
+        );
+        assert_eq!(peer.submission(id(7)).unwrap(), None);
+        assert_eq!(
+            peer.log().read(0, 10).unwrap(),
+            store.log().read(0, 10).unwrap()
+        );
+        // Replication continues from the snapshot and survives a restart.
+        peer.replicate(vec![entry(10, accepted(3))])
+            .await
+            .expect("it folds");
+        peer.close();
+        let peer = open(there.path());
+        assert_eq!(peer.log().last_seq(), 4);
+        assert_eq!(peer.position().unwrap().map(|at| at.offset), Some(10));
+    }
+
+    #[tokio::test]
+    async fn what_is_no_snapshot_changes_nothing() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(dir.path());
+        store.replicate(vec![entry(1, accepted(1))]).await.unwrap();
+        let file = dir.path().join("snapshot");
+        let mut whole = Vec::new();
+        store.write_snapshot(&mut whole).expect("it exports");
+        let mut changed = whole.clone();
+        changed[whole.len() / 2] ^= 1;
+        let without_end = &whole[..whole.len() - 41];
+        for broken in [
+            &b""[..],
+            b"gavel-snapshot-3\n",
+            &whole[..whole.len() / 2],
+            without_end,
+            &changed,
+        ] {
+            fs::write(&file, broken).unwrap();
+            assert!(store.import(&file, None).await.is_err());
+        }
+        assert!(store.submission(id(1)).unwrap().is_some());
+        store
+            .log()
+            .append(vec![accepted(2)])
+            .await
+            .expect("it still works");
+    }
+}

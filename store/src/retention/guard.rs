@@ -1,0 +1,150 @@
+//! Puts all deletion by age on hold while the configuration or the clock looks wrong.
+//!
+//! The guard compares both with the last ones that it accepted. These are in a file and not in the
+//! store, because each gateway has its own configuration and clock.
+//!
+//! **Invariant**: only a confirmation or the removal of the cause ends a hold. A restart does not.
+
+mod installing;
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::ids::Timestamp;
+use judging::times::format_time;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use supervision::clock::Clock;
+
+use crate::retention::policy::{DAY_SECONDS, Period, Periods};
+
+/// The guard's file in the data directory.
+pub const GUARD_FILE: &str = "retention.json";
+/// The configuration keys of the [`Periods`].
+const KEYS: Periods<&str> = [
+    "retention.keep_days",
+    "retention.keep_contest_days",
+    "retention.keep_output_seconds",
+];
+/// How far the time in the file may be behind.
+const SAVE_INTERVAL_MS: u64 = 3_600_000;
+
+/// A configured period.
+#[derive(Clone, Copy, Debug)]
+pub struct Setting {
+    /// Its configuration key.
+    pub key: &'static str,
+    /// Its value.
+    pub value: Period,
+    /// Its value without a configuration.
+    pub default: Period,
+}
+
+/// The content of the file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Accepted {
+    time: Timestamp,
+    periods: BTreeMap<String, Period>,
+}
+
+struct State {
+    accepted: Accepted,
+    /// The monotonic time of `accepted.time`, in milliseconds.
+    checked_ms: u64,
+    /// The time in the file, if this process has written it.
+    saved: Option<Timestamp>,
+}
+
+/// Decides whether anything may be deleted because of its age.
+pub struct Guard {
+    periods: Periods,
+    settings: Vec<Setting>,
+    max_jump: Period,
+    directory: PathBuf,
+    clock: Arc<dyn Clock>,
+    state: Mutex<State>,
+}
+
+impl Guard {
+    /// Returns the configured periods.
+    pub fn periods(&self) -> Periods {
+        self.periods
+    }
+
+    /// Returns one sentence for each reason why nothing may be deleted now.
+    pub fn holds(&self) -> Vec<String> {
+        let mut state = self.state.lock();
+        let (now, monotonic) = (self.clock.now(), self.clock.monotonic_ms());
+        let elapsed = monotonic.saturating_sub(std::mem::replace(&mut state.checked_ms, monotonic));
+        let (accepted, mut holds) = (&mut state.accepted, Vec::new());
+        accepted.time.0 = accepted.time.0.saturating_add_unsigned(elapsed);
+        if accepted.time < self.max_jump.cutoff(now) {
+            let days =
+                Duration::from_millis(now.0.abs_diff(accepted.time.0)).as_secs() / DAY_SECONDS;
+            holds.push(format!(
+                "the clock shows {}, which is {days} days later than expected: it is wrong, or the server was off that long",
+                format_time(now)
+            ));
+        } else {
+            accepted.time = now;
+        }
+        for &Setting {
+            key,
+            value,
+            default,
+        } in &self.settings
+        {
+            let before = accepted.periods.entry(key.to_owned()).or_insert(value);
+            // Any other value than the default shows that a configuration was read.
+            if value < *before && value == default {
+                holds.push(format!(
+                    "{key} has its default ({value}), but data was kept longer before ({before}): the configuration may be missing"
+                ));
+            } else {
+                *before = value;
+            }
+        }
+        metrics::gauge!("gavel_retention_held").set(u8::from(!holds.is_empty()));
+        holds
+    }
+
+    /// Accepts the current configuration and clock. Blocks.
+    pub fn confirm(&self) {
+        let mut state = self.state.lock();
+        state.accepted = Accepted {
+            time: self.clock.now(),
+            periods: BTreeMap::new(),
+        };
+        state.saved = None;
+        drop(state);
+        self.holds();
+        self.save_if_due();
+    }
+
+    /// Updates the file. Blocks. A failure is only logged, because a full disk needs the cleanup.
+    pub fn save_if_due(&self) {
+        let mut state = self.state.lock();
+        let time = state.accepted.time;
+        if state
+            .saved
+            .is_some_and(|it| it.0.abs_diff(time.0) < SAVE_INTERVAL_MS)
+        {
+            return;
+        }
+        state.saved = Some(time);
+        if let Err(error) = self.write(&state.accepted) {
+            tracing::warn!(%error, "failed to write {GUARD_FILE}; the next start may put deletion on hold");
+        }
+    }
+
+    fn write(&self, accepted: &Accepted) -> io::Result<()> {
+        let mut file = tempfile::NamedTempFile::new_in(&self.directory)?;
+        file.write_all(&serde_json::to_vec(accepted)?)?;
+        file.as_file().sync_data()?;
+        file.persist(self.directory.join(GUARD_FILE))?;
+        Ok(())
+    }
+}

@@ -1,0 +1,196 @@
+//! What remains of a deleted submission: its result for the scoreboard, and its share of its
+//! user's progress. Both are written in the commit that deletes it.
+
+use std::collections::BTreeMap;
+
+use contests::kept::{DECIDED_RESULTS, KeptResult};
+use contests::scoreboards::{Change, Outcome};
+use judging::identities::Incarnations;
+use judging::ids::{ContestId, JudgementId, SubmissionId, TenantId, Timestamp, UserId};
+use judging::records::DECIDED_RESULT;
+use judging::submissions::Submission;
+
+use crate::database::tables::Table;
+use crate::retention::tally::Tally;
+use crate::schema::codec::decode_among;
+use crate::schema::convert::{verdict_code, verdict_from};
+use crate::schema::keys;
+use crate::schema::layouts::ResultRecord;
+use crate::writer::fold::Batch;
+use crate::{Store, StoreError};
+
+impl Batch<'_> {
+    /// Keeps the result of a contest submission, unless a later generation is kept already.
+    pub(crate) fn keep_result(
+        &mut self,
+        submission: &Submission,
+        generation: u32,
+        outcome: Outcome,
+    ) -> Result<(), StoreError> {
+        let (Some(contest), Some(team)) = (&submission.contest, &submission.team) else {
+            return Ok(());
+        };
+        let key = [
+            keys::of_contest(contest.as_str()),
+            keys::submission(submission.id),
+        ]
+        .concat();
+        let known = self.value(Table::Results, &key)?;
+        let known = known.and_then(|it| decode_among::<ResultRecord>("results", &it));
+        if known.is_some_and(|it| it.generation >= generation) {
+            return Ok(());
+        }
+        let mut subtasks = outcome.subtasks;
+        subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
+        let record = ResultRecord {
+            team: team.0.clone(),
+            problem: submission.problem.0.clone(),
+            received_at: submission.received_at.0,
+            generation,
+            verdict: verdict_code(outcome.verdict),
+            score: outcome.score,
+            max_score: outcome.max_score,
+            subtasks,
+        };
+        self.put(Table::Results, key, &record)
+    }
+
+    /// Adds a submission's attempt to its user's tally.
+    pub(crate) fn keep_attempt(
+        &mut self,
+        submission: &Submission,
+        mut attempt: Tally,
+    ) -> Result<(), StoreError> {
+        let mut key = keys::of_user(submission.tenant.as_str(), submission.user.as_str());
+        key.extend(keys::text(&attempt.problem));
+        if attempt.contest.is_some() {
+            key.extend(keys::submission(submission.id));
+        }
+        let incarnations = submission.extras.incarnations;
+        if !incarnations.are_first() {
+            key.extend(incarnations.problem.to_be_bytes());
+            key.extend(incarnations.user.to_be_bytes());
+        }
+        let known = self.value(Table::Tallies, &key)?;
+        if let Some(known) = known.and_then(|it| decode_among::<Tally>("tallies", &it)) {
+            attempt.attempts = u64::from(!known.includes(&attempt));
+            attempt.add(&known);
+        }
+        self.put(Table::Tallies, key, &attempt)
+    }
+}
+
+impl Store {
+    /// Returns the changes that put the deleted submissions of a contest on its scoreboard. Call it
+    /// after [`Store::contest_entries`], so that none is missed while it is being deleted.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn kept_results(&self, contest: &ContestId) -> Result<Vec<Change>, StoreError> {
+        let all = self.results_without_source(contest, None)?;
+        Ok(all.iter().flat_map(KeptResult::changes).collect())
+    }
+
+    /// Returns the kept results of a contest with the jury's decisions, oldest first. `only`
+    /// selects one submission.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn results_without_source(
+        &self,
+        contest: &ContestId,
+        only: Option<SubmissionId>,
+    ) -> Result<Vec<KeptResult>, StoreError> {
+        let (mut all, mut prefix) = (BTreeMap::new(), keys::of_contest(contest.as_str()));
+        prefix.extend(only.into_iter().flat_map(keys::submission));
+        self.shared.with(|db| {
+            for row in db.prefix(Table::Results, &prefix) {
+                let (key, value) = row?;
+                let record = decode_among::<ResultRecord>("results", &value);
+                if let Some((id, record)) = keys::last_id(&key).zip(record) {
+                    all.insert(id, kept_result(id, record)?);
+                }
+            }
+            Ok(())
+        })?;
+        for decided in self.decided_results(contest, only)? {
+            all.insert(decided.judgement.submission, decided);
+        }
+        let mut all = Vec::from_iter(all.into_values());
+        all.sort_by_key(|it| it.received_at);
+        Ok(all)
+    }
+
+    /// Returns those kept results about which the jury has decided.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn decided_results(
+        &self,
+        contest: &ContestId,
+        only: Option<SubmissionId>,
+    ) -> Result<Vec<KeptResult>, StoreError> {
+        let prefix = match only {
+            Some(id) => DECIDED_RESULTS.key([contest, &id]).text,
+            None => DECIDED_RESULTS.below([contest]).text,
+        };
+        let all = self.parsed_records(DECIDED_RESULT, &prefix)?;
+        Ok(all.into_iter().map(|(_, result)| result).collect())
+    }
+
+    /// Returns the tallies of the deleted attempts of all users with this name.
+    pub fn tallies(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+    ) -> Result<Vec<(Incarnations, Tally)>, StoreError> {
+        let prefix = keys::of_user(tenant.as_str(), user.as_str());
+        self.shared.with(|db| {
+            let mut all = Vec::new();
+            for row in db.prefix(Table::Tallies, &prefix) {
+                let (key, value) = row?;
+                if let Some(tally) = decode_among::<Tally>("tallies", &value) {
+                    let incarnations = incarnations_in(&key[prefix.len()..], &tally);
+                    all.push((incarnations.unwrap_or_default(), tally));
+                }
+            }
+            Ok(all)
+        })
+    }
+}
+
+/// Parses the end of a tally's key. `key` begins with the problem.
+fn incarnations_in(key: &[u8], tally: &Tally) -> Option<Incarnations> {
+    let id_bytes = tally.contest.as_ref().map_or(0, |_| size_of::<u128>());
+    let (problem, user) = key
+        .get(keys::text(&tally.problem).len() + id_bytes..)?
+        .split_first_chunk()?;
+    Some(Incarnations {
+        problem: u32::from_be_bytes(*problem),
+        user: u32::from_be_bytes(user.try_into().ok()?),
+    })
+}
+
+fn kept_result(
+    submission: SubmissionId,
+    mut record: ResultRecord,
+) -> Result<KeptResult, StoreError> {
+    let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
+    Ok(KeptResult {
+        judgement: JudgementId {
+            submission,
+            generation: record.generation,
+        },
+        team: record.team.as_str().into(),
+        problem: record.problem.as_str().into(),
+        received_at: Timestamp(record.received_at),
+        outcome: Outcome {
+            verdict: verdict_from(record.verdict)?,
+            score: record.score,
+            max_score: record.max_score,
+            subtasks: record.subtasks,
+            is_overridden,
+        },
+        amendments: Vec::new(),
+    })
+}

@@ -1,0 +1,77 @@
+//! The sum of a user's deleted attempts at a problem. `results.rs` writes and reads it.
+
+use bincode::{Decode, Encode};
+use judging::submissions::Submission;
+
+use crate::schema::codec::Record;
+
+/// How many submissions a tally remembers. They are deleted almost in order of time, so an older
+/// one has been counted too.
+const REMEMBERED: usize = 64;
+
+/// `tallies/<tenant><user><problem>`: the sum of a user's deleted attempts at a problem. An attempt
+/// in a contest has a row of its own, whose key ends with its id, because a freeze may hide it.
+/// The incarnations of the problem and the user follow, unless both are 0.
+///
+/// The order of the fields is the layout on disk.
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
+pub struct Tally {
+    /// The id of the problem.
+    pub problem: String,
+    /// The id of the contest, if any.
+    pub contest: Option<String>,
+    /// The number of attempts.
+    pub attempts: u64,
+    /// The time of the last attempt, in Unix milliseconds.
+    pub last_at: i64,
+    /// The time of the first solution, in Unix milliseconds.
+    pub solved_at: Option<i64>,
+    /// The best score, for a scored problem.
+    pub best_score: Option<f64>,
+    /// Whether a lower score is better.
+    pub minimises: bool,
+    /// The times and the shortened ids of the newest attempts, in order. A replayed stream can
+    /// bring a deleted submission back, and it must not count twice.
+    pub(crate) newest: Vec<(i64, u64)>,
+}
+
+impl Record for Tally {
+    const VERSION: u8 = 1;
+}
+
+impl Tally {
+    /// Returns the tally of one unsuccessful attempt.
+    pub fn of(submission: &Submission) -> Self {
+        let (high, low) = submission.id.0.as_u64_pair();
+        Self {
+            problem: submission.problem.0.clone(),
+            contest: submission.contest.as_ref().map(ToString::to_string),
+            attempts: 1,
+            last_at: submission.received_at.0,
+            newest: vec![(submission.received_at.0, high ^ low)],
+            ..Self::default()
+        }
+    }
+
+    /// Whether the single attempt `one` is part of this tally.
+    pub fn includes(&self, one: &Self) -> bool {
+        let is_older = self.newest.len() == REMEMBERED && one.last_at < self.newest[0].0;
+        self.contest == one.contest
+            && (is_older || one.newest.iter().all(|it| self.newest.contains(it)))
+    }
+
+    /// Adds other attempts at the same problem.
+    pub fn add(&mut self, other: &Self) {
+        self.attempts += other.attempts;
+        self.last_at = self.last_at.max(other.last_at);
+        self.solved_at = self.solved_at.into_iter().chain(other.solved_at).min();
+        self.minimises |= other.minimises;
+        let scores = self.best_score.into_iter().chain(other.best_score);
+        self.best_score = scores.reduce(if self.minimises { f64::min } else { f64::max });
+        self.newest.extend(&other.newest);
+        self.newest.sort_unstable();
+        self.newest.dedup();
+        self.newest
+            .drain(..self.newest.len().saturating_sub(REMEMBERED));
+    }
+}

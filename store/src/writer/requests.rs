@@ -1,0 +1,248 @@
+//! The requests that the store thread carries out, and their arguments and results.
+
+use std::path::PathBuf;
+
+use contests::scoreboards::Outcome;
+use judging::erasures::Erasure;
+use judging::events::Event;
+use judging::ids::{ContentHash, SubmissionId, TenantId, Timestamp, UserId};
+use judging::records::{Commit, RecordSet};
+use judging::submissions::Submission;
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use crate::artifacts::Found;
+use crate::error::LogError;
+use crate::retention::tally::Tally;
+use crate::schema::expiry_keys::Target;
+
+/// A request to the store thread.
+pub(crate) enum Request {
+    /// Append these events consecutively.
+    Append {
+        events: Vec<Event>,
+        reply: oneshot::Sender<Result<u64, LogError>>,
+    },
+    /// Apply changes from an external log.
+    Replicate {
+        replication: Replication,
+        reply: Reply,
+    },
+    /// Import a snapshot.
+    Snapshot {
+        snapshot: Snapshot,
+        reply: SnapshotReply,
+    },
+    /// Apply these steps in order. Replies with the number of deleted submissions.
+    Clean {
+        steps: Vec<Cleanup>,
+        reply: oneshot::Sender<Result<usize, LogError>>,
+    },
+    /// Remove the unreferenced artifacts among these. Replies with their number.
+    Sweep {
+        names: Vec<Found>,
+        reply: oneshot::Sender<Result<usize, LogError>>,
+    },
+}
+
+impl Request {
+    /// Whether it stays queued while a full disk keeps the store closed. Verdicts and the entries
+    /// of a stream do. Commands fail, because their clients are waiting.
+    pub(crate) fn waits_for_room(&self) -> bool {
+        match self {
+            Self::Append { .. } | Self::Snapshot { .. } => true,
+            Self::Replicate { replication, .. } => !matches!(
+                replication,
+                Replication::Records(_) | Replication::Commit(_) | Replication::Purge(_)
+            ),
+            Self::Clean { .. } | Self::Sweep { .. } => false,
+        }
+    }
+
+    /// The approximate number of records that this request writes.
+    pub(crate) fn records(&self) -> usize {
+        match self {
+            Self::Append { events, .. } => events.len(),
+            Self::Replicate { replication, .. } => replication.records(),
+            Self::Clean { steps, .. } => steps.len(),
+            // A snapshot is not part of a transaction, so it must be alone in its group.
+            Self::Snapshot { .. } => usize::MAX / 2,
+            Self::Sweep { .. } => 1,
+        }
+    }
+}
+
+/// A read position: the offset and id of the last entry read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The offset in the log. Offsets are strictly increasing but may have gaps.
+    pub offset: u64,
+    /// The id of the entry at this offset. A different id there means that the log was replaced.
+    pub anchor: String,
+}
+
+/// One entry of the log.
+#[derive(Clone, Debug)]
+pub struct Replicated {
+    /// The entry's position in the log.
+    pub position: Position,
+    /// When it was written.
+    pub at: Timestamp,
+    /// The entry's events. Empty if the entry is unreadable, in which case only the position
+    /// advances.
+    pub events: Vec<Event>,
+    /// A change to the submissions that have no queued job yet.
+    pub deferral: Option<Deferral>,
+    /// Additional data that is not an event.
+    pub aside: Option<Aside>,
+    /// Whether to accept the submission even if its idempotency key was already used. Normally the
+    /// first submission in the log wins and later ones are discarded. After the log has lost its
+    /// tail, the order is unknown and both may have been acknowledged.
+    pub restored: bool,
+    /// Whether the verdict replaces one that this replica already has. This happens when the log
+    /// lost the original and this is its first verdict since.
+    pub decides: bool,
+}
+
+/// Data in a log entry that gets no sequence number.
+#[derive(Clone, Debug)]
+pub enum Aside {
+    /// A write of a record.
+    Record(RecordSet),
+    /// A commit.
+    Commit(Commit),
+    /// Opaque data for followers of the log. If the entry is applied, the submission's first note
+    /// is kept as long as the submission.
+    Note(SubmissionId, Vec<u8>),
+    /// What another replica has kept of deleted submissions.
+    Results(Vec<KeptRow>),
+}
+
+/// The result of applying an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Folded {
+    /// The newest sequence number after the entry.
+    pub seq: u64,
+    /// Whether its last event changed anything. A duplicate does not. For a commit, whether it is
+    /// in effect.
+    pub applied: bool,
+}
+
+/// A replication request to the store thread.
+pub(crate) enum Replication {
+    /// Apply these entries in order.
+    Fold(Vec<Replicated>),
+    /// Reset the position to read the log from the start, and record that the log needs repair. The
+    /// state is kept, and known events will be skipped.
+    Forget,
+    /// The log again contains everything that this store has.
+    Repaired,
+    /// Apply these records without changing the position.
+    Records(Vec<RecordSet>),
+    /// Decide a commit without changing the position.
+    Commit(Commit),
+    /// All previously skipped entries up to the position have been applied.
+    Understood,
+    /// Remove rows from this store only.
+    Purge(Purge),
+}
+
+impl Replication {
+    pub(crate) fn records(&self) -> usize {
+        match self {
+            Self::Fold(entries) => {
+                let records = entries.iter().map(|entry| match &entry.aside {
+                    Some(Aside::Commit(commit)) => {
+                        1 + commit.writes.len() + commit.amendments.len()
+                    }
+                    _ => 1,
+                });
+                records.sum()
+            }
+            Self::Records(sets) => sets.len(),
+            Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
+            Self::Forget | Self::Repaired | Self::Understood | Self::Purge(_) => 1,
+        }
+    }
+}
+
+/// Called on the store thread with the results once they are durable.
+pub(crate) type Reply = Box<dyn FnOnce(Vec<Folded>) + Send>;
+
+/// A change to the set of deferred submissions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Deferral {
+    /// A submission is deferred. This only applies if the same log entry accepted it.
+    Deferred {
+        /// The submission's id.
+        submission: SubmissionId,
+        /// Extra data needed to create its job. It is opaque to the store.
+        note: Vec<u8>,
+    },
+    /// These submissions now have jobs.
+    Released(Vec<SubmissionId>),
+}
+
+/// One step of a cleanup. The janitor selects it, and the store thread checks it again.
+#[derive(Debug)]
+pub enum Cleanup {
+    /// Delete a submission. If that is not possible yet, add it to the expiry index.
+    Delete(Box<Deletion>),
+    /// Delete the large outputs of a submission.
+    DropOutputs(Box<Submission>),
+    /// Add a submission to the expiry index.
+    Index(Target, Box<Submission>),
+    /// Move a cursor to this sequence number.
+    Advance(Target, u64),
+    /// Remove the erased progress of a user.
+    EraseTallies(TenantId, UserId),
+    /// Note that the submissions of the erasure with this record key are deleted.
+    NoteErased(String, Erasure),
+    /// Note that these artifacts of erased submissions need no deletion any more.
+    ForgetErasedFiles(Vec<ContentHash>),
+    /// Note that the erasure with this record key is finished.
+    FinishErasure(String, Erasure),
+}
+
+/// A submission to delete, and what remains of it.
+#[derive(Debug)]
+pub struct Deletion {
+    /// The submission to delete.
+    pub submission: Submission,
+    /// The generation that `outcome` and `attempt` were computed from.
+    pub generation: u32,
+    /// Its result on the scoreboard.
+    pub outcome: Option<Outcome>,
+    /// Its share of the user's progress.
+    pub attempt: Option<Tally>,
+}
+
+/// A request to replace the store with a snapshot.
+pub(crate) struct Snapshot {
+    pub(crate) file: PathBuf,
+    /// The snapshot must be ahead of this log offset.
+    pub(crate) beyond: Option<u64>,
+}
+
+/// The reply channel of a snapshot request.
+pub(crate) type SnapshotReply = oneshot::Sender<Result<(), LogError>>;
+
+/// A stored result or tally.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptRow {
+    /// The key with its table's prefix.
+    #[serde(with = "judging::bytes")]
+    pub(crate) key: Vec<u8>,
+    #[serde(with = "judging::bytes")]
+    pub(crate) value: Vec<u8>,
+}
+
+/// What to remove.
+pub(crate) enum Purge {
+    /// These records, unless they were written again.
+    Records(Vec<RecordSet>),
+    /// The repetitions with these keys. One from an older version has no time, and gets one.
+    Repetitions(Vec<Vec<u8>>),
+    /// What undoes the commits before this time.
+    Commits(Timestamp),
+}
