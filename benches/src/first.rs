@@ -59,10 +59,10 @@ async fn trials(dir: &Path, only: Option<&str>) -> anyhow::Result<Vec<Trial>> {
     let usual = PROGRAMS.iter().filter(|it| is_chosen(it.language));
     let mut trials: Vec<_> = usual.map(|it| it.trial(&catalogue)).collect();
     let is_usual = |id: &str| PROGRAMS.iter().any(|it| it.language == id);
-    let wall = others::backend(&catalogue)?;
+    let backend = others::backend(&catalogue)?;
     for language in catalogue.languages() {
         if is_chosen(&language.id) && !is_usual(&language.id) && !language.runs_tests() {
-            trials.extend(others::trial(dir, &wall, language).await?);
+            trials.extend(others::trial(dir, &backend, language).await?);
         }
     }
     ensure!(!trials.is_empty(), "there is nothing to measure");

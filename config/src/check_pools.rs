@@ -71,14 +71,14 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
             BackendKind::Restricted,
         ],
     };
-    if pool.wall != BackendKind::Off && !fitting.contains(&pool.wall) {
+    if pool.backend != BackendKind::Off && !fitting.contains(&pool.backend) {
         let names: Vec<&str> = fitting.iter().map(|backend| backend.name()).collect();
         must(
             false,
             "wall",
             &format!(
                 "the {} backend cannot be used for the {} pool: use {} or off",
-                pool.wall.name(),
+                pool.backend.name(),
                 kind.name(),
                 names.join(", ")
             ),
@@ -111,15 +111,15 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         "max_run_cpu",
         "must be more than zero",
     );
-    if pool.wall == BackendKind::Off {
+    if pool.backend == BackendKind::Off {
         return;
     }
     budgets(pool, machine, &mut must);
     sandboxes(pool, machine, &mut must);
-    if !fitting.contains(&pool.wall) {
+    if !fitting.contains(&pool.backend) {
         return;
     }
-    match pool.wall {
+    match pool.backend {
         BackendKind::Docker => docker(pool, &mut must),
         BackendKind::Microvm => microvm(pool, machine, &mut must),
         BackendKind::Off | BackendKind::Native | BackendKind::Restricted | BackendKind::Trusted => {
@@ -168,7 +168,7 @@ fn sandboxes(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &
     ] {
         // Lightweight backends reserve nothing, so the default is only an upper bound and the
         // budgets limit actual use.
-        let asked_for = !pool.wall.is_light() || asked != usual;
+        let asked_for = !pool.backend.is_light() || asked != usual;
         must(
             !asked_for || asked.0 <= machine.for_programs(),
             name,
@@ -329,9 +329,9 @@ mod tests {
         check(|_| (), &[]);
         check(
             |pools| {
-                pools.container.wall = BackendKind::Docker;
+                pools.container.backend = BackendKind::Docker;
                 pools.container.runtime = "kata".to_owned();
-                pools.microvm.wall = BackendKind::Microvm;
+                pools.microvm.backend = BackendKind::Microvm;
                 pools.microvm.kernel = "/nonexistent/vmlinuz".into();
                 pools.microvm.root = "/etc/passwd".into();
             },
@@ -345,9 +345,9 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = BackendKind::Docker;
+                pools.container.backend = BackendKind::Docker;
                 pools.container.image = "gavel:latest".to_owned();
-                pools.trusted.wall = BackendKind::Microvm;
+                pools.trusted.backend = BackendKind::Microvm;
             },
             &[
                 ("pools.container.image", "pinned"),
@@ -356,7 +356,7 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = BackendKind::Docker;
+                pools.container.backend = BackendKind::Docker;
                 pools.container.image = format!("gavel@sha256:{}", "0f".repeat(32));
             },
             &[],
@@ -373,7 +373,7 @@ mod tests {
             |pools| {
                 pools.container.memory_budget = Size(5 * GIB);
                 pools.container.cpu_budget = 3;
-                pools.trusted.wall = BackendKind::Trusted;
+                pools.trusted.backend = BackendKind::Trusted;
                 pools.trusted.memory_budget = Size(4 * GIB);
                 pools.trusted.cpu_budget = 2;
             },
@@ -388,7 +388,7 @@ mod tests {
         );
         check(
             |pools| {
-                pools.container.wall = BackendKind::Docker;
+                pools.container.backend = BackendKind::Docker;
                 pools.container.image = format!("sha256:{}", "0f".repeat(32));
                 pools.container.max_compile_memory = Size(9 * GIB);
             },
@@ -404,7 +404,7 @@ mod tests {
             check(
                 |pools| {
                     let pool = &mut pools.microvm;
-                    pool.wall = BackendKind::Microvm;
+                    pool.backend = BackendKind::Microvm;
                     for path in [
                         &mut pool.kernel,
                         &mut pool.initramfs,
@@ -433,7 +433,7 @@ mod tests {
     fn numbers_that_contradict_each_other_are_all_named() {
         check(
             |pools| {
-                pools.container.wall = BackendKind::Off;
+                pools.container.backend = BackendKind::Off;
                 pools.container.min = 9;
                 pools.trusted.max_concurrent = 0;
                 pools.trusted.max_run_memory = Size(GIB);

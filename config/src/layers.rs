@@ -163,7 +163,7 @@ fn meant_for_no_backend(config: &Config, merged: &Figment) -> Vec<ConfigError> {
     };
     let off = KINDS
         .into_iter()
-        .filter(|kind| config.pools.of(*kind).wall == BackendKind::Off);
+        .filter(|kind| config.pools.of(*kind).backend == BackendKind::Off);
     let forgotten = off.filter(|kind| given(&format!("pools.{}.wall", kind.name())).is_none());
     forgotten
         .flat_map(|kind| {

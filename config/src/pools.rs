@@ -59,7 +59,7 @@ impl BackendKind {
         let backend = |kind: PoolKind| {
             (
                 format!("pools.{}.wall", kind.name()),
-                pools.of(kind).wall.name().to_owned(),
+                pools.of(kind).backend.name().to_owned(),
             )
         };
         let mut settings = KINDS.map(backend).to_vec();
@@ -171,7 +171,8 @@ pub struct Pools {
 pub struct Pool {
     /// Sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`. `off` disables
     /// the pool. The key may also be written `backend`.
-    pub wall: BackendKind,
+    #[serde(rename = "wall")]
+    pub backend: BackendKind,
     /// Docker daemon address, such as `unix:///run/docker.sock`. Empty: `DOCKER_HOST` or the
     /// default socket.
     pub docker: String,
@@ -219,7 +220,7 @@ pub struct Pool {
 impl Default for Pool {
     fn default() -> Self {
         Self {
-            wall: BackendKind::Off,
+            backend: BackendKind::Off,
             docker: String::new(),
             runtime: "runc".to_owned(),
             image: String::new(),
@@ -259,7 +260,7 @@ impl Default for Pools {
             health_check: Span::secs(30),
             autoscale: Autoscale::default(),
             container: Pool {
-                wall: BackendKind::Native,
+                backend: BackendKind::Native,
                 ..Pool::default()
             },
             microvm: Pool {
@@ -299,7 +300,7 @@ impl Pool {
     /// Returns the minimum number of ready slots, given `most` slots in total.
     pub fn least(&self, most: u32) -> u32 {
         match self.min {
-            0 if self.wall.is_light() => most,
+            0 if self.backend.is_light() => most,
             0 => 1.min(most),
             min => min.min(most),
         }
@@ -333,7 +334,7 @@ impl Pools {
         KINDS
             .into_iter()
             .map(|kind| (kind, self.of(kind)))
-            .filter(|(_, pool)| pool.wall != BackendKind::Off)
+            .filter(|(_, pool)| pool.backend != BackendKind::Off)
     }
 
     /// Routes all work to the given backend and disables the other pools, for a backend chosen on
@@ -342,7 +343,7 @@ impl Pools {
         let chosen = backend.pool();
         for kind in KINDS {
             let pool = self.of_mut(kind);
-            pool.wall = if kind == chosen {
+            pool.backend = if kind == chosen {
                 backend
             } else {
                 BackendKind::Off

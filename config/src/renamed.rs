@@ -89,7 +89,7 @@ mod tests {
                 environment,
                 flags,
             };
-            assert_eq!(load(&sources).unwrap().pools.trusted.wall, expected);
+            assert_eq!(load(&sources).unwrap().pools.trusted.backend, expected);
         }
     }
 

@@ -116,7 +116,8 @@ fn the_configuration_for_kubernetes_is_accepted() {
         let name = container["image"].as_str().unwrap();
         let config = check(name, variables(container, &maps), &machine);
         let judges = container["args"][0] == "judgehost";
-        let containers_only = |config: &Config| config.pools.container.wall == BackendKind::Native;
+        let containers_only =
+            |config: &Config| config.pools.container.backend == BackendKind::Native;
         let config =
             config.filter(|config| judges && config.pools.judging && containers_only(config));
         chains.extend(config.map(|config| config.pools.chain()));

@@ -103,7 +103,7 @@ codes! {
     TooManySessions: "too_many_sessions", 503, "Too many sessions are open";
     UpgradeUnfinished: "upgrade_unfinished", 503, "A cluster member is too old for the request";
     WaitTooLong: "wait_too_long", 503, "The expected time in the queue is too long";
-    WallUnavailable: "wall_unavailable", 503, "No suitable sandbox backend is working";
+    BackendUnavailable: "wall_unavailable", 503, "No suitable sandbox backend is working";
     WorkspacesUnavailable: "workspaces_unavailable", 503, "No host can serve the workspace";
 }
 

@@ -70,7 +70,8 @@ pub struct Provenance {
     /// without pools.
     pub pool: String,
     /// The name of the sandbox backend, such as `native` or `trusted`.
-    pub wall: String,
+    #[serde(rename = "wall")]
+    pub backend: String,
     /// The reason why the submission did not run in its intended pool.
     pub fallback: Option<String>,
     /// The slowdown of programs in this sandbox. The time limit was multiplied by it.

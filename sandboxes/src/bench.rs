@@ -137,7 +137,7 @@ fn open(program: &Path) -> Result<Arc<File>, BackendError> {
         .map_err(step("open the program"))
 }
 
-/// Runs `program` about `count` times each without a sandbox and in a sandbox of `wall`,
+/// Runs `program` about `count` times each without a sandbox and in a sandbox of `backend`,
 /// alternating between the two. With a non-zero `gap`, it sleeps that long before every start and
 /// alternates after each one.
 ///
@@ -177,7 +177,7 @@ pub async fn compare(
     Ok(comparison)
 }
 
-/// Runs `program` about `count` times each in sandboxes of `wall` and of `other`, alternating
+/// Runs `program` about `count` times each in sandboxes of `backend` and of `other`, alternating
 /// between the two. The runs in `other` are the baseline.
 ///
 /// # Errors

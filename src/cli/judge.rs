@@ -91,7 +91,8 @@ struct Judged {
     /// The pool that ran the submission. The next fields are its sandbox backend, the reason for a
     /// fallback, and the factor applied to time limits.
     pool: Option<String>,
-    wall: Option<String>,
+    #[serde(rename = "wall")]
+    backend: Option<String>,
     fallback: Option<String>,
     time_factor: Option<f64>,
     message: Option<String>,
@@ -389,7 +390,7 @@ impl From<SubmissionView> for Judged {
             language: done.language,
             language_version: of(|known| &known.language_version),
             pool: of(|known| &known.pool),
-            wall: of(|known| &known.wall),
+            backend: of(|known| &known.backend),
             fallback: provenance.and_then(|known| known.fallback.clone()),
             time_factor: provenance.map(|known| known.time_factor),
             message: done.message,

@@ -149,8 +149,8 @@ pub(crate) fn report(done: &SubmissionView) -> ExitCode {
 
 /// Describes the sandbox backend and pool, with any fallback reason and time factor.
 fn place(provenance: &ProvenanceView) -> String {
-    let ProvenanceView { pool, wall, .. } = provenance;
-    let mut line = format!("Sandbox: {wall} (pool \"{pool}\")");
+    let ProvenanceView { pool, backend, .. } = provenance;
+    let mut line = format!("Sandbox: {backend} (pool \"{pool}\")");
     // Most servers have one pool, so a pool that is not configured is not worth a mention.
     let is_unusual = |reason: &&str| KINDS.iter().all(|kind| kind.absence() != *reason);
     let reasons = provenance.fallback.iter().flat_map(|all| all.split("; "));

@@ -120,7 +120,7 @@ pub fn report(n: u64, verdict: Verdict) -> VerdictReport {
         provenance: Some(Provenance {
             judgehost: "host".to_owned(),
             pool: "container".to_owned(),
-            wall: "native".to_owned(),
+            backend: "native".to_owned(),
             fallback: Some("there is no microvm pool here".to_owned()),
             time_factor: 1.0,
             language_version: "g++ 12".to_owned(),

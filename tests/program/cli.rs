@@ -99,9 +99,9 @@ fn programs_are_born_with_signals_that_work() {
         ignored = [n for n in (s.SIGHUP, s.SIGINT, s.SIGQUIT) if s.getsignal(n) == s.SIG_IGN]\n\
         print(ignored or sum(map(int, input().split())))\n";
     std::fs::write(dir.path().join("signals.py"), source).unwrap();
-    for wall in ["native", "restricted", "trusted"] {
+    for backend in ["native", "restricted", "trusted"] {
         let script =
-            format!("trap '' HUP INT QUIT && exec \"$0\" judge sum signals.py --wall {wall}");
+            format!("trap '' HUP INT QUIT && exec \"$0\" judge sum signals.py --wall {backend}");
         check(&from_shell(&script, dir.path()), 0, "AC: accepted", "");
     }
 }

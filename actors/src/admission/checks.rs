@@ -215,5 +215,5 @@ impl Checks {
 
 fn without_pools(wait: Duration) -> AdmissionError {
     let sentence = "The sandboxes for this submission are failing; retry later.";
-    AdmissionError::temporary(Code::WallUnavailable, sentence, wait)
+    AdmissionError::temporary(Code::BackendUnavailable, sentence, wait)
 }

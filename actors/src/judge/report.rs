@@ -168,7 +168,7 @@ impl<'a> Reporter<'a> {
             provenance: self.package.map(|(package, validator)| Provenance {
                 judgehost: self.env.judgehost.clone(),
                 pool: self.pool.to_owned(),
-                wall: self.backend.to_owned(),
+                backend: self.backend.to_owned(),
                 fallback: self.fallback,
                 time_factor: self.time_factor,
                 language_version: self.language_version,

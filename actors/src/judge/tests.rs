@@ -62,7 +62,7 @@ async fn a_verdict_tells_where_it_came_from() {
     assert_eq!(
         (
             provenance.judgehost.as_str(),
-            provenance.wall.as_str(),
+            provenance.backend.as_str(),
             provenance.language_version.as_str()
         ),
         ("here", "scripted", "toy 1.0")

@@ -194,7 +194,7 @@ pub(super) fn verdict(judgement: JudgementId, host: &str) -> VerdictReport {
         provenance: Some(Provenance {
             judgehost: host.to_owned(),
             pool: "trusted".to_owned(),
-            wall: "none".to_owned(),
+            backend: "none".to_owned(),
             fallback: None,
             time_factor: 1.0,
             language_version: String::new(),

@@ -159,7 +159,7 @@ fn running(members: &Members) -> HashMap<PoolKind, usize> {
     let mut running = HashMap::new();
     members.each(|member| {
         let state = member.state;
-        if let Some((kind, _)) = state.walls.first() {
+        if let Some((kind, _)) = state.backends.first() {
             *running.entry(*kind).or_default() += state.running.len();
         }
     });

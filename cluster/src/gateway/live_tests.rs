@@ -28,7 +28,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         leads: false,
         broken: Vec::new(),
         slots: 2,
-        walls: Vec::new(),
+        backends: Vec::new(),
         serves: vec![PoolKind::Container],
         languages: vec!["c".to_owned()],
         toolchains: Default::default(),

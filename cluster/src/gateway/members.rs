@@ -89,7 +89,8 @@ pub struct Announcement {
     pub slots: usize,
     /// Judgehosts only: its pools, each with its sandbox backend.
     #[serde(default)]
-    pub walls: Vec<(PoolKind, String)>,
+    #[serde(rename = "walls")]
+    pub backends: Vec<(PoolKind, String)>,
     /// Judgehosts only: the kinds of work that it serves, in any of its pools.
     #[serde(default)]
     pub serves: Vec<PoolKind>,

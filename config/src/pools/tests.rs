@@ -48,7 +48,7 @@ fn a_backend_chosen_by_hand_serves_everything() {
     ] {
         let mut pools = Pools::default();
         pools.only(backend);
-        let on: Vec<_> = pools.on().map(|(_, pool)| pool.wall).collect();
+        let on: Vec<_> = pools.on().map(|(_, pool)| pool.backend).collect();
         assert_eq!(on, [backend]);
         assert_eq!(pools.chain().unwrap().len(), 2);
         assert_eq!(pools.compiler(), Ok(None));

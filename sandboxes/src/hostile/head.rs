@@ -92,7 +92,7 @@ impl Header {
         let named = lines
             .filter_map(|(line, text)| Some((line.strip_prefix(key)?.strip_prefix(' ')?, text)));
         named
-            .map(|(wall, text)| (wall.to_owned(), text.clone()))
+            .map(|(backend, text)| (backend.to_owned(), text.clone()))
             .collect()
     }
 

@@ -85,7 +85,8 @@ impl Series {
 #[derive(Clone, Debug, Serialize)]
 pub struct MixedReport {
     /// The backend's name.
-    pub wall: String,
+    #[serde(rename = "wall")]
+    pub backend: String,
     /// The seed.
     pub seed: u64,
     /// The number of attacks.
@@ -177,7 +178,7 @@ impl Mixed<'_> {
             )
         });
         Ok(MixedReport {
-            wall: self.suites[0].site.name.clone(),
+            backend: self.suites[0].site.name.clone(),
             seed: self.seed,
             hostile: self.count,
             honest: self.count,

@@ -15,7 +15,8 @@ pub struct AttackResult {
     /// The attack's category.
     pub row: &'static str,
     /// The backend's name.
-    pub wall: String,
+    #[serde(rename = "wall")]
+    pub backend: String,
     /// `AC`, `TLE`, `MLE`, `OLE`, `RTE` or `CE`. Empty if the attack was skipped.
     pub verdict: String,
     /// A description of how the program ended.
@@ -46,7 +47,7 @@ impl AttackResult {
         Self {
             program: program.to_owned(),
             row,
-            wall: backend.to_owned(),
+            backend: backend.to_owned(),
             verdict: String::new(),
             end: String::new(),
             exception: None,

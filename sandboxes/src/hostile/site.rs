@@ -13,7 +13,7 @@ use crate::sandbox::{Backend, Slot};
 pub struct Toolchains(HashMap<String, Result<Arc<Toolchain>, String>>);
 
 impl Toolchains {
-    /// Runs the self-tests of these languages in sandboxes of `wall`.
+    /// Runs the self-tests of these languages in sandboxes of `backend`.
     pub async fn of<'a>(
         backend: &dyn Backend,
         slot: Slot,

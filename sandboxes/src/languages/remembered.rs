@@ -43,7 +43,7 @@ struct Record {
 }
 
 impl SelfTestCache {
-    /// Opens the cache for the backend named `wall`. `directory` is created on the first write.
+    /// Opens the cache for the backend named `backend`. `directory` is created on the first write.
     #[must_use]
     pub fn new(directory: impl Into<PathBuf>, backend: &str) -> Self {
         Self {

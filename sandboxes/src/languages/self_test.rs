@@ -38,7 +38,7 @@ pub enum LanguageState {
     },
 }
 
-/// Runs a language's self-test in sandboxes of `wall`.
+/// Runs a language's self-test in sandboxes of `backend`.
 pub async fn self_test(
     language: &Arc<Language>,
     host: &Host,

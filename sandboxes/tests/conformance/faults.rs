@@ -85,7 +85,7 @@ async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
 
 #[test]
 fn dead_workers() {
-    Fixture::native("a_dead_worker_is_a_wall_error").run_case(a_dead_worker_is_a_backend_error);
+    Fixture::native("a_dead_worker_is_a_backend_error").run_case(a_dead_worker_is_a_backend_error);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn below(group: &Path) -> usize {
 
 #[test]
 fn hosts_without_memory() {
-    Fixture::native("a_host_without_memory_is_a_wall_error")
+    Fixture::native("a_host_without_memory_is_a_backend_error")
         .run_case(a_host_without_memory_is_a_backend_error);
 }
 

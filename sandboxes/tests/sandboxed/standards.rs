@@ -68,12 +68,12 @@ fn only_in(year: u32, header: &str, code: &str) -> Sources {
 
 #[test]
 fn a_source_is_compiled_in_the_newest_standard_that_takes_it() {
-    with_native_backend(|wall| async move {
-        let cpp = toolchain(&*wall, "cpp").await;
+    with_native_backend(|backend| async move {
+        let cpp = toolchain(&*backend, "cpp").await;
         for (header, code, year) in OLDER {
             // Before C++20 the header is empty, and does not declare the namespace.
             let header = header.replace("numbers", "numbers>\n#include <cstddef");
-            let report = compile_sources(&*wall, &cpp, &only_in(year, &header, code)).await;
+            let report = compile_sources(&*backend, &cpp, &only_in(year, &header, code)).await;
             assert!(report.result.is_ok(), "{code}\n{}", report.message);
         }
     });
@@ -81,15 +81,15 @@ fn a_source_is_compiled_in_the_newest_standard_that_takes_it() {
 
 #[test]
 fn a_named_standard_is_used_and_never_replaced() {
-    with_native_backend(|wall| async move {
-        let cpp = toolchain(&*wall, "cpp").await;
+    with_native_backend(|backend| async move {
+        let cpp = toolchain(&*backend, "cpp").await;
         let named = |year: u32, sources| Sources {
             dialect: Some(format!("c++{year:02}")),
             ..sources
         };
         for year in [3, 11, 14, 17, 20, 23] {
             let sources = named(year, only_in(year, "cstddef", ""));
-            let report = compile_sources(&*wall, &cpp, &sources).await;
+            let report = compile_sources(&*backend, &cpp, &sources).await;
             assert!(report.result.is_ok(), "{year}: {}", report.message);
         }
         let needs_17 = || only_in(17, "cstddef", "int requires;");
@@ -98,7 +98,7 @@ fn a_named_standard_is_used_and_never_replaced() {
             ..needs_17()
         };
         for sources in [named(20, needs_17()), by_option] {
-            let report = compile_sources(&*wall, &cpp, &sources).await;
+            let report = compile_sources(&*backend, &cpp, &sources).await;
             assert!(report.result.is_err() && report.message.contains("‘requires’"));
         }
     });
@@ -106,10 +106,10 @@ fn a_named_standard_is_used_and_never_replaced() {
 
 #[test]
 fn errors_name_the_file_as_its_author_did() {
-    with_native_backend(|wall| async move {
-        let cpp = toolchain(&*wall, "cpp").await;
+    with_native_backend(|backend| async move {
+        let cpp = toolchain(&*backend, "cpp").await;
         let sources = Sources::single("Lösung (1).cpp", "int main() { return 0 }");
-        let message = compile_sources(&*wall, &cpp, &sources).await.message;
+        let message = compile_sources(&*backend, &cpp, &sources).await.message;
         assert!(message.contains("Lösung (1).cpp:1:"), "{message}");
     });
 }

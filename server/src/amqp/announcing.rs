@@ -50,7 +50,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         repairing: false,
         leads: false,
         slots: 0,
-        walls: Vec::new(),
+        backends: Vec::new(),
         serves: Vec::new(),
         broken: Vec::new(),
         languages: Vec::new(),
@@ -112,7 +112,7 @@ pub(crate) fn host_announcer(
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
             slots: pools.slots(),
-            walls: backends.collect(),
+            backends: backends.collect(),
             // Gateways must not count on a host that takes no jobs.
             serves: if only_workspaces {
                 Vec::new()

@@ -28,7 +28,7 @@ pub fn of(
 ) -> Vec<Feature> {
     const USE_NATIVE: &str = "use the native backend";
     let unless = |holds: bool, fix: &'static str| (!holds).then_some(fix);
-    let native = unless(pool.wall == BackendKind::Native, USE_NATIVE);
+    let native = unless(pool.backend == BackendKind::Native, USE_NATIVE);
     let may_fork = config.judging.fork_server != ForkPolicy::Never;
     let fork_server = native.or(unless(may_fork, "set judging.fork_server to runs"));
     let prepared = unless(started.prepared.is_some(), "make paths.data writable");
@@ -36,8 +36,11 @@ pub fn of(
     let plugin = "sudo apt-get install gcc-$(gcc -dumpversion)-plugin-dev";
     let plugin = prepared.or(unless(has_gcc_plugin_headers(), plugin));
     let fifos = unless(started.backend.has_fifos(), USE_NATIVE);
-    let is_runc = pool.wall == BackendKind::Docker && pool.runtime == "runc";
-    let locks = unless(!is_runc && pool.wall != BackendKind::Restricted, USE_NATIVE);
+    let is_runc = pool.backend == BackendKind::Docker && pool.runtime == "runc";
+    let locks = unless(
+        !is_runc && pool.backend != BackendKind::Restricted,
+        USE_NATIVE,
+    );
     let has = |id: &str| {
         catalogue
             .get(id)

@@ -65,7 +65,7 @@ pub fn backend(
         shown,
         prepared,
     };
-    match settings.wall {
+    match settings.backend {
         BackendKind::Native => {
             let accounts: Vec<Account> = slots(kind, "", &[])
                 .iter()
@@ -345,7 +345,7 @@ fn start_one(
         health_check: config.pools.health_check.0,
         toolchains,
         origin: started.origin,
-        sandbox_bytes: (settings.wall == BackendKind::Microvm).then(|| settings.whole_sandbox()),
+        sandbox_bytes: (settings.backend == BackendKind::Microvm).then(|| settings.whole_sandbox()),
     };
     Pool::start(pool, started.backend, Arc::clone(clock), supervision)
 }
@@ -361,7 +361,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
         max_memory_bytes: settings.max_run_memory.0.min(budget),
         max_cpu: settings.max_run_cpu.0,
         max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
-        max_program_bytes: match settings.wall {
+        max_program_bytes: match settings.backend {
             BackendKind::Native => NATIVE_PROGRAM_BYTES,
             _ => CompileBounds::default().output_bytes,
         },

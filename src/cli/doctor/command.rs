@@ -74,7 +74,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let mut findings = vec![host::kernel(), host::cpus(), host::memory()];
     findings.extend(host::limits());
     findings.push(host::disk(&config.paths.data));
-    let native = |pool: &Settings| pool.wall == BackendKind::Native;
+    let native = |pool: &Settings| pool.backend == BackendKind::Native;
     if config.pools.on().any(|(_, pool)| native(pool)) {
         findings.extend(mechanisms());
         findings.push(privileges());
@@ -84,7 +84,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
         config
             .pools
             .on()
-            .find(move |(_, pool)| pool.wall == backend)
+            .find(move |(_, pool)| pool.backend == backend)
     };
     let containers = behind(BackendKind::Docker);
     let containers = containers.map(|(kind, pool)| pools::containers(kind, pool));
@@ -239,7 +239,7 @@ async fn backend(
     catalogue: &Catalogue,
     cache: &Path,
 ) -> (Option<StartedBackend>, Finding) {
-    let name = format!("wall {}", settings.wall.name());
+    let name = format!("wall {}", settings.backend.name());
     let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
         Ok(started) => match started.backend.prepare(Slot::in_turn(0)).await {
             Ok(sandbox) => sandbox
@@ -262,7 +262,7 @@ async fn backend(
         ),
         Err(reason) => (
             None,
-            Finding::new(name, Health::Missing, reason).with_fix(other_backend(settings.wall)),
+            Finding::new(name, Health::Missing, reason).with_fix(other_backend(settings.backend)),
         ),
     }
 }

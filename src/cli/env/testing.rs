@@ -29,7 +29,7 @@ impl Tester {
         let native = config
             .pools
             .on()
-            .find(|(_, pool)| pool.wall == BackendKind::Native);
+            .find(|(_, pool)| pool.backend == BackendKind::Native);
         let (kind, pool) = native.context(
             "environments need a pool with the native backend; for others, extend their image",
         )?;

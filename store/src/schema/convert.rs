@@ -368,7 +368,7 @@ pub(crate) fn judgement_to(
             .as_ref()
             .map(|provenance| ProvenanceRecord {
                 judgehost: provenance.judgehost.clone(),
-                wall: provenance.wall.clone(),
+                backend: provenance.backend.clone(),
                 language_version: provenance.language_version.clone(),
                 package: provenance.package.0,
                 validator: provenance.validator.map(|hash| hash.0),
@@ -436,7 +436,7 @@ pub(crate) fn judgement_from(
         provenance: record.provenance.map(|provenance| Provenance {
             judgehost: provenance.judgehost,
             pool: place.pool,
-            wall: provenance.wall,
+            backend: provenance.backend,
             fallback: place.fallback,
             time_factor: place.time_factor,
             language_version: provenance.language_version,

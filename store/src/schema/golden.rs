@@ -210,7 +210,7 @@ fn judgements_keep_their_bytes() {
         staff_message: Some(inline("the wall failed")),
         provenance: Some(ProvenanceRecord {
             judgehost: "host".to_owned(),
-            wall: "native".to_owned(),
+            backend: "native".to_owned(),
             language_version: "g++ 12".to_owned(),
             package: [1; 32],
             validator: Some([2; 32]),

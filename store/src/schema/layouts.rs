@@ -89,7 +89,7 @@ pub(crate) struct CompileRecord {
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct ProvenanceRecord {
     pub(crate) judgehost: String,
-    pub(crate) wall: String,
+    pub(crate) backend: String,
     pub(crate) language_version: String,
     pub(crate) package: [u8; 32],
     pub(crate) validator: Option<[u8; 32]>,

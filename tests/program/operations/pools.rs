@@ -94,9 +94,9 @@ fn pool(server: &Server, kind: &str) -> Value {
 fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
     let (_dir, server) = server(&[]);
     let check = |user, problem, language, expected: [&str; 3], fallback: &str| {
-        let [verdict, pool, wall, why] = place(&server, user, problem, language);
+        let [verdict, pool, backend, why] = place(&server, user, problem, language);
         assert_eq!(
-            [verdict, pool, wall],
+            [verdict, pool, backend],
             expected,
             "{user} {problem} {language}"
         );
@@ -168,11 +168,14 @@ fn work_of_a_broken_backend_goes_down_the_chain_until_a_probe_brings_it_back() {
     assert_ne!(pool(&server, "trusted")["breaker"], "closed");
     assert_eq!(pool(&server, "container")["breaker"], "closed");
     plant(0);
-    within("the wall", Duration::from_secs(30), || {
+    within("the backend", Duration::from_secs(30), || {
         pool(&server, "trusted")["breaker"] == "closed"
     });
-    let [verdict, pool, wall, why] = place(&server, "ada", "large", "python3");
-    assert_eq!([verdict, pool, wall, why], ["AC", "trusted", "trusted", ""]);
+    let [verdict, pool, backend, why] = place(&server, "ada", "large", "python3");
+    assert_eq!(
+        [verdict, pool, backend, why],
+        ["AC", "trusted", "trusted", ""]
+    );
     let counted = get(server.url(), "/metrics");
     for name in [
         "gavel_wait_seconds",

@@ -50,6 +50,7 @@ struct Field {
 fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
     let mut structs: BTreeMap<String, Vec<Field>> = BTreeMap::new();
     let (mut inside, mut comment, mut is_key) = (None, String::new(), true);
+    let mut renamed = None;
     for line in source.lines().map(str::trim) {
         let public = line.strip_prefix("pub(crate) ");
         let public = public.or_else(|| line.strip_prefix("pub ")).unwrap_or("");
@@ -59,6 +60,8 @@ fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
         }
         if line.starts_with("#[") {
             is_key &= line != "#[serde(skip)]";
+            let rename = line.strip_prefix("#[serde(rename = \"");
+            renamed = rename.and_then(|it| it.split('"').next()).or(renamed);
             continue;
         }
         if let Some(declared) = public.strip_prefix("struct ") {
@@ -70,12 +73,12 @@ fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
             && is_key
         {
             structs.entry(name.clone()).or_default().push(Field {
-                name: field.to_owned(),
+                name: renamed.unwrap_or(field).to_owned(),
                 kind: kind.to_owned(),
                 comment: comment.clone(),
             });
         }
-        (comment, is_key) = (String::new(), true);
+        (comment, is_key, renamed) = (String::new(), true, None);
     }
     structs
 }

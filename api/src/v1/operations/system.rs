@@ -55,7 +55,8 @@ pub(crate) struct SystemView {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PoolView {
     kind: &'static str,
-    wall: &'static str,
+    #[serde(rename = "wall")]
+    backend: &'static str,
     /// The maximum number of concurrent programs.
     slots: usize,
     /// Slots that are kept ready now.
@@ -231,7 +232,7 @@ fn cluster_view(gateway: &Gateway, status: ClusterStatus) -> ClusterView {
 fn pool(report: PoolReport) -> PoolView {
     PoolView {
         kind: report.kind.name(),
-        wall: report.backend,
+        backend: report.backend,
         slots: report.slots,
         live: report.live,
         spares: report.spares,
@@ -256,7 +257,8 @@ pub(crate) enum Fault {
         place: Place,
     },
     /// A failing sandbox backend.
-    Wall {
+    #[serde(rename = "wall")]
+    Backend {
         /// The kind of its pool.
         pool: PoolKind,
         /// The number of upcoming sandbox creations that fail.
@@ -300,7 +302,7 @@ pub(crate) async fn plant(
             };
             system.supervision.inject_panic(actor, place)
         }
-        Fault::Wall { pool, failures } => {
+        Fault::Backend { pool, failures } => {
             let pool = system.judging().and_then(|half| half.pools.get(*pool));
             pool.inspect(|pool| pool.inject_failures(*failures))
                 .is_some()

@@ -274,7 +274,8 @@ pub struct ProvenanceView {
     #[serde(default)]
     pub pool: String,
     /// The sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`.
-    pub wall: String,
+    #[serde(rename = "wall")]
+    pub backend: String,
     /// Why a fallback pool was used instead of the intended one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<String>,
@@ -443,7 +444,7 @@ impl From<&Provenance> for ProvenanceView {
         Self {
             judgehost: provenance.judgehost.clone(),
             pool: provenance.pool.clone(),
-            wall: provenance.wall.clone(),
+            backend: provenance.backend.clone(),
             fallback: provenance.fallback.clone(),
             time_factor: provenance.time_factor,
             language_version: provenance.language_version.clone(),

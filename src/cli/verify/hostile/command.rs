@@ -86,7 +86,7 @@ async fn hold(
     let mut cells = Cells::default();
     let mut held = true;
     for (name, build) in BACKENDS {
-        let asked = wishes.backends.iter().any(|wall| wall == name);
+        let asked = wishes.backends.iter().any(|backend| backend == name);
         if !wishes.backends.is_empty() && !asked {
             continue;
         }

@@ -15,7 +15,7 @@ pub(super) struct Show {
 /// The data of the result matrix.
 #[derive(Default, Serialize)]
 pub(super) struct Cells {
-    walls: Vec<String>,
+    backends: Vec<String>,
     absent: BTreeMap<String, String>,
     /// Counts by category, then by backend.
     rows: BTreeMap<&'static str, BTreeMap<String, Counts>>,
@@ -55,13 +55,13 @@ struct Counts {
 
 impl Cells {
     pub(super) fn add(&mut self, ruling: &AttackResult) {
-        if !self.walls.contains(&ruling.wall) {
-            self.walls.push(ruling.wall.clone());
+        if !self.backends.contains(&ruling.backend) {
+            self.backends.push(ruling.backend.clone());
         }
         let row = self.rows.entry(ruling.row).or_default();
         for counts in [
-            row.entry(ruling.wall.clone()).or_default(),
-            self.sums.entry(ruling.wall.clone()).or_default(),
+            row.entry(ruling.backend.clone()).or_default(),
+            self.sums.entry(ruling.backend.clone()).or_default(),
         ] {
             counts.add(ruling);
         }
@@ -71,7 +71,7 @@ impl Cells {
             (&mut self.off, &ruling.off),
         ] {
             let Some(reason) = reason else { continue };
-            let key = (ruling.wall.clone(), reason.clone());
+            let key = (ruling.backend.clone(), reason.clone());
             reasons
                 .0
                 .entry(key)
@@ -95,7 +95,7 @@ impl Cells {
         let mut table = Table::new();
         table.load_style(presets::ASCII_MARKDOWN);
         let line = |first: &str, cell: &dyn Fn(&String) -> String| {
-            let cells = self.walls.iter().map(cell);
+            let cells = self.backends.iter().map(cell);
             std::iter::once(first.to_owned())
                 .chain(cells)
                 .collect::<Vec<_>>()
@@ -168,13 +168,13 @@ impl Show {
                 };
                 anstream::println!(
                     "{:<12} {what:<5} {:<32} {reason}",
-                    ruling.wall,
+                    ruling.backend,
                     ruling.program
                 );
             }
             None => anstream::println!(
                 "{:<12} {:<5} {:<32} {:7.3} s CPU {:7.3} s {:7} KiB  {}",
-                ruling.wall,
+                ruling.backend,
                 ruling.verdict,
                 ruling.program,
                 ruling.cpu_s,
@@ -262,7 +262,7 @@ impl Show {
         }
         anstream::println!(
             "{}: {} hostile and {} honest submissions on 2 slots, seed {}; CPU time, median / 95th percentile",
-            report.wall,
+            report.backend,
             report.hostile,
             report.honest,
             report.seed
