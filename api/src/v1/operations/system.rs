@@ -257,7 +257,6 @@ pub(crate) enum Fault {
         place: Place,
     },
     /// A failing sandbox backend.
-    #[serde(rename = "wall")]
     Backend {
         /// The kind of its pool.
         pool: PoolKind,
