@@ -48,6 +48,7 @@ mod real_tests;
 #[cfg(test)]
 mod real_validators;
 mod refused;
+mod repeats;
 mod report;
 mod slot_runs;
 mod snippet;

@@ -25,5 +25,6 @@ mod testing;
 pub mod toolchains;
 pub mod usage;
 pub mod warm;
+mod withheld;
 
 pub use sandboxes::sandbox::in_full;

@@ -29,13 +29,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actix::prelude::*;
+pub use sandboxes::resources;
 use sandboxes::sandbox::{Backend, BackendError, SANDBOXES_PER_SLOT, Sandbox as Isolated, Slot};
 use supervision::clock::Clock;
 use supervision::{ChildDown, Supervision};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-pub use self::cpus::{allowed_cpus, parse_list, slots};
+pub use self::cpus::slots;
 pub use self::host::{Host, MemoryLease};
 pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use actix::prelude::*;
 use futures_util::future::BoxFuture;
-use sandboxes::outcome::Outcome;
+use sandboxes::outcome::{Outcome, max_withheld};
 use sandboxes::sandbox::{
     BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run,
     Sandbox as Isolated, Slot, WantedFile,
@@ -196,9 +196,8 @@ impl Driver {
                 Some(wall_limit) => tokio::select! {
                     biased;
                     command = self.commands.recv() => command,
-                    outcome = timeout(*wall_limit + OUTCOME_GRACE, self.sandbox.finish()) => {
-                        let late = |_| Err(BackendError::Lost("no outcome arrived in time".to_owned()));
-                        self.finished(outcome.unwrap_or_else(late)).await?;
+                    outcome = next_outcome(&mut *self.sandbox, *wall_limit) => {
+                        self.finished(outcome).await?;
                         continue;
                     }
                 },
@@ -235,7 +234,8 @@ impl Driver {
             }
             outcome => outcome,
         };
-        if outcome.is_ok() {
+        if let Ok(outcome) = &outcome {
+            crate::withheld::record(outcome.withheld, outcome.wall);
             self.health.backend_worked();
         }
         // Room for it is guaranteed: the channel holds a whole window.
@@ -285,6 +285,24 @@ impl Driver {
                 answer(reply, self.sandbox.furnish(files, writable).await)
             }
         }
+    }
+}
+
+/// Waits for the oldest run. It may take longer than its limit while the worker reports on it.
+async fn next_outcome(
+    sandbox: &mut dyn Isolated,
+    wall_limit: Duration,
+) -> Result<Outcome, BackendError> {
+    let (round, mut waited) = (wall_limit + OUTCOME_GRACE, Duration::ZERO);
+    loop {
+        let pulses = sandbox.pulses();
+        if let Ok(outcome) = timeout(round, sandbox.finish()).await {
+            return outcome;
+        }
+        if sandbox.pulses() == pulses || waited > max_withheld(wall_limit) {
+            return Err(BackendError::Lost("no outcome arrived in time".to_owned()));
+        }
+        waited += round;
     }
 }
 

@@ -21,6 +21,7 @@ mod places;
 pub mod pools;
 mod renamed;
 pub mod runs;
+pub mod share;
 #[cfg(test)]
 mod shipped;
 pub mod units;

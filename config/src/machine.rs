@@ -1,6 +1,6 @@
 //! The memory and CPUs of this machine, against which budgets are validated.
 
-use actors::pool::allowed_cpus;
+use actors::pool::resources::{CgroupLimits, Cores, allowed_cpus};
 
 /// Bounds on the memory reserved for this process, the kernel and the page cache. The reserve is
 /// one eighth of the total.
@@ -9,27 +9,24 @@ const RESERVE: (u64, u64) = (256 << 20, 2 << 30);
 /// The resources of a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Machine {
-    /// Total memory, or this process's cgroup limit if that is lower.
+    /// Total memory.
     pub memory_bytes: u64,
     /// The CPUs this process may use.
     pub cpus: Vec<u32>,
+    /// Their cores.
+    pub cores: Cores,
+    /// The limits of the cgroups that enclose this process.
+    pub limits: CgroupLimits,
 }
 
 impl Machine {
     /// Detects the resources of this machine.
     pub fn this() -> Self {
-        let mut memory_bytes = total_memory(&read("/proc/meminfo")).unwrap_or(u64::MAX);
-        for limit in [
-            "/sys/fs/cgroup/memory.max",
-            "/sys/fs/cgroup/memory/memory.limit_in_bytes",
-        ] {
-            if let Ok(limit) = read(limit).trim().parse::<u64>() {
-                memory_bytes = memory_bytes.min(limit);
-            }
-        }
         Self {
-            memory_bytes,
+            memory_bytes: total_memory(&read("/proc/meminfo")).unwrap_or(u64::MAX),
             cpus: allowed_cpus(),
+            cores: Cores::detect(),
+            limits: CgroupLimits::detect(),
         }
     }
 
@@ -39,19 +36,31 @@ impl Machine {
         Self {
             memory_bytes,
             cpus: (0..cpus).collect(),
+            cores: Cores::default(),
+            limits: CgroupLimits::default(),
         }
     }
 
-    /// The memory all programs together may use.
+    /// The most memory that settings may give to programs.
     pub fn for_programs(&self) -> u64 {
-        let reserve = (self.memory_bytes / 8).clamp(RESERVE.0, RESERVE.1);
-        self.memory_bytes.saturating_sub(reserve)
+        without_reserve(self.memory_bytes)
+    }
+
+    /// The memory of this process and its sandboxes, within the limits of its cgroups.
+    pub fn own_memory(&self) -> u64 {
+        self.memory_bytes
+            .min(self.limits.memory_bytes.unwrap_or(u64::MAX))
     }
 
     /// How many CPUs there are.
     pub(crate) fn cpu_count(&self) -> u32 {
         u32::try_from(self.cpus.len()).unwrap_or(u32::MAX)
     }
+}
+
+/// Returns the part of this much memory that programs may use.
+pub(crate) fn without_reserve(bytes: u64) -> u64 {
+    bytes - (bytes / 8).clamp(RESERVE.0, RESERVE.1).min(bytes / 2)
 }
 
 fn read(path: &str) -> String {

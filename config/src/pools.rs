@@ -42,7 +42,7 @@ impl BackendKind {
     }
 
     /// Whether an idle sandbox uses almost no resources.
-    pub(crate) fn is_light(self) -> bool {
+    pub fn is_light(self) -> bool {
         matches!(self, Self::Native | Self::Restricted | Self::Trusted)
     }
 
@@ -137,6 +137,8 @@ pub struct Pools {
     /// Whether queued submissions are judged. Turn it off for maintenance: submissions are still
     /// accepted and queued.
     pub judging: bool,
+    /// Use only one hyperthread of each core. Times are steadier, and fewer programs run at once.
+    pub one_slot_per_core: bool,
     /// Disk space for cached compiled programs.
     pub compile_cache: Size,
     /// Pool used for compiling, if it supports the language. `own`: each pool compiles its own
@@ -205,7 +207,7 @@ pub struct Pool {
     pub spare: u32,
     /// Total memory for the pool's programs. 0: all available memory.
     pub memory_budget: Size,
-    /// Maximum CPUs used concurrently. 0: all.
+    /// Maximum CPUs used concurrently. 0: all, within the CPU quota of this process.
     pub cpu_budget: u32,
     /// Memory limit of a run if the problem sets none.
     pub run_memory: Size,
@@ -249,6 +251,7 @@ impl Default for Pools {
     fn default() -> Self {
         Self {
             judging: true,
+            one_slot_per_core: false,
             compile_cache: Size(1 << 30),
             compile_in: PoolKind::Container.name().to_owned(),
             fallback: vec![

@@ -155,7 +155,7 @@ impl Apps {
 impl Workspaces {
     /// Returns the CPUs reserved for workspaces, which judging does not use.
     pub fn own_cpus(&self) -> Vec<u32> {
-        actors::pool::parse_list(&self.cpus)
+        actors::pool::resources::parse_list(&self.cpus)
     }
 }
 
@@ -169,7 +169,10 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
     let Config {
         workspaces, apps, ..
     } = config;
-    let (own, all) = (workspaces.own_cpus(), actors::pool::allowed_cpus());
+    let (own, all) = (
+        workspaces.own_cpus(),
+        actors::pool::resources::allowed_cpus(),
+    );
     let leaves_one =
         !own.is_empty() && own.len() < all.len() && own.iter().all(|it| all.contains(it));
     found.must(

@@ -1,6 +1,8 @@
 //! Program output, stored as attachments of its run under `out/STATE/NAME`. Gateways of every
 //! version store and forward attachments.
 
+use std::time::Duration;
+
 use crate::evidence::Evidence;
 use crate::judgements::{Attachment, RunReport};
 
@@ -24,6 +26,10 @@ pub const FOR_JURY: &str = "jury/";
 pub const OF_VALIDATOR: &str = "validator/";
 /// The attachment with the measurements of a run that was then repeated.
 pub const FIRST_MEASUREMENT: &str = "first-measurement.json";
+/// The attachment with the time that the host withheld from a run, in milliseconds.
+pub const WITHHELD: &str = "withheld-ms.json";
+/// Less withheld time than this is normal, and is not recorded.
+const MIN_WITHHELD: Duration = Duration::from_millis(100);
 
 /// Returns the output name of a file that the program created.
 #[must_use]
@@ -109,6 +115,26 @@ impl RunReport {
     pub fn first_measurement(&self) -> Option<Evidence> {
         let mut all = self.attachments.iter();
         serde_json::from_slice(&all.find(|it| it.name == FIRST_MEASUREMENT)?.content).ok()
+    }
+
+    /// Records the part of the wall time that the host withheld.
+    pub fn note_withheld(&mut self, withheld: Duration) {
+        if withheld >= MIN_WITHHELD {
+            let attachment = Attachment {
+                name: WITHHELD.to_owned(),
+                content: withheld.as_millis().to_string().into_bytes(),
+            };
+            self.attachments.insert(0, attachment);
+        }
+    }
+
+    /// The part of the wall time that the host withheld, if it was recorded.
+    #[must_use]
+    pub fn withheld(&self) -> Option<Duration> {
+        let attachment = self.attachments.iter().find(|it| it.name == WITHHELD)?;
+        serde_json::from_slice(&attachment.content)
+            .ok()
+            .map(Duration::from_millis)
     }
 
     /// All outputs with their names.

@@ -9,16 +9,18 @@
 //! **Invariant:** a run in a dialogue is never stopped for idling. The host decides whether both
 //! programs are asleep.
 
+mod clock;
 mod recorder;
 
 use std::fs::File;
 use std::io::Result;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::fs::{FileType, Gid, Uid};
 use rustix::pipe::{PipeFlags, fcntl_setpipe_size, pipe_with};
 
+pub use self::clock::{DialogueClock, Meter, Seen};
 pub use self::recorder::{Ends, Record, RecordedMessage, Recorder};
 
 /// Pipe capacity. This is the most that an unprivileged Linux user may request by default, and
@@ -78,34 +80,4 @@ pub(crate) fn give_to(pipe: &File, uid: u32) -> Result<()> {
         Some(Uid::from_raw(uid)),
         Some(Gid::from_raw(uid)),
     )?)
-}
-
-/// The live status of a run. Its worker updates it about ten times a second.
-#[derive(Debug, Default)]
-pub struct Meter {
-    seen: Mutex<Seen>,
-}
-
-/// A reading of a [`Meter`].
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Seen {
-    /// CPU time so far.
-    pub cpu: Duration,
-    /// When all processes of the run went to sleep, or `None` if any is awake.
-    pub asleep_since: Option<Instant>,
-}
-
-impl Meter {
-    /// Returns the latest reading.
-    #[must_use]
-    pub fn seen(&self) -> Seen {
-        *self.seen.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Records a status update from the worker.
-    pub(crate) fn note(&self, cpu: Duration, asleep: bool) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.cpu = cpu;
-        seen.asleep_since = asleep.then(|| seen.asleep_since.unwrap_or_else(Instant::now));
-    }
 }

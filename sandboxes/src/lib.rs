@@ -20,6 +20,7 @@ pub mod native;
 pub mod outcome;
 pub mod precedence;
 pub mod program_pages;
+pub mod resources;
 pub mod restricted;
 pub mod revisions;
 pub mod root;

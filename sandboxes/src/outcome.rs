@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use runner::protocol::NotForked;
+pub use runner::protocol::{NotForked, max_withheld};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
@@ -129,7 +129,12 @@ pub struct Outcome {
     pub cpu: Duration,
     /// Wall time, monotonic clock.
     pub wall: Duration,
-    /// Peak memory of all of the run's processes together, in bytes.
+    /// The part of `wall` in which the host gave the program no CPU. No limit counts it. In a
+    /// dialogue, [`crate::dialogue::DialogueClock`] measures it instead.
+    pub withheld: Duration,
+    /// Whether the host may have withheld more time, which this backend cannot see.
+    pub may_be_starved: bool,
+    /// Peak memory of all of the run's processes together, in bytes, without its input and output.
     pub memory_bytes: u64,
     /// The number of processes that the OOM killer killed at the memory limit.
     pub oom_kills: u64,

@@ -35,11 +35,7 @@ impl Slot {
     /// process may use, which in a service or container may be a subset of the host's.
     #[must_use]
     pub fn in_turn(index: u32) -> Self {
-        let allowed = rustix::thread::sched_getaffinity(None).unwrap_or_default();
-        let cpus: Vec<u32> = (0..)
-            .take(rustix::thread::CpuSet::MAX_CPU)
-            .filter(|cpu| allowed.is_set(*cpu as usize))
-            .collect();
+        let cpus = crate::resources::allowed_cpus();
         let turn = index as usize % cpus.len().max(1);
         Self {
             index,
@@ -53,7 +49,7 @@ impl Slot {
 pub struct Limits {
     /// CPU time of all of the run's processes together.
     pub cpu: Duration,
-    /// Wall time, for programs that sleep.
+    /// Wall time, for programs that sleep. Time that the host withholds does not count.
     pub wall: Duration,
     /// Memory of all of the run's processes together, in bytes. This is also the stack limit.
     pub memory_bytes: u64,
@@ -122,6 +118,10 @@ pub struct RunOptions {
     pub is_one_of_many: bool,
     /// Texts to search for in all of standard error, including the part that is discarded.
     pub markers: Vec<String>,
+    /// The file in the start directory that holds the judged output, if there is one.
+    pub output_file: Option<String>,
+    /// Keeps the output from counting against the memory limit, at the cost of frequent checks.
+    pub exempts_output: bool,
 }
 
 /// A file put into [`BOX_DIR`] before a run.
@@ -255,6 +255,12 @@ pub trait Sandbox: Send {
     /// # Errors
     /// [`BackendError`] when the runner is gone.
     fn cancel(&mut self) -> BoxFuture<'_, Result<(), BackendError>>;
+
+    /// Returns how often a run has reported that it is still in progress. A run that the host starves
+    /// does so about once a second.
+    fn pulses(&self) -> u64 {
+        0
+    }
 
     /// Returns the maximum number of unfinished runs.
     fn window(&self) -> usize;

@@ -327,6 +327,27 @@ impl System {
         self.given_up.notified().await;
     }
 
+    /// Waits until a command should stop waiting for verdicts, and returns the reason. A server
+    /// instead waits for its sandboxes to recover.
+    pub async fn cannot_judge(&self) -> anyhow::Error {
+        let pools = &self.expect_judging().pools;
+        let is_stuck = |pool: &actors::pool::PoolHandle| {
+            !pool.works() && pools.back_in(pool.kind(), None).is_some()
+        };
+        while tokio::time::timeout(Duration::from_millis(200), self.gave_up())
+            .await
+            .is_err()
+        {
+            if let Some(pool) = pools.all().iter().find(|it| is_stuck(it)) {
+                return anyhow::anyhow!(
+                    "the {} sandbox backend keeps failing; see the log, and run gavel doctor",
+                    pool.backend()
+                );
+            }
+        }
+        anyhow::anyhow!("judging failed; see the log for details")
+    }
+
     /// Lets running judgements finish, requeues the rest and closes the store. Accepted submissions
     /// without a verdict remain on disk.
     pub async fn stop(&self, deadline: Duration) {

@@ -124,7 +124,10 @@ fn cpu(run: &RunView) -> String {
     let first = run
         .first_measurement
         .map(|it| format!(" (first {})", table::time(it.cpu_ms)));
-    table::time(run.cpu_ms) + &first.unwrap_or_default()
+    let withheld = run
+        .withheld_ms
+        .map(|it| format!(" ({} withheld)", table::time(it)));
+    table::time(run.cpu_ms) + &first.unwrap_or_default() + &withheld.unwrap_or_default()
 }
 
 fn print_testcase(evidence: &TestcaseEvidence) {

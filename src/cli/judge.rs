@@ -251,6 +251,7 @@ async fn judge(
     };
     let (outcome, drain) = tokio::select! {
         outcome = judged => (outcome.map(Some), config.shutdown.drain.0),
+        error = system.cannot_judge() => (Err(error), std::time::Duration::ZERO),
         _ = signals.next() => (Ok(None), std::time::Duration::ZERO),
     };
     system.stop(drain).await;
@@ -314,10 +315,7 @@ async fn through(
         Event::RunJudged { run, .. } => progress.run(&RunView::from(run.as_ref())),
         Event::SubmissionAccepted(_) | Event::Judged(_) | Event::Amended(_) => (),
     };
-    tokio::select! {
-        judged = service.verdict(&caller, id, step) => drop(judged?),
-        () = system.gave_up() => bail!("judging failed; see the log for details"),
-    }
+    service.verdict(&caller, id, step).await?;
     progress.finish();
     let done = service.read(&caller, id).await?;
     let done = done.whole().context("the full result is not available")?;

@@ -221,7 +221,7 @@ async fn verify(
             anstream::eprintln!("gavel: {signal}, stopping");
             Ok(ExitCode::from(INTERRUPTED))
         }
-        () = system.gave_up() => Err(anyhow::anyhow!("judging failed; see the log for details")),
+        error = system.cannot_judge() => Err(error),
         done = all(&system, args, &opener) => done,
     };
     let drain = match &ended {

@@ -6,6 +6,7 @@ pub(crate) mod cancelling;
 pub(crate) mod communication;
 mod current;
 pub(crate) mod fork_server;
+mod invariance;
 pub(crate) mod languages;
 pub(crate) mod named_files;
 pub(crate) mod newcomer;

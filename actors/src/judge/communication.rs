@@ -197,7 +197,7 @@ impl SlotRuns<'_> {
             (Decision::Reject, _) => true,
         });
         conditions.doubtful = outcome.stop == Some(Stop::WallLimit)
-            || self.is_doubtful(turn.testcase, &evidence, failed.as_ref());
+            || self.is_narrow_miss(turn.testcase, &evidence, failed.as_ref());
         let mut traces = vec![Trace::stderr(&outcome)];
         traces.extend((outcome.stdout.len > 0).then(|| Trace::stdout(&outcome)));
         traces.append(&mut feedback.traces);
@@ -208,6 +208,7 @@ impl SlotRuns<'_> {
         Ok(Pass {
             attachments,
             traces,
+            withheld: outcome.withheld,
             ..Pass::new(evidence, ending)
         })
     }

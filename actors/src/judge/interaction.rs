@@ -31,7 +31,8 @@ use super::feedback::Feedback;
 use super::judgement_runs::Judged;
 use super::options::Transcripts;
 use super::pass::{Pass, PassEnding, Turn};
-use super::slot_runs::{REPEATED_WALL_FACTOR, SlotRuns, unexecutable};
+use super::repeats::REPEATED_WALL_FACTOR;
+use super::slot_runs::{SlotRuns, unexecutable};
 use super::traces::Trace;
 use crate::sandbox::SandboxHandle;
 
@@ -83,6 +84,7 @@ impl SlotRuns<'_> {
             .await?;
         if conditions.doubtful {
             let first = judged.report.evidence;
+            let _core = self.lease.whole_core().await;
             conditions = Conditions::new(REPEATED_WALL_FACTOR, policy == Transcripts::Always);
             judged = self
                 .judge_passes(sandbox, index, None, Some(&mut conditions))
@@ -291,10 +293,10 @@ impl SlotRuns<'_> {
         ) {
             (Decides::Submission, Some(failed)) => {
                 // If both programs sleep, the submission is idle. If they were active at the
-                // timeout, the host may have been overloaded.
+                // timeout, a starved relay between them may have delayed them.
                 let at_work = evidence.stop == Some(judging::evidence::Stop::WallLimit);
                 conditions.doubtful =
-                    at_work || self.is_doubtful(turn.testcase, &evidence, Some(&failed));
+                    at_work || self.is_narrow_miss(turn.testcase, &evidence, Some(&failed));
                 PassEnding::Failed(failed)
             }
             _ => {
@@ -309,6 +311,7 @@ impl SlotRuns<'_> {
         };
         Ok(Pass {
             traces,
+            withheld: submission.withheld,
             ..Pass::new(evidence, ending)
         })
     }

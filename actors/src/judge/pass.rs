@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::sync::Arc;
+use std::time::Duration;
 
 use judging::evidence::Evidence;
 use judging::judgements::Attachment;
@@ -42,6 +43,8 @@ impl<'a> Turn<'a> {
 pub(super) struct Pass {
     /// How the submission ran.
     pub(super) evidence: Evidence,
+    /// The part of its wall time that the host withheld.
+    pub(super) withheld: Duration,
     /// How the pass ended.
     pub(super) ending: PassEnding,
     /// Files for staff.
@@ -61,6 +64,7 @@ impl Pass {
             attachments: Vec::new(),
             traces: Vec::new(),
             first_measurement: None,
+            withheld: Duration::ZERO,
         }
     }
 }

@@ -111,10 +111,10 @@ impl Prepared<'_> {
         let stdin = reads_stdin.then(|| Arc::clone(&turn.input));
         let keep_work = self.package.output_file.is_some();
         let limits = self.enforced_for(turn.testcase);
-        Some(Run {
-            starts_in_box: !self.package.allow_file_writing,
-            ..program.run(&turn.testcase.args, stdin, limits, keep_work)
-        })
+        let mut run = program.run(&turn.testcase.args, stdin, limits, keep_work);
+        run.starts_in_box = !self.package.allow_file_writing;
+        run.manner.output_file.clone_from(&self.package.output_file);
+        Some(run)
     }
 
     /// How the submission reports its returned value, in a function problem.

@@ -84,7 +84,7 @@ async fn passes_follow_each_other() {
     let report = check(&world, "passes", "print(int(input()) + 1)", Verdict::Ac).await;
     let run = &report.runs[0];
     assert_eq!(run.judge_message.as_deref(), Some("5 6 7"));
-    let [passes] = run.attachments.as_slice() else {
+    let Some(passes) = run.attachments.last() else {
         panic!("{run:?}")
     };
     let text = String::from_utf8(passes.content.clone()).unwrap();

@@ -29,10 +29,6 @@ use crate::sandbox::SandboxHandle;
 /// How many times a failed sandbox is replaced before the attempt fails.
 const BACKEND_RETRIES: u32 = 2;
 
-/// A run that is repeated because its verdict was doubtful may take this many times the usual wall
-/// time.
-pub(super) const REPEATED_WALL_FACTOR: u32 = 3;
-
 /// The state of one slot that runs testcases for a judgement.
 pub(super) struct SlotRuns<'a> {
     pub(super) prepared: &'a Prepared<'a>,
@@ -114,6 +110,10 @@ impl<'a> SlotRuns<'a> {
             }
         }
         loop {
+            if self.lease.is_core_wanted() {
+                self.clear(&mut sandbox, 0).await?;
+                self.lease.yield_core().await;
+            }
             self.fill(&mut sandbox).await?;
             if !self.helper {
                 self.ask_graders().await?;
@@ -124,7 +124,7 @@ impl<'a> SlotRuns<'a> {
                 }
                 // Other slots have the remaining testcases. Wait in case they requeue some or their
                 // results require more.
-                self.shared.changed.notified().await;
+                self.lease.while_idle(self.shared.changed.notified()).await;
                 continue;
             };
             let mut judged = match self.ended(&mut sandbox, testcase).await? {

@@ -128,16 +128,43 @@ async fn a_borderline_tle_is_run_again_alone() {
 }
 
 #[actix::test]
+async fn a_narrow_miss_is_repeated_while_its_sibling_is_idle() {
+    let world = World::new(2, &[Package::echo("echo", 2)]);
+    let core = Vec::from_iter(world.pool.slots().iter().map(|it| it.cpu.to_string())).join(",");
+    world
+        .env
+        .pools
+        .host()
+        .set_cpus(sandboxes::resources::Cores::of([core]), 2);
+    let sibling = world
+        .pool
+        .lease(crate::pool::Urgency::Foreground)
+        .await
+        .unwrap();
+    world.script.cpu_override.lock().extend([1050, 950]);
+    let id = world.submit("echo", "sum\n2? cpu 950");
+    while !sibling.is_core_wanted() {
+        assert!(world.script.count("run 2") < 2);
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(world.script.count("run 2"), 1);
+    sibling.yield_core().await;
+    assert_eq!(world.script.count("run 2"), 2);
+    assert_eq!(world.verdict(id).await.verdict, Verdict::Ac);
+}
+
+#[actix::test]
 async fn a_starved_host_is_not_the_programs_fault() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
-    // It was computing when its two seconds ran out. With more wall time it ends within its CPU
-    // limit.
-    let report = world.judge("echo", "sum\n2? cpu 400\n2? wall 2500").await;
+    // The backend cannot see the host, so the run is repeated with more wall time.
+    let report = world
+        .judge("echo", "sum\n2? unobserved\n2? wall 2500")
+        .await;
     assert_eq!(
         (report.verdict, world.script.count("run 2")),
         (Verdict::Ac, 2)
     );
-    // It was sleeping, so it is not rerun.
+    // This backend would have seen withheld time, so the program was sleeping.
     let report = world.judge("echo", "sum\n2? cpu 100\n2? wall 2500").await;
     assert_eq!(
         (report.verdict, world.script.count("run 2")),

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
+use sandboxes::resources::Cores;
 use tokio::sync::{Notify, oneshot};
 
 use super::ledger::Ledger;
@@ -48,6 +49,11 @@ impl Host {
                 changed: Arc::default(),
             }),
         }
+    }
+
+    /// Sets the cores of its CPUs, and how many programs all pools together may run at a time.
+    pub fn set_cpus(&self, cores: Cores, max_programs: usize) {
+        self.ledger(|ledger| ledger.set_cpus(cores, max_programs));
     }
 
     /// Returns the total memory for programs.

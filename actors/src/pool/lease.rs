@@ -3,6 +3,7 @@
 //! **Invariants**: no slot is granted while the circuit breaker is open, so work waits instead of
 //! failing. A task that waits for a slot of another pool holds none; see [`SlotLease::set_aside`].
 
+mod cores;
 mod held;
 mod idle;
 
@@ -340,7 +341,7 @@ impl PoolHandle {
             return;
         }
         let granted = self.host().ledger(|ledger| {
-            let free = |slot: usize, urgency| ledger.is_free(self.slots()[slot].cpu, urgency);
+            let free = |slot: usize, urgency| self.is_best(ledger, slot, urgency);
             let (waiter, index, urgency) = state.table.next_grant(free)?;
             ledger.take_cpu(self.slots()[index].cpu, urgency);
             Some((waiter, index, urgency))

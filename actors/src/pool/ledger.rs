@@ -8,6 +8,8 @@
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
+use sandboxes::resources::Cores;
+
 use super::slots::Urgency;
 
 /// One pool in the ledger.
@@ -34,6 +36,13 @@ pub(crate) struct Ledger<W> {
     queue: VecDeque<Asker<W>>,
     cpus: BTreeSet<u32>,
     held: HashMap<u32, Urgency>,
+    cores: Cores,
+    /// How many CPUs may be held at a time.
+    max_held: usize,
+    /// The held CPUs that want their whole core, oldest request first.
+    claims: Vec<u32>,
+    /// The held CPUs on which nothing runs at the moment.
+    idle: BTreeSet<u32>,
 }
 
 impl<W> Ledger<W> {
@@ -45,6 +54,10 @@ impl<W> Ledger<W> {
             queue: VecDeque::new(),
             cpus: BTreeSet::new(),
             held: HashMap::new(),
+            cores: Cores::default(),
+            max_held: usize::MAX,
+            claims: Vec::new(),
+            idle: BTreeSet::new(),
         }
     }
 
@@ -80,7 +93,8 @@ impl<W> Ledger<W> {
     /// Whether a CPU may be taken. If there are several, background work leaves one for foreground
     /// work.
     pub(crate) fn is_free(&self, cpu: u32, urgency: Urgency) -> bool {
-        if self.held.contains_key(&cpu) {
+        if self.held.contains_key(&cpu) || self.held.len() >= self.max_held || self.is_claimed(cpu)
+        {
             return false;
         }
         let background = || {
@@ -89,7 +103,66 @@ impl<W> Ledger<W> {
                 .filter(|held| **held == Urgency::Background)
                 .count()
         };
-        urgency == Urgency::Foreground || background() < self.cpus.len().saturating_sub(1).max(1)
+        let usable = self.cpus.len().min(self.max_held);
+        urgency == Urgency::Foreground || background() < usable.saturating_sub(1).max(1)
+    }
+
+    /// Sets the cores of the CPUs, and how many CPUs may be held at a time.
+    pub(crate) fn set_cpus(&mut self, cores: Cores, max_held: usize) {
+        (self.cores, self.max_held) = (cores, max_held);
+    }
+
+    /// Whether two programs can come to run on one core while `leases` CPUs are held.
+    pub(crate) fn shares_cores(&self, leases: usize) -> bool {
+        let cores = self
+            .cores
+            .split(&Vec::from_iter(self.cpus.iter().copied()))
+            .0;
+        leases.min(self.max_held).min(self.cpus.len()) > cores.len()
+    }
+
+    fn held_siblings(&self, cpu: u32) -> impl Iterator<Item = &u32> {
+        self.held
+            .keys()
+            .filter(move |it| self.cores.are_siblings(**it, cpu))
+    }
+
+    /// Whether a CPU is free, and as good as any of `cpus`. Separate cores are filled first.
+    pub(crate) fn is_best(
+        &self,
+        cpu: u32,
+        mut cpus: impl Iterator<Item = u32>,
+        urgency: Urgency,
+    ) -> bool {
+        let is_alone = |cpu| self.held_siblings(cpu).next().is_none();
+        self.is_free(cpu, urgency)
+            && (is_alone(cpu) || !cpus.any(|it| self.is_free(it, urgency) && is_alone(it)))
+    }
+
+    /// Adds or removes the request of a held CPU for its whole core.
+    pub(crate) fn set_claim(&mut self, cpu: u32, claims: bool) {
+        self.claims.retain(|it| *it != cpu);
+        self.claims.extend(claims.then_some(cpu));
+    }
+
+    /// Records whether nothing runs on a held CPU.
+    pub(crate) fn set_idle(&mut self, cpu: u32, is_idle: bool) {
+        self.idle.remove(&cpu);
+        self.idle.extend(is_idle.then_some(cpu));
+    }
+
+    /// Whether a sibling has asked for the whole core before this CPU did.
+    pub(crate) fn is_claimed(&self, cpu: u32) -> bool {
+        let mut earlier = self.claims.iter().take_while(|it| **it != cpu);
+        earlier.any(|it| self.cores.are_siblings(*it, cpu))
+    }
+
+    /// Whether a CPU that asked for its whole core has it. Later requests wait, and so run nothing.
+    pub(crate) fn has_core(&self, cpu: u32) -> bool {
+        !self.is_claimed(cpu)
+            && self
+                .held_siblings(cpu)
+                .all(|it| self.idle.contains(it) || self.claims.contains(it))
     }
 
     /// Takes a CPU that is free.
@@ -184,6 +257,41 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    fn two_cores(max_held: usize) -> Ledger<()> {
+        let mut ledger = Ledger::new(100);
+        ledger.open(0, 0..4);
+        ledger.set_cpus(Cores::of(["0-1", "2-3"]), max_held);
+        ledger
+    }
+
+    #[test]
+    fn separate_cores_are_filled_first_and_the_quota_bounds_all_pools() {
+        let mut ledger = two_cores(3);
+        let taken = Vec::from_iter(std::iter::from_fn(|| {
+            let cpu = (0..4).find(|it| ledger.is_best(*it, 0..4, Urgency::Foreground))?;
+            ledger.take_cpu(cpu, Urgency::Foreground);
+            Some(cpu)
+        }));
+        assert_eq!(taken, [0, 2, 1]);
+        assert!(ledger.shares_cores(8) && !ledger.shares_cores(2) && !two_cores(2).shares_cores(8));
+    }
+
+    #[test]
+    fn siblings_get_their_core_in_turn() {
+        let mut ledger = two_cores(4);
+        (0..3).for_each(|cpu| ledger.take_cpu(cpu, Urgency::Foreground));
+        ledger.set_claim(1, true);
+        assert!(!ledger.has_core(1) && ledger.is_claimed(0) && !ledger.is_claimed(2));
+        ledger.set_claim(0, true);
+        assert!(ledger.has_core(1) && !ledger.has_core(0));
+        ledger.set_claim(1, false);
+        assert!(!ledger.has_core(0));
+        ledger.set_idle(1, true);
+        assert!(ledger.has_core(0));
+        ledger.set_claim(2, true);
+        assert!(ledger.has_core(2) && !ledger.is_free(3, Urgency::Foreground));
+    }
 
     #[test]
     fn a_cpu_is_held_once_and_background_leaves_one() {

@@ -222,6 +222,13 @@ impl Pools {
         self.all().iter().map(PoolHandle::max_leases).sum()
     }
 
+    /// Whether two programs can run on the hyperthreads of one core.
+    #[must_use]
+    pub fn shares_cores(&self) -> bool {
+        let slots = self.slots();
+        self.host().ledger(|ledger| ledger.shares_cores(slots))
+    }
+
     /// Returns a snapshot of each pool's state.
     #[must_use]
     pub fn reports(&self) -> Vec<PoolReport> {

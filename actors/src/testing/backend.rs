@@ -333,6 +333,7 @@ impl Scripted {
             }
             "exit" => outcome.exit = Exit::Code(number()),
             "signal" => outcome.exit = Exit::Signal(number()),
+            "unobserved" => outcome.may_be_starved = true,
             "oom" => outcome.oom_kills = 1,
             "flood" => outcome.stop = Some(Stop::OutputLimit),
             "gate" => self.script.pass(rest).await,
@@ -359,6 +360,8 @@ fn blank() -> Outcome {
         stop: None,
         cpu: Duration::from_millis(1),
         wall: Duration::from_millis(1),
+        withheld: Duration::ZERO,
+        may_be_starved: false,
         memory_bytes: 1 << 20,
         oom_kills: 0,
         left_over_processes: 0,

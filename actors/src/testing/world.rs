@@ -199,7 +199,7 @@ impl World {
     /// Like `real`, with a slot on every CPU, for tests that `.config/nextest.toml` gives the whole
     /// machine.
     pub(crate) fn real_on_every_cpu(packages: &[Package]) -> Self {
-        Self::native(packages, &crate::pool::allowed_cpus(), FIRST_UID)
+        Self::native(packages, &crate::pool::resources::allowed_cpus(), FIRST_UID)
     }
 
     fn native(packages: &[Package], cpus: &[u32], first_uid: u32) -> Self {

@@ -21,7 +21,7 @@ const WINDOW: usize = 16;
 const SOURCE: &str = "#include <stdio.h>\n#include <time.h>\n\nint main(void) {\n    while (clock() < CLOCKS_PER_SEC / 20) {}\n    long a, b;\n    if (scanf(\"%ld %ld\", &a, &b) != 2)\n        return 1;\n    printf(\"%ld\\n\", a + b);\n    return 0;\n}\n";
 
 pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
-    let cpus = actors::pool::allowed_cpus();
+    let cpus = actors::pool::resources::allowed_cpus();
     let &[one, other, ..] = cpus.as_slice() else {
         bail!("two judgehosts need two CPUs");
     };

@@ -87,6 +87,9 @@ pub struct Announcement {
     /// Judgehosts only: the number of programs that it can run concurrently.
     #[serde(default)]
     pub slots: usize,
+    /// Judgehosts only: whether two programs can run on the hyperthreads of one core.
+    #[serde(default)]
+    pub shares_cores: bool,
     /// Judgehosts only: its pools, each with its sandbox backend.
     #[serde(default)]
     #[serde(rename = "walls")]

@@ -111,7 +111,8 @@ impl Worker<'_> {
     /// Starts the run by a fork and reduces its time limits by the parent's startup. Returns `None`
     /// if it must start plainly.
     pub(crate) fn fork(&mut self, run: &mut RunRequest, launch: &Launch) -> Step<Option<Forked>> {
-        let is_candidate = run.fork_server.is_some() && run.stdout == Output::Inline;
+        let is_candidate =
+            run.fork_server.is_some() && !run.exempts_output && run.stdout == Output::Inline;
         let is_wanted = is_candidate && (run.is_one_of_many || self.forking.has_had_candidate);
         self.forking.has_had_candidate |= is_candidate;
         if let Some(parent) = &self.forking.parent {

@@ -377,13 +377,18 @@ impl Group {
         Ok(self.cpu_total()?.saturating_sub(self.cpu_before))
     }
 
+    /// The peak memory use of the run so far.
+    pub(crate) fn peak(&self) -> Result<u64> {
+        number(&self.files.peak)
+    }
+
     /// Reads the resource usage of the run after all of its processes have ended.
     pub(crate) fn settle(&mut self, ended_well: bool) -> Result<Used> {
         let total = self.cpu_total()?;
         let cpu = total.saturating_sub(self.cpu_before);
         // Nothing runs in the group until the next run begins.
         self.cpu_before = total;
-        let peak = number(&self.files.peak)?;
+        let peak = self.peak()?;
         self.last_peak = peak;
         let is_near_limit = is_near(peak, self.memory_limit);
         // If the host runs out of memory, programs far below their limit are killed too.

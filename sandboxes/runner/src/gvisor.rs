@@ -154,6 +154,10 @@ impl<'a> Gvisor<'a> {
         self.living().map(|(pid, _)| pid).collect()
     }
 
+    pub(crate) fn peak(&self) -> u64 {
+        self.memory_peak
+    }
+
     /// Returns the time until the next sample.
     pub(crate) fn look_every_ns(&self) -> u64 {
         self.interval_ns

@@ -9,6 +9,7 @@ use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Join, Parents};
 use crate::gvisor::Gvisor;
 use crate::init::Init;
+use crate::judged_output::kernel_limit;
 use crate::processes::{children, kill_everything};
 use crate::restricted::{Access, Restricted};
 use crate::sockets::Sockets;
@@ -109,12 +110,12 @@ impl Jail<'_> {
         match self {
             Self::Native { group, parents, .. } => {
                 group
-                    .begin(parents, run.memory_bytes, run.processes, first)
+                    .begin(parents, kernel_limit(run), run.processes, first)
                     .step("set the cgroup limits")?;
                 Ok(group.join())
             }
             Self::Gvisor(gvisor) => {
-                gvisor.begin(run.memory_bytes).step("read the counters")?;
+                gvisor.begin(kernel_limit(run)).step("read the counters")?;
                 Ok(Join::Nothing)
             }
             Self::Restricted(_) => Ok(Join::Nothing),
@@ -132,6 +133,20 @@ impl Jail<'_> {
             Self::Gvisor(gvisor) => gvisor.look().step("read the counters"),
             Self::Restricted(sandbox) => Ok(sandbox.look()),
             Self::Trusted(trusted) => Ok(trusted.look(pid)),
+        }
+    }
+
+    /// Whether the files that a program writes to memory are charged to it.
+    pub(crate) fn charges_output(&self) -> bool {
+        matches!(self, Self::Native { .. } | Self::Gvisor(_))
+    }
+
+    /// Returns the peak memory so far, if it includes the output.
+    pub(crate) fn charged_peak(&self) -> Step<Option<u64>> {
+        match self {
+            Self::Native { group, .. } => group.peak().map(Some).step("read the memory counter"),
+            Self::Gvisor(gvisor) => Ok(Some(gvisor.peak())),
+            Self::Restricted(_) | Self::Trusted(_) => Ok(None),
         }
     }
 
@@ -197,6 +212,14 @@ impl Jail<'_> {
             Self::Gvisor(gvisor) => Ok(gvisor.members()),
             Self::Restricted(sandbox) => Ok(sandbox.members()),
             Self::Trusted(trusted) => Ok(trusted.members()),
+        }
+    }
+
+    /// Returns the processes whose wait for the CPU can be blamed on the host.
+    pub(crate) fn accountable_members(&self) -> Vec<libc::pid_t> {
+        match self {
+            Self::Restricted(sandbox) if sandbox.hides_cpu() => Vec::new(),
+            _ => self.members().unwrap_or_default(),
         }
     }
 

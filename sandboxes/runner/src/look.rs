@@ -8,8 +8,8 @@ const OUTPUT_CHECK_INTERVAL_NS: u64 = 50_000_000;
 const IDLE_WINDOW_NS: u64 = 1_000_000_000;
 
 /// The time limits of a run and the state of its idle detection.
+/// Times count from its start, without what the host has withheld.
 pub(crate) struct LimitWatch {
-    began: u64,
     cpu_limit: u64,
     wall_limit: u64,
     pub(crate) watches_output: bool,
@@ -24,9 +24,8 @@ pub(crate) struct LimitWatch {
 
 impl LimitWatch {
     /// A program is idle if it uses less than `1 / asleep_part` of the CPU.
-    pub(crate) fn new(run: &RunRequest, began: u64, asleep_part: u64) -> Self {
+    pub(crate) fn new(run: &RunRequest, asleep_part: u64) -> Self {
         Self {
-            began,
             cpu_limit: run.cpu_us.saturating_mul(1000),
             wall_limit: run.wall_us.saturating_mul(1000),
             // If files may be larger than the output, `RLIMIT_FSIZE` alone would stop the program
@@ -35,14 +34,14 @@ impl LimitWatch {
             may_sleep: run.may_sleep || run.stdout.is_dialogue(),
             idle_cpu: IDLE_WINDOW_NS / asleep_part,
             cpu: 0,
-            window: (began, 0),
+            window: (0, 0),
         }
     }
 
     /// Returns the nanoseconds until the next check. All processes share one CPU, so CPU time grows
     /// no faster than wall time.
     pub(crate) fn next_in(&self, now: u64) -> u64 {
-        let wall_left = self.wall_limit.saturating_sub(now - self.began);
+        let wall_left = self.wall_limit.saturating_sub(now);
         let output = if self.watches_output {
             OUTPUT_CHECK_INTERVAL_NS
         } else {
@@ -55,20 +54,23 @@ impl LimitWatch {
             .min(output)
     }
 
+    pub(crate) fn is_over(&self, now: u64) -> bool {
+        now >= self.wall_limit
+    }
+
     pub(crate) fn verdict(&mut self, now: u64, cpu: u64) -> Option<Stopped> {
         self.cpu = cpu;
         if cpu >= self.cpu_limit {
             return Some(Stopped::Cpu);
         }
-        if now - self.began >= self.wall_limit {
-            return Some(Stopped::Backend);
+        if self.is_over(now) {
+            return Some(Stopped::Wall);
         }
-        if self.may_sleep || now - self.window.0 < IDLE_WINDOW_NS {
+        if self.may_sleep || now.saturating_sub(self.window.0) < IDLE_WINDOW_NS {
             return None;
         }
         // A program may be idle until the elapsed time reaches its CPU limit.
-        let idle =
-            cpu.saturating_sub(self.window.1) < self.idle_cpu && now - self.began >= self.cpu_limit;
+        let idle = cpu.saturating_sub(self.window.1) < self.idle_cpu && now >= self.cpu_limit;
         self.window = (now, cpu);
         idle.then_some(Stopped::Idle)
     }

@@ -32,6 +32,7 @@ mod gvisor;
 mod handover;
 mod init;
 mod jail;
+mod judged_output;
 mod landlock;
 mod launch;
 mod look;
@@ -59,6 +60,7 @@ mod trusted;
 mod untouched;
 mod users;
 mod watching;
+mod withheld;
 mod worker;
 mod worker_handle;
 

@@ -17,6 +17,7 @@ use crate::sys;
 #[derive(Default)]
 pub(crate) struct Outputs {
     own: Option<OwnedFd>,
+    owner: Option<u32>,
 }
 
 impl Outputs {
@@ -25,9 +26,14 @@ impl Outputs {
         self.own.take()
     }
 
-    /// Returns the file, creating it on first use.
+    /// Returns the file of the last run.
+    pub(crate) fn last(&self) -> Option<RawFd> {
+        self.own.as_ref().map(AsRawFd::as_raw_fd)
+    }
+
+    /// Returns a file that belongs to `uid`, or else to the worker. It is created on first use.
     pub(crate) fn own(&mut self, uid: Option<u32>) -> Result<RawFd> {
-        if let Some(file) = &self.own {
+        if let Some(file) = self.own.as_ref().filter(|_| self.owner == uid) {
             return Ok(file.as_raw_fd());
         }
         let file = aside(sys::memfd(c"gavel-output", 0)?)?;
@@ -38,7 +44,7 @@ impl Outputs {
             // SAFETY: no pointers.
             sys::check(unsafe { libc::fchown(raw, uid, uid) })?;
         }
-        self.own = Some(file);
+        (self.own, self.owner) = (Some(file), uid);
         Ok(raw)
     }
 }

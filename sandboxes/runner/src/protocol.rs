@@ -17,7 +17,7 @@ mod measured;
 use bincode::{Decode, Encode};
 
 pub use self::fork_server::{ForkServer, NotForked};
-pub use self::measured::{Ended, Measured, Stopped};
+pub use self::measured::{Ended, Measured, Pulse, Stopped, max_withheld};
 
 pub use crate::policy::runs::Policy;
 pub use crate::user_map::{UserMap, Users};
@@ -433,6 +433,10 @@ pub struct RunRequest {
     pub is_one_of_many: bool,
     /// Texts to search for in all of standard error, including the part that is not kept.
     pub markers: Vec<String>,
+    /// The file in the start directory that holds the judged output, if the problem names one.
+    pub output_file: Option<String>,
+    /// Whether the kernel's memory limit has room for the output. The worker then enforces the rest.
+    pub exempts_output: bool,
 }
 
 /// A message from a worker to the host.
@@ -447,7 +451,7 @@ pub enum Reply {
         /// The measurements, or the step that failed.
         result: Result<Box<Measured>, Fault>,
     },
-    /// A periodic status update of a run in a dialogue.
+    /// A periodic status update of a run in a dialogue, or of one that the host starves.
     Pulse(Pulse),
     /// Output of a program in a dialogue.
     Piped {
@@ -468,17 +472,6 @@ pub enum Reply {
         /// Whether another reply follows.
         more: bool,
     },
-}
-
-/// The status of a run in progress.
-#[derive(Clone, Copy, Debug, Encode, Decode)]
-pub struct Pulse {
-    /// The number of the run.
-    pub number: u64,
-    /// CPU time so far, nanoseconds.
-    pub cpu_ns: u64,
-    /// Whether all of its threads are sleeping and it has used almost no CPU since the last pulse.
-    pub asleep: bool,
 }
 
 /// A file copied out of the work directory.

@@ -34,6 +34,9 @@ const SPARE_THREADS: u64 = 256;
 /// The minimum interval between samples, however often a program wakes the worker.
 const MIN_INTERVAL_NS: u64 = 2_000_000;
 
+/// The CPU time of reaped children is the sum of two numbers that are rounded down to 10 ms.
+const ROUNDING_NS: u64 = 20_000_000;
+
 /// More threads than ordinary programs have.
 const CROWD: u64 = 32;
 
@@ -65,7 +68,12 @@ struct Usage {
     /// their parent ignores `SIGCHLD`.
     sampled_ns: u64,
     last_ns: HashMap<pid_t, u64>,
+    /// Whether the last sample found that such processes have existed.
+    hides_cpu: bool,
     peak: u64,
+    input: Option<libc::stat>,
+    /// How much of the input a process has mapped. That is not its own memory.
+    mapped_input: u64,
     was_above_limit: bool,
     is_full: bool,
     /// Whether the worker has left the slot's CPU for the rest of the run.
@@ -96,6 +104,7 @@ impl<'a> Restricted<'a> {
             memory_limit: run.memory_bytes,
             thread_limit: run.processes as usize,
             keeps_work: run.keep_work,
+            input: Some(sys::fstat(launch.stdin)?),
             host_threads: sys::host_threads(),
             ..Usage::default()
         };
@@ -183,7 +192,16 @@ impl<'a> Restricted<'a> {
 
     fn sample_memory(&mut self, members: &[Member]) {
         let (run, files) = (&mut self.run, self.storage.memory_bytes());
-        let each = || members.iter().map(Member::memory_bytes);
+        let sizes = Vec::from_iter(members.iter().map(|member| {
+            let input = run
+                .input
+                .as_ref()
+                .map(|it| member.mapped_input(self.proc, it));
+            let (mapped, resident) = input.unwrap_or_default();
+            run.mapped_input = run.mapped_input.max(mapped);
+            member.memory_bytes().saturating_sub(resident)
+        }));
+        let each = || sizes.iter().copied();
         run.peak = run.peak.max(files + each().max().unwrap_or(0));
         let mut total = files + each().sum::<u64>();
         if total > run.memory_limit && !run.is_out_of_memory() {
@@ -198,6 +216,11 @@ impl<'a> Restricted<'a> {
         if std::mem::replace(&mut run.was_above_limit, is_above) && is_above {
             run.peak = run.peak.max(total);
         }
+    }
+
+    /// Whether the run uses CPU time that is not counted, and so looks like other work of the host.
+    pub(crate) fn hides_cpu(&self) -> bool {
+        self.run.hides_cpu
     }
 
     /// The processes of the run.
@@ -271,7 +294,9 @@ impl Drop for Restricted<'_> {
 impl Usage {
     fn add(&mut self, reaped: &libc::rusage) {
         self.reaped_ns += cpu_ns(reaped);
-        self.peak = self.peak.max(peak(reaped));
+        self.peak = self
+            .peak
+            .max(peak(reaped).saturating_sub(self.mapped_input));
     }
 
     /// Files count as memory, as they do in a native sandbox.
@@ -288,6 +313,7 @@ impl Usage {
             self.sampled_ns += member.own_ns.saturating_sub(before);
             counted += member.own_ns + member.children_ns;
         }
+        self.hides_cpu = self.sampled_ns > counted + ROUNDING_NS * members.len() as u64;
         counted.max(self.sampled_ns)
     }
 }

@@ -13,11 +13,16 @@ use crate::dialogue::Dialogue;
 use crate::ended_run::Counters;
 use crate::faults::{Step, StepContext, broken, refused};
 use crate::jail::{Jail, reopen};
+use crate::judged_output::JudgedOutput;
 use crate::output_pipe::OutputPipe;
 use crate::outputs::OutputFile;
 use crate::spawn::{self, Launch, Rlimits, Started};
+use crate::watching::Watch;
 use crate::worker::Worker;
 use crate::{files, outputs, restricted, seccomp, sys};
+
+/// Smaller inputs are not worth loading in advance.
+const PRELOADED_BYTES: i64 = 256 << 10;
 
 /// The launch settings of a run, and the files that must stay open for it.
 struct Streams {
@@ -26,6 +31,7 @@ struct Streams {
     _stdin: Option<OwnedFd>,
     _fifos: Vec<OwnedFd>,
     output: OutputFile,
+    judged: JudgedOutput,
     /// Whether the worker must close its copies of the streams, because a peer may be waiting for
     /// that or a pipe would keep its memory.
     awaited: bool,
@@ -70,6 +76,7 @@ impl Worker<'_> {
     /// the program. It never results from the program's behaviour.
     pub(crate) fn run(&mut self, mut run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<Measured> {
         self.apply_policy(&run)?;
+        run.exempts_output &= self.jail.charges_output();
         let mut streams = self.streams(&mut run, descriptors)?;
         if run.number <= self.cancelled_through {
             return Ok(never_started());
@@ -120,8 +127,19 @@ impl Worker<'_> {
         if let Some(pump) = streams.output.pump() {
             pump.started();
         }
-        let mut death = self.watch(run, &mut streams.output, pid, began)?;
-        let counters = self.jail.settle(&death, self.proc)?;
+        let mut watch = Watch::new(self, run, began, streams.judged);
+        let mut death = self.watch(run, &mut streams.output, pid, &mut watch)?;
+        let mut counters = self.jail.settle(&death, self.proc)?;
+        let Watch {
+            mut clock, judged, ..
+        } = watch;
+        if clock.next_in(death.ended_ns) == 0 {
+            clock.sample(self.proc, death.ended_ns, counters.cpu_ns, Vec::new);
+        }
+        match self.jail.charges_output() {
+            true => judged.deduct_from(&mut counters, self.here.as_ref())?,
+            false => judged.add_reads_to(&mut counters, run.memory_bytes, self.here.as_ref())?,
+        }
         streams.output.drain()?;
         if let Some(pump) = streams.output.pump() {
             pump.finish(&mut self.channel)?;
@@ -130,6 +148,9 @@ impl Worker<'_> {
         let (stderr, stderr_bytes) = self.stderr.finish().step("read standard error")?;
         let measured = Measured {
             wall_ns: death.ended_ns - began,
+            withheld_ns: clock.withheld_ns(),
+            may_be_starved: !clock.sees_contention()
+                || matches!(self.jail, Jail::Native { is_alone: true, .. }),
             ended_ns: death.ended_ns,
             piped_bytes: death.piped_bytes,
             stderr,
@@ -168,6 +189,7 @@ impl Worker<'_> {
                 let again = reopen(self.own, file.as_raw_fd(), libc::O_RDONLY)
                     .step("open standard input")?;
                 awaited |= again.is_none();
+                again.iter().for_each(|it| self.preload(it));
                 Some(again.unwrap_or(file))
             }
         };
@@ -205,12 +227,26 @@ impl Worker<'_> {
             limits: self.rlimits(run, &output),
         };
         Ok(Streams {
+            judged: JudgedOutput::new(run, &output, self.here.as_ref())?,
             launch,
             _stdin: stdin,
             _fifos: fifos,
             output,
             awaited,
         })
+    }
+
+    /// Reads an input into the page cache, whose pages a cgroup charges to the first reader. After an
+    /// error, the program reads the rest itself.
+    fn preload(&self, input: &OwnedFd) {
+        let (null, input) = (self.null.as_raw_fd(), input.as_raw_fd());
+        if matches!(self.jail, Jail::Native { .. })
+            && sys::fstat(input).is_ok_and(|it| it.st_size >= PRELOADED_BYTES)
+        {
+            let mut offset = 0;
+            // SAFETY: the pointer is to a whole offset.
+            while unsafe { libc::sendfile(null, input, &raw mut offset, 1 << 30) } > 0 {}
+        }
     }
 
     fn rlimits(&self, run: &RunRequest, output: &OutputFile) -> Rlimits {
@@ -315,7 +351,8 @@ impl Worker<'_> {
                 Ok((stdin, OutputFile::Piped(dialogue)))
             }
             Output::Attached | Output::Inline => {
-                let output = self.outputs.own(self.uid).step("make an output file")?;
+                let owner = self.uid.filter(|_| !run.exempts_output);
+                let output = self.outputs.own(owner).step("make an output file")?;
                 outputs::rewind(output).step("empty the output file")?;
                 if run.stdout == Output::Attached {
                     outputs::disown(output).step("disown the output file")?;
@@ -336,6 +373,8 @@ fn never_started() -> Measured {
         stopped: Some(Stopped::Cancelled),
         cpu_ns: 0,
         wall_ns: 0,
+        withheld_ns: 0,
+        may_be_starved: false,
         ended_ns: sys::now_ns(),
         piped_bytes: 0,
         memory_bytes: 0,

@@ -7,9 +7,23 @@ use crate::files;
 use crate::processes::read_proc;
 use crate::sys;
 
-/// Whether any thread of these processes is runnable (`R`) or waiting for disk I/O (`D`).
+/// A thread that is not asleep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Runnable {
+    /// It runs or waits for the CPU (`R`), and has blocked `sleeps` times so far.
+    Ready { thread: u64, sleeps: u64 },
+    /// It waits inside the kernel (`D`), usually for a disk.
+    InKernel,
+}
+
+/// Whether any thread of these processes is not asleep.
 pub(crate) fn any(proc: &OwnedFd, processes: &[libc::pid_t]) -> bool {
-    processes.iter().any(|pid| {
+    find(proc, processes).is_some()
+}
+
+/// Returns the first thread of these processes that is not asleep.
+pub(crate) fn find(proc: &OwnedFd, processes: &[libc::pid_t]) -> Option<Runnable> {
+    processes.iter().find_map(|pid| {
         let tasks = sys::c(&format!("{pid}/task")).and_then(|path| {
             sys::openat(
                 proc.as_raw_fd(),
@@ -21,15 +35,23 @@ pub(crate) fn any(proc: &OwnedFd, processes: &[libc::pid_t]) -> bool {
         let threads = tasks
             .and_then(|tasks| files::names(tasks.as_raw_fd(), usize::MAX))
             .unwrap_or_default();
-        threads.iter().any(|(thread, _)| {
-            let path = format!("{pid}/task/{}/stat", thread.to_string_lossy());
-            read_proc(proc, &path).is_ok_and(|text| is_runnable(&text))
+        threads.iter().find_map(|(thread, _)| {
+            let path = format!("{pid}/task/{}/status", thread.to_string_lossy());
+            parse_status(&read_proc(proc, &path).ok()?)
         })
     })
 }
 
-/// The state is the first field after the name in parentheses (proc(5)).
-fn is_runnable(stat: &str) -> bool {
-    stat.rsplit_once(") ")
-        .is_some_and(|(_, rest)| rest.starts_with(['R', 'D']))
+/// Parses proc_pid_status(5). The kernel escapes line breaks in the name of a thread.
+fn parse_status(status: &str) -> Option<Runnable> {
+    let field = |name| Some(status.lines().find_map(|it| it.strip_prefix(name))?.trim());
+    let number = |name| field(name).and_then(|it| it.parse().ok()).unwrap_or(0);
+    match field("State:")?.chars().next()? {
+        'R' => Some(Runnable::Ready {
+            thread: number("Pid:"),
+            sleeps: number("voluntary_ctxt_switches:"),
+        }),
+        'D' => Some(Runnable::InKernel),
+        _ => None,
+    }
 }

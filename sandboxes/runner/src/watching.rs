@@ -3,14 +3,17 @@
 
 use std::io::ErrorKind;
 use std::os::fd::AsRawFd;
+use std::time::Duration;
 
-use runner::protocol::{Policy, Pulse, Reply, RunRequest, Stopped};
+use runner::protocol::{Policy, Pulse, Reply, RunRequest, Stopped, max_withheld};
 
 use crate::dialogue::{self, Dialogue};
 use crate::ended_run::ProgramExit;
 use crate::faults::{Step, StepContext, broken};
+use crate::judged_output::JudgedOutput;
 use crate::look::LimitWatch;
 use crate::outputs::OutputFile;
+use crate::withheld::RunClock;
 use crate::worker::Worker;
 use crate::{runnable, sys};
 
@@ -23,6 +26,35 @@ const HOLD_NS: u64 = 1_000_000;
 const MIN_CHECK_INTERVAL_NS: u64 = 1_000_000;
 /// The interval between kill attempts if a run does not end immediately.
 const REPEAT_KILL_NS: u64 = 20_000_000;
+/// The host is told whenever it has withheld this much more, so that it keeps waiting for the run.
+const REPORT_WITHHELD_NS: u64 = 1_000_000_000;
+
+/// What the worker tracks during a run.
+pub(crate) struct Watch {
+    pub(crate) clock: RunClock,
+    pub(crate) judged: JudgedOutput,
+    limits: LimitWatch,
+    began: u64,
+    /// The withheld time in the last pulse.
+    reported_ns: u64,
+}
+
+impl Watch {
+    pub(crate) fn new(
+        worker: &Worker<'_>,
+        run: &RunRequest,
+        began: u64,
+        judged: JudgedOutput,
+    ) -> Self {
+        Self {
+            clock: RunClock::new(run, began, worker.cpu),
+            judged,
+            limits: LimitWatch::new(run, worker.jail.asleep_part()),
+            began,
+            reported_ns: 0,
+        }
+    }
+}
 
 impl Worker<'_> {
     /// Waits until the program has ended, or stops it.
@@ -31,9 +63,8 @@ impl Worker<'_> {
         run: &RunRequest,
         output: &mut OutputFile,
         pid: libc::pid_t,
-        began: u64,
+        watch: &mut Watch,
     ) -> Step<ProgramExit> {
-        let mut look = LimitWatch::new(run, began, self.jail.asleep_part());
         let mut stopped = None;
         let mut watched = self.watched();
         // The end of a forked program sends the worker no signal.
@@ -42,7 +73,7 @@ impl Worker<'_> {
         loop {
             let wait = match stopped {
                 Some(_) => REPEAT_KILL_NS,
-                None => self.nothing_before(output, &look),
+                None => self.nothing_before(output, watch),
             };
             let pumps = output.pump().map(|pump| pump.interests());
             let (is_deaf, most) = match (self.channel.held(), deaf && pumps.is_none()) {
@@ -58,7 +89,7 @@ impl Worker<'_> {
             watched[6] = sys::readable(pipe);
             let wait = wait.min(pause).max(MIN_CHECK_INTERVAL_NS).min(most);
             due = due.min(sys::now_ns() + wait);
-            let wait = std::time::Duration::from_nanos(wait);
+            let wait = Duration::from_nanos(wait);
             let death = if is_deaf {
                 sys::child_dies_within(wait).step("wait for the program")?
             } else {
@@ -80,7 +111,7 @@ impl Worker<'_> {
             }
             due = u64::MAX;
             if stopped.is_none() {
-                stopped = self.look(run, output, pid, &mut look)?;
+                stopped = self.look(run, output, pid, watch)?;
             }
             if stopped.is_some() {
                 // Repeat until the program has ended, because a kill can miss a process that is
@@ -124,13 +155,16 @@ impl Worker<'_> {
     }
 
     /// Returns the nanoseconds until the next check is due.
-    fn nothing_before(&self, output: &mut OutputFile, look: &LimitWatch) -> u64 {
+    fn nothing_before(&self, output: &mut OutputFile, watch: &Watch) -> u64 {
         let now = sys::now_ns();
         let pulse = output.dialogue().map(|dialogue| dialogue.next_in(now));
         let jail = self.jail.look_every_ns();
         let locks = self.supervisor.next_in(now);
-        let soonest = [pulse, jail, locks].into_iter().flatten().min();
-        look.next_in(now).min(soonest.unwrap_or(u64::MAX))
+        let limits = watch.limits.next_in(watch.clock.counted_ns(now));
+        let others = [pulse, jail, locks, watch.judged.next_in()]
+            .into_iter()
+            .flatten();
+        others.fold(limits.min(watch.clock.next_in(now)), u64::min)
     }
 
     /// Checks the counters of a running program. Returns the reason to stop it, if there is one.
@@ -139,25 +173,77 @@ impl Worker<'_> {
         run: &RunRequest,
         output: &mut OutputFile,
         pid: libc::pid_t,
-        look: &mut LimitWatch,
+        watch: &mut Watch,
     ) -> Step<Option<Stopped>> {
+        let now = sys::now_ns();
         let cpu = self.jail.cpu_ns(pid)?;
-        let watches_output = look.watches_output || run.policy == Policy::Runs;
+        self.sample(run, pid, watch, now, cpu)?;
+        let watches_output = watch.limits.watches_output || run.policy == Policy::Runs;
         let too_much = watches_output && output.bytes()? > run.output_bytes;
         let mut stopped = if run.number <= self.cancelled_through {
             Some(Stopped::Cancelled)
         } else if too_much {
             Some(Stopped::Output)
         } else {
-            look.verdict(sys::now_ns(), cpu)
+            watch.limits.verdict(watch.clock.counted_ns(now), cpu)
+        };
+        let pulse = Pulse {
+            number: run.number,
+            cpu_ns: cpu,
+            wall_ns: now - watch.began,
+            withheld_ns: watch.clock.withheld_ns(),
+            asleep: false,
         };
         if let (None, Some(dialogue)) = (stopped, output.dialogue()) {
-            stopped = self.pulse(dialogue, run, pid, cpu)?;
+            stopped = self.pulse(dialogue, run, pid, pulse)?;
+        } else if pulse.withheld_ns >= watch.reported_ns + REPORT_WITHHELD_NS {
+            watch.reported_ns = pulse.withheld_ns;
+            self.send_pulse(pulse)?;
         }
         if stopped == Some(Stopped::Idle) && runnable::any(self.proc, &self.jail.members()?) {
             stopped = None;
         }
         Ok(stopped)
+    }
+
+    /// Measures the withheld time and the program's own memory, if that is due.
+    fn sample(
+        &mut self,
+        run: &RunRequest,
+        pid: libc::pid_t,
+        watch: &mut Watch,
+        now: u64,
+        cpu: u64,
+    ) -> Step<()> {
+        let Watch {
+            clock,
+            judged,
+            limits,
+            ..
+        } = watch;
+        let is_due = clock.next_in(now) == 0 || limits.is_over(clock.counted_ns(now));
+        if is_due {
+            clock.sample(self.proc, now, cpu, || self.jail.accountable_members());
+        }
+        let most = max_withheld(Duration::from_micros(run.wall_us));
+        if Duration::from_nanos(clock.withheld_ns()) > most {
+            self.jail.kill(pid)?;
+            return Err(broken(
+                "get CPU time for a program: the host is overloaded or was paused",
+            ));
+        }
+        if (is_due || run.exempts_output)
+            && let Some(charged) = self.jail.charged_peak()?
+            && judged.sample(charged, self.here.as_ref())?
+        {
+            self.jail.kill(pid)?;
+        }
+        Ok(())
+    }
+
+    fn send_pulse(&mut self, pulse: Pulse) -> Step<()> {
+        let sent = self.channel.send(&Reply::Pulse(pulse), &[]);
+        sent.step("send the run's status to the host")
     }
 
     /// Checks a dialogue if that is due and sends a pulse to the host. Returns a stop reason if the
@@ -167,25 +253,18 @@ impl Worker<'_> {
         dialogue: &mut Dialogue,
         run: &RunRequest,
         pid: libc::pid_t,
-        cpu: u64,
+        pulse: Pulse,
     ) -> Step<Option<Stopped>> {
         let now = sys::now_ns();
         if dialogue.next_in(now) > 0 {
             return Ok(None);
         }
         let members = self.jail.members()?;
-        let (elapsed, used) = dialogue.since_last_look(now, cpu);
+        let (elapsed, used) = dialogue.since_last_look(now, pulse.cpu_ns);
         let asleep =
             used < elapsed / self.jail.asleep_part() && !runnable::any(self.proc, &members);
         dialogue.let_go(self.proc, &members);
-        let pulse = Pulse {
-            number: run.number,
-            cpu_ns: cpu,
-            asleep,
-        };
-        self.channel
-            .send(&Reply::Pulse(pulse), &[])
-            .step("send the dialogue's status to the host")?;
+        self.send_pulse(Pulse { asleep, ..pulse })?;
         let written = dialogue.written(self.proc, pid);
         Ok((written > run.output_bytes).then_some(Stopped::Output))
     }

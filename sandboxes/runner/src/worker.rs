@@ -64,6 +64,8 @@ pub(crate) struct Worker<'a> {
     /// The CPU to pin each program to, in a container whose CPU set does not apply to the programs'
     /// cgroups.
     pub(crate) processor: Option<libc::cpu_set_t>,
+    /// The slot's CPU, unless the kernel does not show how busy it is.
+    pub(crate) cpu: Option<u32>,
     pub(crate) outputs: Outputs,
     pub(crate) stderr: StandardError,
     pub(crate) stack: ChildStack,
@@ -151,6 +153,7 @@ impl<'a> Worker<'a> {
         };
         let untouched = Untouched::of_empty(work.as_raw_fd()).step("stat the work directory")?;
         Ok(Worker {
+            cpu: (!matches!(jail, Jail::Gvisor(_))).then_some(slot.setup.cpu),
             channel,
             jail,
             supervisor: Supervisor::new(
@@ -286,7 +289,10 @@ impl Worker<'_> {
         let long = result.as_deref().is_ok_and(is_long);
         let output = match &result {
             Ok(measured) if attached && measured.stdout_bytes > 0 => Some(Enclosed {
-                file: self.outputs.own(self.uid).step("find the output")?,
+                file: self
+                    .outputs
+                    .last()
+                    .ok_or_else(|| broken("find the output"))?,
                 most_bytes: measured.stdout_bytes,
             }),
             _ => None,

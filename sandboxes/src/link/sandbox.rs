@@ -50,6 +50,7 @@ pub(crate) struct RunnerSandbox {
     unfinished: VecDeque<Unfinished>,
     arrived: VecDeque<Arrived>,
     runs: u64,
+    pulses: u64,
     pending_responses: usize,
     /// The size limit of the file collection in progress, in bytes.
     collecting: u64,
@@ -103,6 +104,7 @@ impl RunnerSandbox {
             unfinished: VecDeque::new(),
             arrived: VecDeque::new(),
             runs: 0,
+            pulses: 0,
             pending_responses: 0,
             collecting: 0,
             clock_offset_ns: 0,
@@ -286,6 +288,10 @@ impl Sandbox for RunnerSandbox {
             self.send(&Request::Cancel { through }, Vec::new()).await
         }
         .boxed()
+    }
+
+    fn pulses(&self) -> u64 {
+        self.pulses
     }
 
     fn window(&self) -> usize {

@@ -1,5 +1,6 @@
 //! Finds where this process may create cgroups in a v2 hierarchy. Root may use the hierarchy's
-//! root. Other users need a delegated cgroup, such as one from systemd's `Delegate=yes`.
+//! root, unless that would take sandboxes out of its limits. Other users need a delegated cgroup,
+//! such as one from systemd's `Delegate=yes`.
 //!
 //! A cgroup that enables controllers for its children cannot contain processes. A server in a
 //! delegated cgroup therefore moves into the child [`ASIDE`]. A server that starts in that child,
@@ -9,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::Access;
 
+use crate::resources::CgroupLimits;
 use crate::sandbox::BackendError;
 
 /// The leaf cgroup into which the server's own processes move.
@@ -22,6 +24,8 @@ struct HostInfo<'a> {
     /// `/proc/self/cgroup`.
     own: &'a str,
     is_root: bool,
+    /// Whether an enclosing cgroup limits CPU time or memory.
+    is_limited: bool,
 }
 
 /// Returns the cgroup below which this server creates its own.
@@ -36,6 +40,7 @@ pub(super) fn base(point: &Path, root: &str) -> Result<PathBuf, BackendError> {
         root,
         own: &own,
         is_root: rustix::process::geteuid().is_root(),
+        is_limited: CgroupLimits::detect() != CgroupLimits::default(),
     };
     choose(&host_info, is_delegated, is_ours)
 }
@@ -71,7 +76,7 @@ fn choose(
 ) -> Result<PathBuf, BackendError> {
     let own = own_group(host_info);
     if host_info.is_root {
-        let own = own.filter(|own| own != host_info.point && delegated(own));
+        let own = own.filter(|own| delegated(own) || (host_info.is_limited && ours(own).is_ok()));
         return Ok(own.unwrap_or_else(|| host_info.point.to_owned()));
     }
     let missing = |reason: String| BackendError::Missing {
@@ -127,6 +132,7 @@ mod tests {
             root,
             own,
             is_root,
+            is_limited: false,
         };
         let ours = |_: &Path| match usable {
             true => Ok(()),
@@ -178,6 +184,19 @@ mod tests {
         );
         let mixed = check("2:memory:/x\n", "/", false, true).unwrap_err();
         assert!(mixed.contains("not in the mounted hierarchy"), "{mixed}");
+    }
+
+    #[test]
+    fn root_stays_inside_the_limits_of_its_pod() {
+        let host_info = HostInfo {
+            point: Path::new(POINT),
+            root: "/",
+            own: "0::/kubepods/pod/judge\n",
+            is_root: true,
+            is_limited: true,
+        };
+        let base = choose(&host_info, |_| false, |_| Ok(())).unwrap();
+        assert_eq!(base, Path::new(POINT).join("kubepods/pod/judge"));
     }
 
     #[test]

@@ -19,6 +19,7 @@ use rustix::process::{Pid, Signal};
 use crate::link::holder::Exhausted;
 use crate::native::delegation::ASIDE;
 use crate::native::hierarchy::Hierarchy;
+use crate::resources::CgroupLimits;
 use crate::sandbox::BackendError;
 
 /// The parent cgroup of all instances that judge.
@@ -136,6 +137,8 @@ impl InstanceGroups {
                     .map_err(step("delegate controllers to the parent control group"))?;
                 delegate(&directory)
                     .map_err(step("delegate controllers to the instance's control group"))?;
+            } else {
+                copy_limits(&directory).map_err(step("limit the instance's control group"))?;
             }
         }
         let lock = open_directory(&parents[0].join(&name))
@@ -332,6 +335,23 @@ impl Drop for InstanceGroups {
             }
         }
     }
+}
+
+/// Gives a cgroup of version 1 the limits of this process, because it is outside of the cgroups that
+/// set them. Sandboxes stay in those of the hierarchies that Gavel does not use.
+fn copy_limits(directory: &Path) -> std::io::Result<()> {
+    let limits = CgroupLimits::detect();
+    // A new cgroup has a period of 100 ms.
+    let quota_us = limits.cpu_millis.map(|it| (it * 100).max(1000));
+    for (name, limit) in [
+        ("cpu.cfs_quota_us", quota_us),
+        ("memory.limit_in_bytes", limits.memory_bytes),
+    ] {
+        if let Some(limit) = limit.filter(|_| directory.join(name).exists()) {
+            std::fs::write(directory.join(name), limit.to_string())?;
+        }
+    }
+    Ok(())
 }
 
 fn delegate(directory: &Path) -> std::io::Result<()> {

@@ -123,17 +123,18 @@ fn mounted() -> impl Iterator<Item = Mount> {
     mounts.into_iter().filter(whole)
 }
 
-struct Mount {
+/// A line of the mount table.
+pub(crate) struct Mount {
     /// The directory of the file system that is mounted.
-    root: String,
-    point: PathBuf,
-    kind: String,
-    options: Vec<String>,
+    pub(crate) root: String,
+    pub(crate) point: PathBuf,
+    pub(crate) kind: String,
+    pub(crate) options: Vec<String>,
 }
 
 impl Mount {
     /// `31 23 0:28 / /sys/fs/cgroup rw,relatime shared:1 - tmpfs tmpfs rw,mode=755` (proc(5)).
-    fn parse(line: &str) -> Option<Self> {
+    pub(crate) fn parse(line: &str) -> Option<Self> {
         let (before, after) = line.split_once(" - ")?;
         let mut after = after.split(' ');
         let kind = after.next()?.to_owned();

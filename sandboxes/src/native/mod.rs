@@ -4,7 +4,7 @@
 mod backend;
 mod delegation;
 mod groups;
-mod hierarchy;
+pub(crate) mod hierarchy;
 mod privileges;
 mod probe;
 mod users;

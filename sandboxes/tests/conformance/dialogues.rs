@@ -155,13 +155,10 @@ pub(crate) async fn meters_tell_sleepers(test_backend: Arc<TestBackend>) {
         let began = Instant::now();
         while began.elapsed() < Duration::from_secs(5) {
             tokio::time::sleep(Duration::from_millis(20)).await;
-            let slept = meters.iter().map(|meter| meter.seen().asleep_since);
-            let slept: Option<Vec<Instant>> = slept.collect();
-            if slept.is_some_and(|since| {
-                since
-                    .iter()
-                    .all(|since| since.elapsed() > Duration::from_millis(300))
-            }) {
+            if meters
+                .iter()
+                .all(|it| it.inactive() > Duration::from_millis(300))
+            {
                 return true;
             }
         }

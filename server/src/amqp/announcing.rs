@@ -50,6 +50,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         repairing: false,
         leads: false,
         slots: 0,
+        shares_cores: false,
         backends: Vec::new(),
         serves: Vec::new(),
         broken: Vec::new(),
@@ -112,6 +113,7 @@ pub(crate) fn host_announcer(
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
             slots: pools.slots(),
+            shares_cores: pools.shares_cores(),
             backends: backends.collect(),
             // Gateways must not count on a host that takes no jobs.
             serves: if only_workspaces {

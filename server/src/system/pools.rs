@@ -14,15 +14,17 @@ use gavel_config::model::Config;
 use gavel_config::pools::{
     AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
 };
+use gavel_config::share::Share;
 use gavel_config::{exposed, machine};
 use judging::ids::{ContentHash, UserId};
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
 use sandboxes::microvm::{Acceleration, MicroVmBackend, MicroVmConfig};
 use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+use sandboxes::resources;
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::{Account, Host, RootPlan};
-use sandboxes::sandbox::{Backend, Slot};
+use sandboxes::sandbox::Backend;
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 use supervision::Supervision;
 use supervision::clock::Clock;
@@ -32,6 +34,9 @@ use super::Launch;
 /// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
 const FIRST_UID: u32 = 70_000;
 const UIDS_PER_POOL: u32 = 2_048;
+
+/// With less memory for programs, no interpreter starts.
+const MIN_MEMORY_BYTES: u64 = 32 << 20;
 
 /// A sandbox backend, with the file system in which its toolchains are found and the origin of that
 /// file system.
@@ -58,6 +63,9 @@ pub fn backend(
     compiled: &Path,
 ) -> anyhow::Result<StartedBackend> {
     let first_uid = first_uid(kind);
+    if settings.backend.is_light() {
+        resources::require_limits(settings.max_compile_memory.0)?;
+    }
     let on_host = |backend: Arc<dyn Backend>, shown, prepared| StartedBackend {
         backend,
         host: Host::this(),
@@ -67,7 +75,7 @@ pub fn backend(
     };
     match settings.backend {
         BackendKind::Native => {
-            let accounts: Vec<Account> = slots(kind, "", &[])
+            let accounts: Vec<Account> = actors::pool::slots(&resources::allowed_cpus(), u32::MAX)
                 .iter()
                 .map(|slot| Account {
                     name: format!("gavel{}", slot.index),
@@ -272,8 +280,17 @@ pub(super) fn start(
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> anyhow::Result<Pools> {
-    let machine =
-        Machine::new(machine::Machine::this().for_programs() - config.workspaces.memory.0);
+    let share = Share::of(config, &machine::Machine::this());
+    anyhow::ensure!(
+        share.memory_bytes >= MIN_MEMORY_BYTES || !config.pools.judging,
+        "the memory limit of this process leaves only {} MiB for programs; raise it, or lower workspaces.memory",
+        share.memory_bytes >> 20
+    );
+    for warning in &share.warnings {
+        tracing::warn!("{warning}");
+    }
+    let machine = Machine::new(share.memory_bytes);
+    machine.set_cpus(share.cores.clone(), share.max_programs);
     let mut pools = Vec::new();
     for ((kind, settings), started) in config.pools.on().zip(backends) {
         pools.push(start_one(
@@ -281,6 +298,7 @@ pub(super) fn start(
             settings,
             started,
             config,
+            &share,
             &machine,
             catalogue,
             cache,
@@ -307,14 +325,15 @@ fn start_one(
     settings: &Settings,
     started: StartedBackend,
     config: &Config,
+    share: &Share,
     machine: &Machine,
     catalogue: &Catalogue,
     cache: &Path,
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> PoolHandle {
-    let slots = slots(kind, &config.cluster.name, &config.workspaces.own_cpus());
-    let max_leases = max_leases(settings, slots.len());
+    let slots = actors::pool::slots(&share.cpus_of(kind, &config.cluster.name), u32::MAX);
+    let max_leases = share.max_leases(settings);
     log_slot_limit(kind, settings, max_leases);
     let remembered = SelfTestCache::new(
         cache.join("languages").join(kind.name()),
@@ -401,33 +420,6 @@ pub(super) fn autoscale(settings: &Autoscale) -> AutoscaleConfig {
     }
 }
 
-/// Creates a slot on every CPU, so that a pool can find an idle CPU whichever ones other pools use.
-///
-/// The first slots are kept ready, so each pool starts at a different CPU. The order also depends
-/// on the process name, because processes on one machine do not know about each other's programs.
-fn slots(kind: PoolKind, name: &str, of_workspaces: &[u32]) -> Vec<Slot> {
-    let mut cpus = actors::pool::allowed_cpus();
-    cpus.retain(|cpu| !of_workspaces.contains(cpu));
-    let half = cpus.len() / 2;
-    let own = name.bytes().map(usize::from).sum::<usize>() % cpus.len().max(1);
-    cpus.rotate_left(own);
-    match kind {
-        PoolKind::Container => {}
-        PoolKind::Microvm => cpus.reverse(),
-        PoolKind::Trusted => cpus.rotate_left(half),
-    }
-    actors::pool::slots(&cpus, u32::MAX)
-}
-
-/// Returns the number of concurrent programs on `cpus` CPUs.
-fn max_leases(settings: &Settings, cpus: usize) -> usize {
-    let most = match settings.cpu_budget {
-        0 => settings.max_concurrent,
-        budget => settings.max_concurrent.min(budget),
-    };
-    cpus.min(most as usize)
-}
-
 /// Logs a message if fewer programs can run concurrently than the configuration allows.
 fn log_slot_limit(kind: PoolKind, settings: &Settings, max_leases: usize) {
     if (max_leases as u64) < u64::from(settings.max_concurrent) {
@@ -436,7 +428,7 @@ fn log_slot_limit(kind: PoolKind, settings: &Settings, max_leases: usize) {
             pool = kind.name(),
             slots = max_leases,
             max_concurrent = settings.max_concurrent,
-            "fewer programs run concurrently than pools.{}.max_concurrent allows: each program needs its own CPU for accurate timing",
+            "fewer programs run concurrently than pools.{}.max_concurrent allows: each program needs its own CPU, within the CPU quota, for accurate timing",
             kind.name()
         );
     }

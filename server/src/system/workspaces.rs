@@ -74,12 +74,12 @@ fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
         directory: config.paths.data.join("workspaces"),
         shares_cpus: keys.cpus.is_empty() && config.pools.judging,
         cpus: if keys.cpus.is_empty() {
-            machine.cpus
+            machine.cpus.clone()
         } else {
             keys.own_cpus()
         },
         memory_bytes: if keys.memory.0 == 0 {
-            machine.memory_bytes / 4
+            machine.own_memory() / 4
         } else {
             keys.memory.0
         },

@@ -242,6 +242,11 @@ impl Check<'_> {
             let message = "no judgehost is connected, so submissions would wait";
             return self.add(Severity::Error, "no_judgehost", message);
         }
+        if service.shares_cores() {
+            let message = "programs can share a core, which makes their times vary; the operator \
+                           can set pools.one_slot_per_core on the judgehosts";
+            self.add(Severity::Warning, "shared_cores", message);
+        }
         let off = allowed.iter().filter(|it| service.offered(it).is_none());
         let off = Vec::from_iter(off.cloned());
         let what = "these allowed languages cannot be judged";

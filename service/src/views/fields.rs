@@ -66,6 +66,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("runs.verdict", Owner),
     ("runs.cpuMs", Owner),
     ("runs.wallMs", Owner),
+    ("runs.withheldMs", Owner),
     ("runs.memoryBytes", Owner),
     ("runs.message", Owner),
     ("runs.score", Owner),

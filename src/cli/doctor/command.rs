@@ -71,7 +71,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 }
 
 async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
-    let mut findings = vec![host::kernel(), host::cpus(), host::memory()];
+    let mut findings = vec![host::kernel(), host::memory()];
+    findings.extend(host::share(config, &gavel_config::machine::Machine::this()));
     findings.extend(host::limits());
     findings.push(host::disk(&config.paths.data));
     let native = |pool: &Settings| pool.backend == BackendKind::Native;

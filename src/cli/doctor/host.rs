@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use gavel_config::machine::Machine;
+use gavel_config::model::Config;
+use gavel_config::share::Share;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
@@ -20,10 +23,33 @@ pub(super) fn kernel() -> Finding {
     Finding::new("kernel", Health::Ok, detail)
 }
 
-/// Reports the number of CPUs. Each CPU provides one slot.
-pub(super) fn cpus() -> Finding {
-    let count = std::thread::available_parallelism().map_or(1, usize::from);
-    Finding::new("cpus", Health::Ok, format!("{count} to run programs on"))
+/// Reports the share of the machine that programs get.
+pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
+    let share = Share::of(config, machine);
+    let mut cpus = format!("{} to run programs on", share.max_programs);
+    if let Some(millis) = machine.limits.cpu_millis {
+        cpus += &format!(", under a quota of {}", millis as f64 / 1000.0);
+    }
+    let memory = format!(
+        "{} MiB of this process's {} MiB",
+        share.memory_bytes >> 20,
+        machine.own_memory() >> 20
+    );
+    let mut findings = vec![
+        Finding::new("cpus", Health::Ok, cpus),
+        Finding::new("program memory", Health::Ok, memory),
+    ];
+    let slots: usize = config.pools.on().map(|(_, it)| share.max_leases(it)).sum();
+    if slots.min(share.max_programs) > share.core_count() {
+        let detail = "programs can share a core, which makes their times vary";
+        findings.push(
+            Finding::new("hyperthreads", Health::Warning, detail)
+                .with_fix("for a contest, set pools.one_slot_per_core = true"),
+        );
+    }
+    let warning = |it| Finding::new("cgroup limits", Health::Warning, it);
+    findings.extend(share.warnings.into_iter().map(warning));
+    findings
 }
 
 /// Checks the limits on open files and processes.
@@ -142,6 +168,26 @@ pub(super) fn memory() -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_slot_per_core_is_recommended_where_programs_would_share_one() {
+        use sandboxes::resources::{CgroupLimits, Cores};
+        let machine = Machine {
+            memory_bytes: 8 << 30,
+            cpus: vec![0, 1],
+            cores: Cores::of(["0-1"]),
+            limits: CgroupLimits::default(),
+        };
+        let mut config = Config::default();
+        let warns = |config: &Config| {
+            share(config, &machine)
+                .iter()
+                .any(|it| it.name == "hyperthreads")
+        };
+        assert!(warns(&config));
+        config.pools.one_slot_per_core = true;
+        assert!(!warns(&config));
+    }
 
     #[test]
     fn only_a_core_handler_that_no_limit_stops_is_a_warning() {

@@ -21,7 +21,11 @@ pub(crate) struct Process {
 pub(crate) fn command(program: &Path, role: &str, data: &Path) -> Command {
     // Use a service's umask, so that files are private unless the server sets their mode.
     let mut command = Command::new("/bin/sh");
-    command.args(["-c", "umask 077; exec \"$0\" \"$@\""]);
+    // A test can set limits for the process with the commands in `BEFORE_START`.
+    command.args([
+        "-ec",
+        "umask 077; eval \"$BEFORE_START\"; exec \"$0\" \"$@\"",
+    ]);
     command.arg(program).args([role, "--data"]).arg(data);
     remove_gavel_variables(&mut command);
     command

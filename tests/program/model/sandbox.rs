@@ -99,6 +99,8 @@ impl Sandbox for Echo {
                 stop: None,
                 cpu: Duration::from_millis(1),
                 wall: Duration::from_millis(1),
+                withheld: Duration::ZERO,
+                may_be_starved: false,
                 memory_bytes: 1 << 20,
                 oom_kills: 0,
                 left_over_processes: 0,

@@ -109,10 +109,6 @@ fn evidence(verdict: &str, read: &Value) {
     let evidence = &last["evidence"];
     match verdict {
         "AC" => assert_eq!(runs.len(), 3),
-        // On a busy machine, the wall-clock limit is reached first.
-        "TLE" if evidence["stopped"] == "wallLimit" => {
-            assert!(last["wallMs"].as_f64().unwrap() >= 2_000.0, "{last:#}")
-        }
         "TLE" => {
             let cpu = last["cpuMs"].as_f64().unwrap();
             assert!((1_000.0..1_200.0).contains(&cpu), "{last:#}");

@@ -56,7 +56,7 @@ fn only(language: &str) -> Options {
     Options::default().with(&format!("languages.only={language}"))
 }
 
-fn enabled(options: Options) -> Options {
+pub(super) fn enabled(options: Options) -> Options {
     let options = options.with("warm.preamble_cache=8GiB");
     options.with("warm.spare_compilers=4")
 }

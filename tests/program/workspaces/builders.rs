@@ -52,7 +52,7 @@ impl Drop for FileServer {
 pub(super) fn own_cpu() -> String {
     format!(
         "workspaces.cpus={}",
-        actors::pool::allowed_cpus().last().unwrap()
+        actors::pool::resources::allowed_cpus().last().unwrap()
     )
 }
 

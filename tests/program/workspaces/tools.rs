@@ -80,7 +80,7 @@ fn a_throttled_workspace_says_so() {
     let yard = WorkspaceFixture::with(&[], &["admission.user_bucket.burst=1000"]);
     let id = yard.shell("shell").id;
     let run = json!({"language": "bash", "source": "sleep 1"});
-    for _ in actors::pool::allowed_cpus() {
+    for _ in actors::pool::resources::allowed_cpus() {
         assert_eq!(post(yard.url(), "/api/v1/runs", &run, &[]).status, 202);
     }
     until("it says that it is throttled", || {

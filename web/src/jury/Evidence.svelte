@@ -69,6 +69,11 @@
         {millis(second.wallMs)}.
       </p>
     {/if}
+    {#if shown.run?.withheldMs}
+      <p class="note wait">
+        The host withheld the CPU for {millis(shown.run.withheldMs)}. That time did not count against any limit.
+      </p>
+    {/if}
     {#each shown.notes as note (note)}<p class="note wait">{sentenceOf(note)}</p>{/each}
     {@render excerpt("Input", shown.input)}
     <Pair>

@@ -4,11 +4,12 @@
 //! **Invariant**: no program waits in `open` for a partner that has ended.
 
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::select_all;
 use judging::packages::{Communication, ProcessIo};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::dialogue::DialogueClock;
+use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld};
 use sandboxes::sandbox::{BackendError, Limits, Sandbox};
 
 use super::links::Link;
@@ -20,8 +21,6 @@ pub(super) const BROKEN_PIPE: Exit = Exit::Signal(13);
 /// How often the programs are checked, and how often while one waits for its start.
 const TICK: Duration = Duration::from_millis(20);
 const STARTING_TICK: Duration = Duration::from_millis(1);
-/// If a check is later than this, the host is overloaded, and the rest of the delay is not counted.
-const LATE: Duration = Duration::from_millis(500);
 /// If all programs have slept this long, they are deadlocked.
 const DEADLOCK: Duration = Duration::from_secs(1);
 /// How long the manager may sleep after the last process has ended.
@@ -80,6 +79,8 @@ pub(in crate::judge) struct Exchanged {
     pub(in crate::judge) manager: Result<Outcome, BackendError>,
     pub(in crate::judge) processes: Vec<Outcome>,
     pub(super) interruption: Option<Interruption>,
+    /// The time that the host withheld from them.
+    pub(super) withheld: Duration,
 }
 
 /// Connects the programs and runs them. The manager's run has the input as its standard input.
@@ -103,7 +104,10 @@ pub(in crate::judge) async fn exchange<'a>(
     let changed = running.links.iter().any(Link::was_changed);
     let abandoned = changed.then_some(Interruption::Abandoned);
     let processes = running.processes.into_iter().map(Member::into_outcome);
+    let withheld = running.clock.withheld();
+    crate::withheld::record(withheld, withheld + running.elapsed);
     Ok(Exchanged {
+        withheld,
         manager: running.manager.into_outcome(),
         processes: processes.collect::<Result<_, _>>()?,
         interruption: abandoned.or(running.interruption),
@@ -123,10 +127,12 @@ struct Running<'a> {
     processes: Vec<Member<'a>>,
     links: Vec<Link>,
     rules: Rules,
-    checked: Instant,
+    clock: DialogueClock,
+    /// The wall time limit of the manager.
+    manager_wall: Duration,
     elapsed: Duration,
     /// When the processes were last active, and their CPU time then.
-    active: (Instant, Duration),
+    active: (Duration, Duration),
     /// The CPU time of all programs when the testcase was first known to have failed.
     decided_at: Option<Duration>,
     interruption: Option<Interruption>,
@@ -137,8 +143,9 @@ impl<'a> Running<'a> {
         let limits = &mut manager.run.limits;
         let scaled = (rules.cpu + Duration::from_secs(1)) * rules.settings.processes;
         limits.cpu = limits.cpu.min(MANAGER_CPU.max(scaled));
-        // `check` enforces the real limit of the processes. This one is a fallback.
-        limits.wall += rules.wall + HUNG;
+        let manager_wall = limits.wall + rules.wall + HUNG;
+        // `check` enforces the real limits. This one is a fallback.
+        limits.wall = manager_wall + max_withheld(rules.wall);
         let (mut links, mut processes) = (Vec::new(), Vec::new());
         for (index, mut party) in parties.into_iter().enumerate() {
             party.run.stdin = None;
@@ -166,9 +173,10 @@ impl<'a> Running<'a> {
             processes,
             links,
             rules,
-            checked: Instant::now(),
+            clock: DialogueClock::new(rules.wall),
+            manager_wall,
             elapsed: Duration::ZERO,
-            active: (Instant::now(), Duration::ZERO),
+            active: (Duration::ZERO, Duration::ZERO),
             decided_at: None,
             interruption: None,
         })
@@ -200,7 +208,10 @@ impl<'a> Running<'a> {
         if self.interruption.is_some() {
             return Ok(());
         }
-        self.measure();
+        self.measure()?;
+        if self.elapsed >= self.manager_wall {
+            self.manager.time_out().await?;
+        }
         let manager_ended = self.manager.has_ended();
         for (process, link) in self.processes.iter_mut().zip(&mut self.links) {
             if manager_ended && self.decided_at.is_none() {
@@ -226,16 +237,18 @@ impl<'a> Running<'a> {
         Ok(())
     }
 
-    fn measure(&mut self) {
-        self.elapsed += self.checked.elapsed().min(LATE);
-        self.checked = Instant::now();
+    fn measure(&mut self) -> Result<(), BackendError> {
+        let members = self.processes.iter().chain([&self.manager]);
+        let meters = members.filter(|it| !it.is_waiting()).map(|it| &*it.meter);
+        self.elapsed += self.clock.step(meters)?.unwrap_or_default();
         let cpu = self.cpu_of_processes();
         if cpu >= self.active.1 + NOTICEABLE_CPU && !self.manager.has_ended() {
-            self.active = (self.checked, cpu);
+            self.active = (self.elapsed, cpu);
         }
         if self.decided_at.is_none() && self.has_failed() {
             self.decided_at = Some(cpu + self.manager.cpu());
         }
+        Ok(())
     }
 
     fn cpu_of_processes(&self) -> Duration {
@@ -266,7 +279,7 @@ impl<'a> Running<'a> {
         let waited = self.elapsed.saturating_sub(self.manager.cpu());
         let asleep = self.members().map(Member::asleep).min().unwrap_or_default();
         let manager_stop = self.manager.outcome().and_then(|it| it.stop);
-        if manager_stop == Some(Stop::CpuLimit) && self.active.0.elapsed() < GRACE {
+        if manager_stop == Some(Stop::CpuLimit) && self.elapsed - self.active.0 < GRACE {
             // The processes kept the manager busy until its time ran out.
             return limit(Stop::Idle);
         }

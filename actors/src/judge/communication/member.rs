@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sandboxes::dialogue::{Dialogue, Meter};
 use sandboxes::fifo::{Fifo, has_had_writer, output_file};
@@ -23,11 +23,12 @@ pub(super) struct Member<'a> {
     pub(super) sandbox: &'a mut SandboxHandle,
     /// The run, until it is started.
     waiting: Option<Run>,
-    meter: Arc<Meter>,
+    pub(super) meter: Arc<Meter>,
     /// Its standard output, unless that is a FIFO.
     output: Option<Arc<File>>,
     output_bytes: u64,
-    ended: Option<(Instant, Result<Outcome, BackendError>)>,
+    has_timed_out: bool,
+    ended: Option<Result<Outcome, BackendError>>,
 }
 
 impl<'a> Member<'a> {
@@ -65,6 +66,7 @@ impl<'a> Member<'a> {
             meter,
             output: None,
             output_bytes,
+            has_timed_out: false,
             ended: None,
         }
     }
@@ -102,6 +104,12 @@ impl<'a> Member<'a> {
         Ok(())
     }
 
+    /// Stops it at its own wall time limit.
+    pub(super) async fn time_out(&mut self) -> Result<(), BackendError> {
+        self.has_timed_out = true;
+        self.stop().await
+    }
+
     /// Records its end. A file that could not be executed counts as ended.
     pub(super) fn end(
         &mut self,
@@ -114,12 +122,16 @@ impl<'a> Member<'a> {
             Err(error @ BackendError::NotExecutable { .. }) => Err(error),
             Err(error) => return Err(error),
         };
-        self.ended = Some((Instant::now(), outcome));
+        self.ended = Some(outcome);
+        self.meter.end();
         Ok(())
     }
 
     fn with_output(&self, mut outcome: Outcome) -> io::Result<Outcome> {
         outcome.piped_bytes = 0;
+        if self.has_timed_out && outcome.stop == Some(Stop::Cancelled) {
+            outcome.stop = Some(Stop::WallLimit);
+        }
         if let Some(file) = &self.output {
             let bytes = file.metadata()?.len();
             outcome.stdout = Captured::of_file(file.try_clone()?, bytes.min(self.output_bytes));
@@ -143,7 +155,7 @@ impl<'a> Member<'a> {
     }
 
     pub(super) fn outcome(&self) -> Option<&Outcome> {
-        self.ended.as_ref()?.1.as_ref().ok()
+        self.ended.as_ref()?.as_ref().ok()
     }
 
     /// CPU time so far.
@@ -153,17 +165,15 @@ impl<'a> Member<'a> {
 
     /// How long it has done nothing.
     pub(super) fn asleep(&self) -> Duration {
-        let ended = self.ended.as_ref().map(|(since, _)| *since);
-        match ended.or(self.meter.seen().asleep_since) {
-            Some(since) => since.elapsed(),
-            None if self.is_waiting() => Duration::MAX,
-            None => Duration::ZERO,
+        match self.is_waiting() {
+            true => Duration::MAX,
+            false => self.meter.inactive(),
         }
     }
 
     pub(super) fn into_outcome(self) -> Result<Outcome, BackendError> {
         let lost = || BackendError::Lost("a program ended without an outcome".to_owned());
-        self.ended.ok_or_else(lost)?.1
+        self.ended.ok_or_else(lost)?
     }
 }
 

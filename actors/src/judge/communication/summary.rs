@@ -50,6 +50,8 @@ pub(super) fn combined(exchanged: &Exchanged, settings: Communication) -> Outcom
         memory_bytes: all.iter().map(|it| it.memory_bytes).max().unwrap_or(0),
         oom_kills: all.iter().map(|it| it.oom_kills).sum(),
         left_over_processes: all.iter().map(|it| it.left_over_processes).sum(),
+        withheld: exchanged.withheld,
+        may_be_starved: false,
         forked: false,
         not_forked: None,
         ended_at: Duration::ZERO,

@@ -11,10 +11,10 @@
 
 use std::fs::File;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use sandboxes::dialogue::{Dialogue, Ends, Meter, Pipe, Record, Recorder};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::dialogue::{Dialogue, DialogueClock, Ends, Meter, Pipe, Record, Recorder};
+use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld};
 use sandboxes::sandbox::{BackendError, Run, Sandbox};
 use tokio::net::unix::pipe::Receiver;
 use tokio::time::MissedTickBehavior;
@@ -22,10 +22,7 @@ use tokio::time::MissedTickBehavior;
 use crate::sandbox::SandboxHandle;
 
 /// How often both programs are polled.
-const TICK: Duration = Duration::from_millis(50);
-/// If a poll is this late, the host is overloaded and the programs were delayed too, so the
-/// interval is not counted.
-const LATE: Duration = Duration::from_millis(500);
+const TICK: Duration = Duration::from_millis(20);
 /// If both programs have slept this long, they are deadlocked.
 const DEADLOCK: Duration = Duration::from_secs(1);
 /// How long a submission may keep running after the validator has ended without accepting.
@@ -73,11 +70,14 @@ pub(in crate::judge) struct Talked {
 
 /// Runs both programs until both have ended.
 pub(in crate::judge) async fn talk(
-    submission: Half<'_>,
-    validator: Half<'_>,
+    mut submission: Half<'_>,
+    mut validator: Half<'_>,
     limits: TalkLimits,
     record_bytes: Option<usize>,
 ) -> Result<Talked, BackendError> {
+    // A worker does not know when its program waits for a starved partner.
+    submission.run.limits.wall += max_withheld(limits.wall);
+    validator.run.limits.wall += max_withheld(limits.wall);
     let wiring = Wiring::lay(&validator, record_bytes).map_err(|source| BackendError::Step {
         step: "join two programs",
         source,
@@ -100,7 +100,7 @@ pub(in crate::judge) async fn talk(
         to_submission,
         submissions_output,
         emptied: None,
-        looked: Instant::now(),
+        clock: DialogueClock::new(limits.wall),
         computed: Duration::ZERO,
         waited: Duration::ZERO,
         held_up: Duration::ZERO,
@@ -153,7 +153,7 @@ struct Side<'a> {
     meter: Arc<Meter>,
     /// Set when it was stopped; the inner value is `None` when that was not for a limit.
     stopped: Option<Option<Stop>>,
-    ended: Option<(Instant, Result<Outcome, BackendError>)>,
+    ended: Option<Result<Outcome, BackendError>>,
 }
 
 impl<'a> Side<'a> {
@@ -197,7 +197,8 @@ impl<'a> Side<'a> {
             }
             outcome => outcome,
         };
-        self.ended = Some((Instant::now(), outcome));
+        self.ended = Some(outcome);
+        self.meter.end();
         Ok(())
     }
 
@@ -206,7 +207,7 @@ impl<'a> Side<'a> {
     }
 
     fn outcome(&self) -> Option<&Outcome> {
-        self.ended.as_ref()?.1.as_ref().ok()
+        self.ended.as_ref()?.as_ref().ok()
     }
 
     /// CPU time so far.
@@ -217,11 +218,7 @@ impl<'a> Side<'a> {
 
     /// How long it has been asleep; a program that has ended is asleep since then.
     fn asleep(&self) -> Duration {
-        match (&self.ended, self.meter.seen().asleep_since) {
-            (Some((since, _)), _) => since.elapsed(),
-            (None, Some(since)) => since.elapsed(),
-            (None, None) => Duration::ZERO,
-        }
+        self.meter.inactive()
     }
 }
 
@@ -238,7 +235,7 @@ struct Talking<'a> {
     submissions_output: Option<Arc<File>>,
     /// The pipe whose reader has ended. Its data is read and discarded.
     emptied: Option<Receiver>,
-    looked: Instant,
+    clock: DialogueClock,
     /// The validator's CPU time at the last poll.
     computed: Duration,
     /// The wall time that counts for the submission.
@@ -270,8 +267,12 @@ impl Talking<'_> {
         }
         let gone =
             || BackendError::Lost("a program of the dialogue ended without an outcome".to_owned());
-        let (_, submission) = self.submission.ended.ok_or_else(gone)?;
-        let (_, validator) = self.validator.ended.ok_or_else(gone)?;
+        let mut submission = self.submission.ended.ok_or_else(gone)?;
+        let validator = self.validator.ended.ok_or_else(gone)?;
+        if let Ok(outcome) = &mut submission {
+            outcome.withheld = self.clock.withheld().min(outcome.wall);
+            crate::withheld::record(outcome.withheld, outcome.wall);
+        }
         let validator_first = match (&submission, &validator) {
             (Ok(submission), Ok(validator)) => validator.ended_at <= submission.ended_at,
             _ => false,
@@ -313,9 +314,7 @@ impl Talking<'_> {
 
     /// Splits the time since the last poll into the part that counts for the submission and the
     /// rest.
-    fn count(&mut self) {
-        let passed = self.looked.elapsed();
-        self.looked += passed;
+    fn count(&mut self, passed: Duration) {
         let computed = self.validator.cpu().saturating_sub(self.computed);
         self.computed += computed;
         let asleep = |side: &Side<'_>| side.asleep() > Duration::ZERO;
@@ -329,17 +328,17 @@ impl Talking<'_> {
 
     /// Polls both programs and stops one that has exceeded a time limit.
     async fn look(&mut self) -> Result<(), BackendError> {
-        if self.looked.elapsed() >= LATE {
-            self.looked = Instant::now();
+        let meters = [&*self.submission.meter, &*self.validator.meter];
+        let Some(passed) = self.clock.step(meters)? else {
             return Ok(());
-        }
-        self.count();
+        };
+        self.count(passed);
         if self.submission.is_running() {
-            if let Some((since, outcome)) = &self.validator.ended
+            if let Some(outcome) = &self.validator.ended
                 && !outcome
                     .as_ref()
                     .is_ok_and(|outcome| accepted(outcome, self.limits.accepts))
-                && since.elapsed() >= GRACE
+                && self.validator.asleep() >= GRACE
             {
                 // If the validator had to be stopped, the submission was waiting for it and counts
                 // as idle.
@@ -355,8 +354,8 @@ impl Talking<'_> {
             {
                 return self.submission.stop(Some(Stop::Idle)).await;
             }
-        } else if let Some((since, _)) = &self.submission.ended {
-            let alone = since.elapsed();
+        } else {
+            let alone = self.submission.asleep();
             let was_stopped = self
                 .submission
                 .outcome()

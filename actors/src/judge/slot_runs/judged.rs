@@ -28,6 +28,7 @@ impl SlotRuns<'_> {
             mut attachments,
             mut traces,
             first_measurement,
+            withheld,
         } = pass;
         let (verdict, message, feedback, scores, fault) = match ending {
             PassEnding::Failed(failed) => {
@@ -75,6 +76,7 @@ impl SlotRuns<'_> {
             },
             fault,
         };
+        judged.report.note_withheld(withheld);
         if let Some(first) = first_measurement {
             judged.report.note_first_measurement(&first);
         }

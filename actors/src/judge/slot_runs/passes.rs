@@ -4,24 +4,25 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::evidence::{Evidence, Exit, Stop};
+use judging::evidence::{Evidence, Exit};
 use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict, is_borderline, run_verdict};
 use judging::validation::Comparison;
 use judging::validators::{AfterPass, Decision, after_pass};
 use sandboxes::outcome::{Captured, Outcome};
-use sandboxes::sandbox::BackendError;
+use sandboxes::sandbox::{BackendError, Policy};
 
-use super::{REPEATED_WALL_FACTOR, SlotRuns};
+use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
 use crate::judge::evidence::evidence;
 use crate::judge::feedback::Feedback;
-use crate::judge::forking::{count_start, needs_plain_start};
+use crate::judge::forking::count_start;
 use crate::judge::interaction::conditions::Conditions;
 use crate::judge::judgement_runs::Judged;
 use crate::judge::output::{compare_output, invisible_in, judge_with};
 use crate::judge::pass::{Pass, PassEnding, Turn};
 use crate::judge::prepared::Submitted;
+use crate::judge::repeats::Repeats;
 use crate::judge::traces::Trace;
 use crate::sandbox::SandboxHandle;
 
@@ -90,7 +91,7 @@ impl SlotRuns<'_> {
         if let Submitted::Answers(answers) = &self.prepared.submitted {
             return self.answered(turn, answers.get(index)).await;
         }
-        let outcome = self.run_alone(sandbox, turn, false).await?;
+        let outcome = self.run_alone(sandbox, turn, Repeats::default()).await?;
         self.plain_pass(sandbox, turn, outcome).await
     }
 
@@ -110,19 +111,19 @@ impl SlotRuns<'_> {
     }
 
     /// Runs the submission while nothing else runs on this slot, in a directory with the testcase's
-    /// files, if it has any (2025-09, "Input"). A repeated run starts plainly, with more wall time.
+    /// files, if it has any (2025-09, "Input").
     async fn run_alone(
         &self,
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
-        is_repeated: bool,
+        repeats: Repeats,
     ) -> Result<Outcome, RunError> {
         let no_program = || RunError::Backend(BackendError::Lost("there is no program".to_owned()));
-        let mut run = self.prepared.run_of(turn).ok_or_else(no_program)?;
-        if is_repeated {
-            run.limits.wall *= REPEATED_WALL_FACTOR;
-            run.manner.fork_server = None;
-        }
+        let run = repeats.apply(self.prepared.run_of(turn).ok_or_else(no_program)?);
+        let _core = match repeats.narrow_miss {
+            true => Some(self.lease.whole_core().await),
+            false => None,
+        };
         self.prepared.furnish(sandbox, turn).await?;
         Ok(sandbox.run(run).await?)
     }
@@ -162,14 +163,17 @@ impl SlotRuns<'_> {
         count_start(&outcome);
         let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
         let (mut outcome, mut evidence, mut verdict) = self.verdict(turn, outcome)?;
-        let first_measurement = self
-            .is_doubtful(turn.testcase, &evidence, verdict.as_ref())
-            .then_some(evidence);
         let limits = self.prepared.limits_for(turn.testcase);
-        if first_measurement.is_some() || needs_plain_start(&outcome, &limits) {
+        let (first, mut repeats) = (evidence, Repeats::default());
+        loop {
+            let mut next = repeats.after(&outcome, &limits, Policy::Judging);
+            next.narrow_miss |= self.is_narrow_miss(turn.testcase, &evidence, verdict.as_ref());
+            if std::mem::replace(&mut repeats, next) == next {
+                break;
+            }
             // Cancel the queued runs, which would share the processor.
             self.clear(sandbox, 1).await?;
-            let mut again = self.run_alone(sandbox, turn, true).await?;
+            let mut again = self.run_alone(sandbox, turn, repeats).await?;
             no_output = self.prepared.collect_output(sandbox, &mut again).await?;
             (outcome, evidence, verdict) = self.verdict(turn, again)?;
         }
@@ -204,7 +208,8 @@ impl SlotRuns<'_> {
             evidence,
             ending,
             traces,
-            first_measurement,
+            withheld: outcome.withheld,
+            first_measurement: repeats.doubts_time().then_some(first),
             attachments: outputs.into_iter().flatten().chain(returned).collect(),
         })
     }
@@ -273,22 +278,16 @@ impl SlotRuns<'_> {
         Ok((outcome, evidence, verdict))
     }
 
-    /// Whether noise may have caused a TLE: the CPU time is close to the limit, or the program was
-    /// still computing when its wall time ran out, as happens on a busy host.
-    pub(in crate::judge) fn is_doubtful(
+    /// Whether noise may have caused a TLE: the CPU time is close to the limit.
+    pub(in crate::judge) fn is_narrow_miss(
         &self,
         testcase: &Testcase,
         evidence: &Evidence,
         verdict: Option<&RunVerdict>,
     ) -> bool {
         let limit = self.prepared.limits_for(testcase).cpu;
-        match verdict.map(|verdict| verdict.cause) {
-            Some(Cause::CpuTime) => is_borderline(evidence.cpu, limit, self.prepared.repeat_margin),
-            Some(Cause::Idle) => {
-                evidence.stop == Some(Stop::WallLimit) && evidence.cpu >= limit / 4
-            }
-            _ => false,
-        }
+        verdict.is_some_and(|it| it.cause == Cause::CpuTime)
+            && is_borderline(evidence.cpu, limit, self.prepared.repeat_margin)
     }
 }
 

@@ -18,9 +18,10 @@ use sandboxes::sandbox::{
 use super::{returned, unit_tests};
 use crate::judge::errors::AttemptError;
 use crate::judge::evidence::{enforced_limits, evidence};
-use crate::judge::forking::{count_start, needs_plain_start};
+use crate::judge::forking::count_start;
 use crate::judge::output::kept;
 use crate::judge::program::Program;
+use crate::judge::repeats::Repeats;
 use crate::judge::slot_runs::never_executed;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
@@ -140,18 +141,18 @@ impl Running<'_> {
         sandbox: &mut SandboxHandle,
         input: &Input,
     ) -> Result<Result<Outcome, BackendError>, AttemptError> {
-        let mut run = self.run(input).map_err(AttemptError::Output)?;
+        let run = self.run(input).map_err(AttemptError::Output)?;
+        let mut repeats = Repeats::default();
         loop {
             self.furnish(sandbox).await.map_err(AttemptError::Backend)?;
-            let ended = sandbox.run(run.clone()).await;
-            if let Ok(outcome) = &ended {
-                count_start(outcome);
-            }
-            match ended {
-                Ok(outcome)
-                    if needs_plain_start(&outcome, &self.limits)
-                        && run.manner.fork_server.take().is_some() => {}
-                ended => return Ok(ended),
+            let ended = sandbox.run(repeats.apply(run.clone())).await;
+            let Ok(outcome) = &ended else {
+                return Ok(ended);
+            };
+            count_start(outcome);
+            let next = repeats.after(outcome, &self.limits, Policy::Runs);
+            if std::mem::replace(&mut repeats, next) == next {
+                return Ok(ended);
             }
         }
     }
@@ -185,6 +186,7 @@ impl Running<'_> {
             let files = returned::files(sandbox, self.snippet, &self.supplied(), room).await?;
             run.attachments.extend(files);
         }
+        run.note_withheld(outcome.withheld);
         Ok(run)
     }
 
@@ -286,7 +288,10 @@ fn wrong_output(output: &[u8], expected: &[u8]) -> String {
 }
 
 fn bytes(attachments: &[Attachment]) -> u64 {
-    attachments.iter().map(|it| it.content.len() as u64).sum()
+    let outputs = attachments
+        .iter()
+        .filter(|it| it.name != judging::outputs::WITHHELD);
+    outputs.map(|it| it.content.len() as u64).sum()
 }
 
 fn report(verdict: Verdict, message: &str, evidence: Evidence) -> RunReport {

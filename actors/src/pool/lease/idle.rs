@@ -22,8 +22,9 @@ impl PoolHandle {
         }
         let slots = self.slots();
         let index = self.host().ledger(|ledger| {
+            let cpus = || slots.iter().filter(|it| suits(**it)).map(|it| it.cpu);
             let index = state.table.take_idle(|slot, urgency| {
-                suits(slots[slot]) && ledger.is_free(slots[slot].cpu, urgency)
+                suits(slots[slot]) && ledger.is_best(slots[slot].cpu, cpus(), urgency)
             })?;
             ledger.take_cpu(slots[index].cpu, Urgency::Background);
             Some(index)
@@ -43,7 +44,7 @@ impl PoolHandle {
         }
         let slots = self.slots();
         let index = self.host().ledger(|ledger| {
-            let is_free = |slot: usize| ledger.is_free(slots[slot].cpu, Urgency::Foreground);
+            let is_free = |slot: usize| self.is_best(ledger, slot, Urgency::Foreground);
             let index = state.table.borrow_idle(is_free)?;
             ledger.take_cpu(slots[index].cpu, Urgency::Foreground);
             Some(index)

@@ -161,8 +161,8 @@ fn report(outcome: &Result<()>) -> Result<()> {
 
 fn mount_work(target: &CStr, plan: &Plan) -> Result<()> {
     // Listing the directory must not change its timestamps, because `untouched.rs` uses them to
-    // detect changes.
-    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOATIME;
+    // detect changes. `judged_output.rs` needs the access times of files.
+    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NODIRATIME;
     sys::mount_named(c"tmpfs", target, c"tmpfs", flags, &plan.work_options)
 }
 

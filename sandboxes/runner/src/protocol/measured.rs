@@ -1,5 +1,7 @@
 //! The result of a run, as reported by a worker.
 
+use std::time::Duration;
+
 use bincode::{Decode, Encode};
 
 use super::NotForked;
@@ -19,7 +21,7 @@ pub enum Stopped {
     /// The program reached the CPU time limit.
     Cpu,
     /// The program reached the wall time limit.
-    Backend,
+    Wall,
     /// The program used almost no CPU for too long. This never occurs with [`super::Output::Pipe`].
     Idle,
     /// The program exceeded the output limit.
@@ -39,6 +41,10 @@ pub struct Measured {
     pub cpu_ns: u64,
     /// Wall time, nanoseconds.
     pub wall_ns: u64,
+    /// The part of the wall time that the host withheld.
+    pub withheld_ns: u64,
+    /// Whether the host may have withheld more, which this kernel does not show.
+    pub may_be_starved: bool,
     /// When the first process ended, nanoseconds of the worker's monotonic clock.
     pub ended_ns: u64,
     /// The bytes that a program with [`super::Output::Pipe`] wrote to any file, as counted by the
@@ -64,4 +70,28 @@ pub struct Measured {
     pub stderr_bytes: u64,
     /// Bit `i` is set if standard error contained marker `i` of the request.
     pub markers_found: u64,
+}
+
+/// The status of a run in progress.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub struct Pulse {
+    /// The number of the run.
+    pub number: u64,
+    /// CPU time so far, nanoseconds.
+    pub cpu_ns: u64,
+    /// Wall time so far, nanoseconds.
+    pub wall_ns: u64,
+    /// The part of it that the host, or a partner in a dialogue, withheld.
+    pub withheld_ns: u64,
+    /// Whether all of its threads are sleeping and it has used almost no CPU since the last pulse.
+    pub asleep: bool,
+}
+
+/// Returns how much time the host may withhold from a run with this wall time limit, before the run
+/// fails as an internal error.
+#[must_use]
+pub fn max_withheld(wall_limit: Duration) -> Duration {
+    wall_limit
+        .saturating_mul(20)
+        .saturating_add(Duration::from_secs(60))
 }

@@ -37,6 +37,25 @@ impl Member {
         }
     }
 
+    /// Returns how much of the input it has mapped, and how much of that is resident and unchanged.
+    pub(super) fn mapped_input(&self, proc: &OwnedFd, input: &libc::stat) -> (u64, u64) {
+        // Reading the mappings is slow, and the input is shared memory.
+        if sum_of(&self.status, &["RssShmem"]).min(input.st_size.cast_unsigned()) < 1 << 20 {
+            return (0, 0);
+        }
+        let (major, minor) = (libc::major(input.st_dev), libc::minor(input.st_dev));
+        let file = [format!("{major:02x}:{minor:02x}"), input.st_ino.to_string()];
+        let smaps = read_proc(proc, &format!("{}/smaps", self.thread)).unwrap_or_default();
+        let is_other = |line: &&str| line.split_whitespace().skip(3).take(2).ne(&file);
+        let lines = smaps.lines().skip_while(is_other);
+        let mapping = Vec::from_iter(lines.take_while(|it| !it.starts_with("VmFlags:"))).join("\n");
+        let unchanged = |key| {
+            let bytes = sum_of(&mapping, &[key]).min(input.st_size.cast_unsigned());
+            bytes.saturating_sub(sum_of(&mapping, &["Anonymous"]))
+        };
+        (unchanged("Size"), unchanged("Rss"))
+    }
+
     pub(super) fn is_alive(&self, proc: &OwnedFd) -> bool {
         live_status(proc, &self.thread).is_some()
     }

@@ -61,6 +61,8 @@ impl Arrived {
             stopped: None,
             cpu_ns: 0,
             wall_ns: 0,
+            withheld_ns: 0,
+            may_be_starved: false,
             ended_ns: 0,
             piped_bytes: 0,
             memory_bytes,
@@ -133,13 +135,14 @@ impl RunnerSandbox {
     }
 
     /// Records a status update for an unfinished run.
-    pub(super) fn pulse(&self, pulse: Pulse) {
+    pub(super) fn pulse(&mut self, pulse: Pulse) {
+        self.pulses += 1;
         let run = self
             .unfinished
             .iter()
             .find(|run| run.number == pulse.number);
         if let Some(Connected::Dialogue(meter)) = run.map(|run| &run.connected) {
-            meter.note(Duration::from_nanos(pulse.cpu_ns), pulse.asleep);
+            meter.note(pulse);
         }
     }
 
@@ -284,6 +287,8 @@ impl RunnerSandbox {
             fork_server: run.manner.fork_server,
             is_one_of_many: run.manner.is_one_of_many,
             markers: run.manner.markers,
+            output_file: run.manner.output_file,
+            exempts_output: run.manner.exempts_output,
         };
         self.unfinished.push_back(Unfinished {
             number: self.runs,
@@ -311,6 +316,10 @@ impl RunnerSandbox {
         };
         match arrived.result {
             Ok(mut measured) => {
+                if matches!(run.connected, Connected::Dialogue(_)) {
+                    // The worker cannot tell the partner from other work.
+                    measured.withheld_ns = 0;
+                }
                 let output = self.captured(&run.connected, arrived.output, &mut measured)?;
                 Ok(outcome(*measured, output, self.clock_offset_ns))
             }
@@ -365,13 +374,15 @@ fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcom
         },
         stop: measured.stopped.map(|stopped| match stopped {
             Stopped::Cpu => Stop::CpuLimit,
-            Stopped::Backend => Stop::WallLimit,
+            Stopped::Wall => Stop::WallLimit,
             Stopped::Idle => Stop::Idle,
             Stopped::Output => Stop::OutputLimit,
             Stopped::Cancelled => Stop::Cancelled,
         }),
         cpu: Duration::from_nanos(measured.cpu_ns),
         wall: Duration::from_nanos(measured.wall_ns),
+        withheld: Duration::from_nanos(measured.withheld_ns),
+        may_be_starved: measured.may_be_starved,
         memory_bytes: measured.memory_bytes,
         oom_kills: measured.oom_kills,
         left_over_processes: measured.left_over,

@@ -25,6 +25,10 @@ pub struct InputResult {
     signal: Option<i32>,
     cpu_ms: f64,
     wall_ms: f64,
+    /// The part of `wallMs` in which the host gave the program no CPU. No limit counts it. Absent
+    /// below 100 ms.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withheld_ms: Option<f64>,
     memory_bytes: u64,
     #[serde(flatten)]
     pub outputs: Outputs,
@@ -81,6 +85,7 @@ impl InputResult {
             signal: ended.signal,
             cpu_ms: times::millis(run.evidence.cpu),
             wall_ms: times::millis(run.evidence.wall),
+            withheld_ms: run.withheld().map(times::millis),
             memory_bytes: run.evidence.memory_bytes,
             outputs: run.into(),
             artifacts: run.into(),

@@ -36,6 +36,10 @@ pub struct SnippetView {
     cpu_ms: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_ms: Option<f64>,
+    /// The part of `wallMs` in which the host gave the program no CPU. No limit counts it. Absent
+    /// below 100 ms.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withheld_ms: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -158,6 +162,7 @@ impl From<&RunState> for SnippetView {
             signal: ended.and_then(|it| it.signal),
             cpu_ms: run.map(|run| times::millis(run.evidence.cpu)),
             wall_ms: run.map(|run| times::millis(run.evidence.wall)),
+            withheld_ms: run.and_then(|run| run.withheld()).map(times::millis),
             memory_bytes: run.map(|run| run.evidence.memory_bytes),
             ended_at: report.map(|it| times::iso(it.ended_at)),
             outputs: run.map(Into::into).unwrap_or_default(),

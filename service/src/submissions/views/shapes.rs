@@ -9,7 +9,7 @@ use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
 use judging::metadata::Metadata;
-use judging::outputs::{FIRST_MEASUREMENT, Kept};
+use judging::outputs::{FIRST_MEASUREMENT, Kept, WITHHELD};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -193,6 +193,10 @@ pub struct RunView {
     pub verdict: String,
     pub cpu_ms: f64,
     pub wall_ms: f64,
+    /// The part of `wallMs` in which the host gave the program no CPU. No limit counts it. Absent
+    /// below 100 ms.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub withheld_ms: Option<f64>,
     pub memory_bytes: u64,
     /// A one-sentence explanation for the contestant.
     pub message: String,
@@ -385,6 +389,7 @@ impl From<&RunReport> for RunView {
             verdict: report.verdict.to_string(),
             cpu_ms: times::millis(report.evidence.cpu),
             wall_ms: times::millis(report.evidence.wall),
+            withheld_ms: report.withheld().map(times::millis),
             memory_bytes: report.evidence.memory_bytes,
             message: report.message.clone(),
             score: report.score,
@@ -399,7 +404,8 @@ impl From<&RunReport> for RunView {
             attachments: report
                 .attachments
                 .iter()
-                .filter(|it| Kept::of(&it.name).is_none() && it.name != FIRST_MEASUREMENT)
+                .filter(|it| Kept::of(&it.name).is_none())
+                .filter(|it| ![FIRST_MEASUREMENT, WITHHELD].contains(&it.name.as_str()))
                 .map(AttachmentView::from)
                 .collect(),
         }

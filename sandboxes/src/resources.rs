@@ -1,0 +1,79 @@
+//! Works out what this process may use of its machine: CPUs and their cores, the limits of all
+//! enclosing cgroups, and resource limits.
+
+mod cgroups;
+mod cores;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::thread::{CpuSet, sched_getaffinity};
+
+pub use self::cgroups::CgroupLimits;
+pub use self::cores::{Cores, parse_list};
+use crate::sandbox::BackendError;
+
+/// Returns the CPUs that this thread may use.
+#[must_use]
+pub fn allowed_cpus() -> Vec<u32> {
+    let Ok(allowed) = sched_getaffinity(None) else {
+        return vec![0];
+    };
+    (0..)
+        .take(CpuSet::MAX_CPU)
+        .filter(|cpu| allowed.is_set(*cpu as usize))
+        .collect()
+}
+
+/// Checks that programs can be given the limits of a compiler with this much memory.
+///
+/// # Errors
+/// Names the first hard limit that is too low, and that this process may not raise.
+pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
+    for (resource, needed, mechanism, unit, flag, key) in [
+        (
+            Resource::Stack,
+            memory_bytes,
+            "a sufficient stack limit",
+            "bytes",
+            's',
+            "STACK",
+        ),
+        (
+            Resource::Nofile,
+            1024,
+            "a sufficient limit of open files",
+            "files",
+            'n',
+            "NOFILE",
+        ),
+        (
+            Resource::Fsize,
+            128 << 20,
+            "a sufficient file size limit",
+            "bytes",
+            'f',
+            "FSIZE",
+        ),
+        (
+            Resource::Cpu,
+            80,
+            "a sufficient CPU time limit",
+            "seconds",
+            't',
+            "CPU",
+        ),
+    ] {
+        let limit = getrlimit(resource);
+        let Some(hard) = limit.maximum else { continue };
+        // The restricted backend gives up the privilege to raise a limit, so it is raised here.
+        let maximum = (resource == Resource::Nofile).then_some(hard.max(needed));
+        if setrlimit(resource, Rlimit { maximum, ..limit }).is_err() && hard < needed {
+            let reason = format!(
+                "the hard limit is {hard} {unit}, and programs need {needed}; raise it with \
+                 ulimit -H{flag}, Limit{key}= in a service, or --ulimit {} for a container",
+                key.to_lowercase()
+            );
+            return Err(BackendError::Missing { mechanism, reason });
+        }
+    }
+    Ok(())
+}
