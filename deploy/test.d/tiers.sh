@@ -43,7 +43,8 @@ declare -A ALIASES=(
   [matrix]="matrix-1 matrix-2 matrix-3"
 )
 
-shard_of_commit() { echo "${CI_SHARDS[0x$(git rev-parse HEAD | cut -c1-7) % ${#CI_SHARDS[@]}]}"; }
+# Successive commits take the shards in turn. A shallow checkout is told the count.
+shard_of_commit() { echo "${CI_SHARDS[${COMMIT_COUNT:-$(git rev-list --count HEAD)} % ${#CI_SHARDS[@]}]}"; }
 
 is_stage() { declare -F "tests_$1" >/dev/null || declare -F "check_$1" >/dev/null; }
 

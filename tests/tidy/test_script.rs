@@ -231,11 +231,11 @@ fn the_quick_tier_installs_nothing_and_needs_no_root() {
 }
 
 #[test]
-fn the_hash_of_the_commit_chooses_the_shard() {
-    let script = "git() { echo $HASH; }; check_example() { :; }; CI_SHARDS=(core shard-long)";
+fn the_number_of_commits_chooses_the_shard() {
+    let script = "git() { echo $COUNT; }; check_example() { :; }; CI_SHARDS=(core shard-long)";
     let repository = Repository::new(script);
-    repository.check("HASH=abcdef0 deploy/test shard", true, "Stages: example\n");
-    repository.check("HASH=abcdef1 deploy/test shard", true, "Stages: long\n");
+    repository.check("COUNT=10 deploy/test shard", true, "Stages: example\n");
+    repository.check("COUNT=11 deploy/test shard", true, "Stages: long\n");
     repository.check("TEST_SLICE=long deploy/test slice", true, "Stages: long\n");
 }
 
