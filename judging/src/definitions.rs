@@ -11,6 +11,7 @@ mod effects;
 mod error;
 mod programs;
 mod reading;
+mod rewriting;
 mod settings;
 mod testcases;
 #[cfg(test)]

@@ -50,6 +50,8 @@ pub struct ProblemBody {
     pub fork_server: Option<bool>,
     /// The signature of a function problem.
     pub function: Option<Signature>,
+    /// Makes a function problem one with input and output.
+    pub remove_function: Option<bool>,
     /// Groups of testcases with points. They make it a scoring problem.
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.
@@ -152,7 +154,7 @@ pub struct TestcaseBody {
 }
 
 /// A reference solution.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Solution {
     /// The id or alias of its language.
@@ -164,7 +166,7 @@ pub struct Solution {
 }
 
 /// The verdict that a reference solution must get.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum ExpectedVerdict {
     /// Accepted.
@@ -175,6 +177,20 @@ pub enum ExpectedVerdict {
     Tle,
     /// Run-time error.
     Rte,
+}
+
+impl ExpectedVerdict {
+    pub(super) const ALL: [Self; 4] = [Self::Ac, Self::Wa, Self::Tle, Self::Rte];
+
+    /// Returns the directory of such solutions in a package.
+    pub(super) fn directory(self) -> &'static str {
+        match self {
+            Self::Ac => "accepted",
+            Self::Wa => "wrong_answer",
+            Self::Tle => "time_limit_exceeded",
+            Self::Rte => "run_time_error",
+        }
+    }
 }
 
 /// Converts JSON into a body.

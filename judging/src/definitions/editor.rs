@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
+use super::testcases::moves;
 use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage};
 use crate::reserve::{self, CheckedFile};
 use crate::{text, yaml};
@@ -24,7 +25,7 @@ pub enum Edit {
     Fields(Box<ProblemBody>),
     /// Adds a testcase after the last one of its kind or group.
     AddTestcase(TestcaseBody),
-    /// Replaces the input, the output or both of the testcase with this number, from 1.
+    /// Replaces the given fields of the testcase with this number, from 1.
     ReplaceTestcase(usize, TestcaseBody),
     /// Removes the testcase with this number.
     RemoveTestcase(usize),
@@ -137,6 +138,15 @@ impl<'a> Editor<'a> {
             checked.map_err(|reason| invalid("function", reason))?;
             self.write(FUNCTION_FILE, format!("{:#}\n", json!(function)))?;
         }
+        if body.remove_function == Some(true) {
+            if body.function.is_some() {
+                return Err(invalid(
+                    "removeFunction",
+                    "cannot be combined with function",
+                ));
+            }
+            self.remove(FUNCTION_FILE)?;
+        }
         self.set_settings(body)?;
         self.set_testcases_and_groups(body)?;
         self.set_validation(body, stored)?;
@@ -232,12 +242,17 @@ fn check_scoring(package: &ProblemPackage, edit: &Edit) -> Result<(), Definition
         _ if package.scoring.is_none() => Ok(()),
         Edit::Fields(body) if body.groups.is_some() => Err(invalid("groups", REASON)),
         Edit::Fields(body) if body.testcases.is_none() => Ok(()),
-        Edit::ReplaceTestcase(..) => Ok(()),
+        Edit::ReplaceTestcase(number, body) => {
+            match package.testcases.get(number.wrapping_sub(1)) {
+                Some(testcase) if moves(testcase, body) => Err(invalid("testcases", REASON)),
+                _ => Ok(()),
+            }
+        }
         _ => Err(invalid("testcases", REASON)),
     }
 }
 
-fn read_yaml(path: &Path) -> io::Result<Map<String, Value>> {
+pub(super) fn read_yaml(path: &Path) -> io::Result<Map<String, Value>> {
     match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Map::new()),
         content => yaml::parse_untrusted(&content?).map_err(io::Error::other),

@@ -8,11 +8,11 @@ use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use crate::packages::ProblemPackage;
 
-const MAX_SOLUTIONS: usize = 64;
+pub(super) const MAX_SOLUTIONS: usize = 64;
 /// The maximum size of a checker's source, which may include testlib.
 const MAX_CHECKER_BYTES: usize = 1 << 20;
 /// The default code limit of the package format.
-const MAX_SOLUTION_BYTES: usize = 128 << 10;
+pub(super) const MAX_SOLUTION_BYTES: usize = 128 << 10;
 
 impl Editor<'_> {
     pub(super) fn set_validation(
@@ -80,12 +80,7 @@ impl Editor<'_> {
                 ));
             }
             let (language, file) = self.source(&field, &solution.language)?;
-            let dir = match solution.verdict.unwrap_or(ExpectedVerdict::Ac) {
-                ExpectedVerdict::Ac => "accepted",
-                ExpectedVerdict::Wa => "wrong_answer",
-                ExpectedVerdict::Tle => "time_limit_exceeded",
-                ExpectedVerdict::Rte => "run_time_error",
-            };
+            let dir = solution.verdict.unwrap_or(ExpectedVerdict::Ac).directory();
             let name = format!("{dir}/{}-{language}", index + 1);
             self.write(&format!("submissions/{name}/{file}"), &solution.source)?;
             languages.insert(name, json!({"language": solution.language}));

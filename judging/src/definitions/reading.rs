@@ -5,15 +5,17 @@ use std::path::Path;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::body::{Comparison, Group, GroupScoring};
+use super::body::{Comparison, Group, GroupScoring, Solution};
+use super::rewriting::{self, CheckerSource};
 use super::testcases::{group_name, group_of};
+use crate::functions::Signature;
 use crate::packages::{ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit, Validation};
 use crate::validation::{Flags, Tolerance};
 
 /// The size of the largest file whose content is shown.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 
-/// The editable parts of a problem, without the content of its testcases and programs.
+/// The editable parts of a problem, without the content of its testcases.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Definition {
@@ -31,6 +33,12 @@ pub struct Definition {
     tolerance: Option<f64>,
     /// The files of the checker.
     checker_files: Vec<String>,
+    /// The checker, if it is one source file without settings of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    checker_source: Option<CheckerSource>,
+    /// The signature of a function problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    function: Option<Signature>,
     input_file: Option<String>,
     output_file: Option<String>,
     /// The allowed languages and environments. Empty: all.
@@ -46,6 +54,12 @@ pub struct Definition {
     testcases: Vec<TestcaseSummary>,
     /// The names of the reference solutions.
     solutions: Vec<String>,
+    /// The reference solutions, if sending them as `solutions` loses nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    solution_sources: Option<Vec<Solution>>,
+    /// Whether sending all `testcases` and `groups` again loses nothing but the testcases' names.
+    #[schema(required = false)]
+    plain_testcases: bool,
 }
 
 /// A testcase without its content.
@@ -124,6 +138,10 @@ impl Definition {
                     .map(Tolerance::value)
             }),
             checker_files: files.map(|it| it.name.clone()).collect(),
+            checker_source: rewriting::checker(package, validators),
+            function: package.function.clone(),
+            solution_sources: rewriting::solutions(package),
+            plain_testcases: rewriting::has_plain_testcases(package),
             input_file: package.input_file.clone(),
             languages: package.languages.clone().unwrap_or_default(),
             output_file: package.output_file.clone(),
@@ -208,7 +226,7 @@ fn groups(package: &ProblemPackage) -> Vec<Group> {
     groups.collect()
 }
 
-fn text(path: &Path) -> Option<String> {
+pub(super) fn text(path: &Path) -> Option<String> {
     let is_small = path.metadata().is_ok_and(|it| it.len() <= MAX_TEXT_BYTES);
     is_small.then(|| std::fs::read_to_string(path).ok())?
 }

@@ -12,9 +12,9 @@ use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use crate::packages::{FUNCTION_FILE, Testcase};
 
-const SAMPLE: &str = "data/sample";
-const SECRET: &str = "data/secret";
-const SETTINGS: &str = "test_group.yaml";
+pub(super) const SAMPLE: &str = "data/sample";
+pub(super) const SECRET: &str = "data/secret";
+pub(super) const SETTINGS: &str = "test_group.yaml";
 const MAX_TESTCASES: usize = 5000;
 const MAX_GROUPS: usize = 99;
 const MAX_POINTS: f64 = 1e9;
@@ -90,7 +90,12 @@ impl Editor<'_> {
 
     pub(super) fn add_testcase(&mut self, body: &TestcaseBody) -> Result<(), DefinitionError> {
         let dir = directory("", body, &self.groups()?)?;
-        let names = self.names(&dir)?;
+        self.write_testcase("", &self.next_stem(&dir)?, body, true)
+    }
+
+    /// Returns the path, without an extension, for a testcase after the last one in `dir`.
+    fn next_stem(&self, dir: &str) -> Result<String, DefinitionError> {
+        let names = self.names(dir)?;
         let last = names
             .iter()
             .filter_map(|name| name.strip_suffix(".in"))
@@ -111,7 +116,7 @@ impl Editor<'_> {
                 _ => format!("{last}_0001"),
             },
         };
-        self.write_testcase("", &format!("{dir}/{name}"), body, true)
+        Ok(format!("{dir}/{name}"))
     }
 
     pub(super) fn replace_testcase(
@@ -119,17 +124,29 @@ impl Editor<'_> {
         testcase: &Testcase,
         body: &TestcaseBody,
     ) -> Result<(), DefinitionError> {
-        const REASON: &str = "cannot be changed; delete the testcase and add it again";
-        if body
-            .sample
-            .is_some_and(|sample| sample != testcase.is_sample)
-        {
-            return Err(invalid("sample", REASON));
+        let old = format!("data/{}", testcase.name);
+        self.write_testcase("", &old, body, false)?;
+        if !moves(testcase, body) {
+            return Ok(());
         }
-        if body.group.is_some() && body.group.as_deref() != group_of(testcase) {
-            return Err(invalid("group", REASON));
+        // A sample that is given a group becomes secret.
+        let dir = directory("", body, &self.groups()?)?;
+        let new = self.next_stem(&dir)?;
+        std::fs::create_dir_all(self.path(&dir))?;
+        for extension in EXTENSIONS {
+            let [from, to] = [&old, &new].map(|stem| self.path(&format!("{stem}.{extension}")));
+            if from.exists() {
+                std::fs::rename(from, to)?;
+            }
         }
-        self.write_testcase("", &format!("data/{}", testcase.name), body, false)
+        let left = self.names(old.rsplit_once('/').unwrap_or_default().0)?;
+        match group_of(testcase) {
+            Some(group) if left.iter().all(|it| it == SETTINGS) => Err(invalid(
+                "group",
+                format!("{group} would have no testcase left"),
+            )),
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn remove_testcase(&self, testcase: &Testcase) -> Result<(), DefinitionError> {
@@ -267,6 +284,12 @@ impl Editor<'_> {
         self.largest_answer = self.largest_answer.max(answer_bytes);
         Ok(())
     }
+}
+
+/// Whether an edit puts a testcase among the samples, the secret testcases or another group.
+pub(super) fn moves(testcase: &Testcase, body: &TestcaseBody) -> bool {
+    body.sample.is_some_and(|it| it != testcase.is_sample)
+        || body.group.is_some() && body.group.as_deref() != group_of(testcase)
 }
 
 /// Returns the name of the group directly below `secret` that has a testcase.

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+mod forms;
 mod patches;
 
 use super::*;

@@ -88,7 +88,7 @@ pub(crate) async fn read_testcase(
     ))
 }
 
-/// Replaces the input of a testcase, its expected output, or both.
+/// Replaces the input or the expected output of a testcase, or moves it to the samples or a group.
 #[utoipa::path(patch, path = "/api/v1/problems/{id}/testcases/{number}", operation_id = "edit_testcase", tag = "problems", request_body = TestcaseBody,
     params(("id" = String, Path, description = "a problem's id"), ("number" = usize, Path, description = "its position, from 1")),
     responses((status = 200, body = UploadedView), (status = 404, body = ErrorBody), (status = 412, body = ErrorBody), (status = 422, body = ErrorBody)))]

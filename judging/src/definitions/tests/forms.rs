@@ -1,0 +1,72 @@
+//! What a form needs to edit everything that it can create.
+
+use super::*;
+
+#[test]
+fn programs_and_the_signature_read_back_and_the_function_can_be_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut body = grouped();
+    body["tolerance"] = Value::Null;
+    body["checker"] = json!({"language": "python3", "source": "print(1)", "convention": "cms"});
+    body["function"] = json!({"name": "f", "parameters": [], "returns": "int"});
+    let package = create(&dir.path().join("sum"), body.clone()).unwrap();
+    let found = json!(Definition::of(&package));
+    assert_eq!(
+        found["checkerSource"],
+        json!({"source": "print(1)", "convention": "cms"})
+    );
+    assert_eq!(found["solutionSources"], body["solutions"]);
+    assert_eq!(found["function"], body["function"]);
+    assert_eq!(found["plainTestcases"], true);
+    let function = |change| edit(&package, &fields(change)).unwrap().function;
+    assert!(function(json!({"function": null})).is_some());
+    assert!(function(json!({"removeFunction": true})).is_none());
+}
+
+#[test]
+fn parts_that_a_definition_cannot_write_again_are_not_offered() {
+    for (file, content, field, expected) in [
+        (
+            "data/sample/0001.yaml",
+            "hint: think",
+            "plainTestcases",
+            json!(false),
+        ),
+        (
+            "data/secret/01-small/test_group.yaml",
+            "max_score: 30\nscore_aggregation: min",
+            "plainTestcases",
+            json!(false),
+        ),
+        (
+            "submissions/wrong_answer/1-python3/more.py",
+            "",
+            "solutionSources",
+            Value::Null,
+        ),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().join("sum");
+        create(&root, grouped()).unwrap();
+        std::fs::write(root.join(file), content).unwrap();
+        let found = json!(Definition::of(&packages::load(&root).unwrap()));
+        assert_eq!(found[field], expected, "{file}");
+    }
+}
+
+#[test]
+fn a_testcase_moves_between_samples_and_groups() {
+    let dir = tempfile::tempdir().unwrap();
+    let package = create(&dir.path().join("sum"), grouped()).unwrap();
+    let change = |number, body| Edit::ReplaceTestcase(number, parse(body).unwrap());
+    let moved = edit(&package, &change(1, json!({"group": "large"}))).unwrap();
+    assert_eq!(inputs(&moved), ["s", "l", "x"]);
+    let back = edit(&moved, &change(2, json!({"sample": true, "input": "m"}))).unwrap();
+    assert_eq!(inputs(&back), ["m", "s", "x"]);
+    assert!(back.testcases[0].is_sample);
+    let refused = edit(&package, &change(2, json!({"group": "large"})));
+    assert_eq!(
+        refused.unwrap_err(),
+        "group: small would have no testcase left"
+    );
+}
