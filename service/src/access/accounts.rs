@@ -24,7 +24,8 @@ use crate::{Caller, Refusal, Rights, Role, Scope};
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Account {
-    /// Distinguishes this account from an earlier one with the same name.
+    /// Distinguishes this account from an earlier one with the same name. No view may show it,
+    /// because [`super::Grant::draft_key`] is derived from it.
     pub(super) id: String,
     pub(super) tenant: String,
     pub(super) name: String,

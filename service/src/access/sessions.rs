@@ -32,6 +32,18 @@ pub(super) struct Session {
     expires_at: Timestamp,
 }
 
+impl Grant {
+    /// Returns the key with which a browser encrypts the drafts of the caller's account. It is
+    /// derived from the account's random id, which no view shows. So it is the same at every gateway
+    /// and after a new password, and differs for a later account with the same name.
+    pub fn draft_key(&self, caller: &Caller) -> Option<Secret> {
+        let is_browser = matches!(self, Self::Session(..) | Self::Password(..));
+        let account = caller.account.as_ref().filter(|_| is_browser)?;
+        let key = blake3::derive_key("gavel drafts in a browser", account.as_bytes());
+        Some(Secret(blake3::Hash::from(key).to_string()))
+    }
+}
+
 impl Access {
     /// Creates a session. Returns the caller, the cookie value and the session lifetime.
     pub async fn sign_in(

@@ -56,6 +56,10 @@ pub struct Identity {
     address: Option<String>,
     /// When the session, API key or JWT expires.
     expires_at: Option<String>,
+    /// The key with which the web UI encrypts this account's drafts, as 64 hexadecimal digits. Only
+    /// `whoami` returns it, for a session or a password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    draft_key: Option<Secret>,
     /// Warnings about unknown fields in the request body.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -121,11 +125,10 @@ pub(crate) async fn whoami(
     request: HttpRequest,
 ) -> Result<web::Json<Identity>, ApiError> {
     let (caller, grant) = identify(&system, &request).await?;
-    Ok(web::Json(identity(
-        &system,
-        caller,
-        matches!(grant, Grant::Open),
-    )))
+    Ok(web::Json(Identity {
+        draft_key: grant.draft_key(&caller),
+        ..identity(&system, caller, matches!(grant, Grant::Open))
+    }))
 }
 
 pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity {
@@ -138,6 +141,7 @@ pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity 
         scopes: caller.scopes,
         address: caller.address.map(|address| address.to_string()),
         expires_at: caller.expires_at.map(times::iso),
+        draft_key: None,
         warnings: Vec::new(),
     }
 }
