@@ -44,7 +44,7 @@ pub use self::differences::{Difference, Window};
 pub use self::lines::{Line, Results};
 pub use self::outcome::Outcome;
 pub use self::resolving::{Resolution, ResolverStep};
-pub use self::rows::{Cell, GroupRank, Medal, OwnRow, Row};
+pub use self::rows::{Cell, CountedSubtask, GroupRank, Medal, OwnRow, Row};
 pub use self::standings::{Order, Standings};
 pub use self::supplement::Supplement;
 pub use self::valuation::Valuation;
@@ -389,6 +389,20 @@ impl Scoreboard {
         };
         row.tries_left = row.problems.iter().filter_map(left).collect();
         row
+    }
+
+    /// Returns the submissions that a team's points for a problem come from, oldest first, each with
+    /// its full score in the contest's points.
+    #[must_use]
+    pub fn contributing(
+        &self,
+        team: &TeamId,
+        problem: &ProblemId,
+    ) -> Vec<(SubmissionId, Option<f64>)> {
+        let column = self.jury.column(problem, &self.history.contest);
+        column
+            .and_then(|it| self.jury.contributing(team, it))
+            .unwrap_or_default()
     }
 
     /// Returns how many more tries a team has for a problem, or `None` if there is no limit.

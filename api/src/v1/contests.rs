@@ -26,7 +26,7 @@ use gavel_service::contests::standings::{StandingsView, public};
 use gavel_service::contests::views::{ContestForm, ContestList, ContestView};
 use gavel_service::contests::{ContestProblems, ContestQuery, TeamList, TeamQuery};
 use gavel_service::paging::PageQuery;
-use judging::ids::{ContestId, TeamId};
+use judging::ids::{ContestId, ProblemId, TeamId};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -215,18 +215,30 @@ pub(crate) async fn scoreboard(
     Ok(response)
 }
 
+/// Selects the details of a team's row.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct RowQuery {
+    /// The id of the problem whose `subtasks` to add.
+    problem: Option<String>,
+}
+
 /// Returns a team's results, including frozen ones, to that team or to staff.
 #[utoipa::path(get, path = "/api/v1/contests/{id}/teams/{team}/row", operation_id = "read_team_row", tag = "contests",
-    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id")),
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id"), RowQuery),
     responses((status = 200, body = OwnRow), (status = 404, body = crate::error::ErrorBody)))]
 pub(crate) async fn own_row(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     path: web::Path<(String, String)>,
+    query: web::Query<RowQuery>,
 ) -> Result<web::Json<OwnRow>, ApiError> {
     let (id, team) = path.into_inner();
     let (id, team) = (ContestId(id), TeamId(team));
-    Ok(web::Json(service.own_row(&caller, &id, team).await?))
+    let problem = query.0.problem.map(ProblemId);
+    Ok(web::Json(
+        service.own_row(&caller, &id, team, problem).await?,
+    ))
 }
 
 /// Returns a team.

@@ -140,6 +140,20 @@ impl Attempts {
         }
     }
 
+    /// Returns the submissions that the points come from, oldest first, each with its full score.
+    /// They are those that remain after leaving out all that change nothing, so no rule is repeated.
+    pub(super) fn contributing(mut self, rule: Rule) -> Vec<(SubmissionId, Option<f64>)> {
+        let (points, mut needed) = (self.worth(rule).points, Vec::new());
+        for (moment, attempt) in self.all.clone() {
+            self.set(rule, moment, None);
+            if self.worth(rule).points != points {
+                needed.push((moment.1, attempt.as_ref().and_then(|it| it.max_score)));
+                self.set(rule, moment, Some(attempt));
+            }
+        }
+        needed
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }

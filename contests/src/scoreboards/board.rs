@@ -143,6 +143,15 @@ impl Board {
         Some(tried.get(&self.column(problem, contest)?)?.tries())
     }
 
+    pub(super) fn contributing(
+        &self,
+        team: &TeamId,
+        column: usize,
+    ) -> Option<Vec<(SubmissionId, Option<f64>)>> {
+        let attempts = self.teams.get(team)?.tried.get(&column)?;
+        Some(Attempts::clone(attempts).contributing(self.problems[column].rule))
+    }
+
     pub(super) fn has_submissions(&self) -> bool {
         self.attempts().any(|it| !it.is_empty())
     }

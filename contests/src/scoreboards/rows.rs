@@ -78,6 +78,26 @@ pub struct OwnRow {
     /// For the id of each problem, the remaining tries. Absent if they are not limited.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub tries_left: BTreeMap<String, u32>,
+    /// With the parameter `problem`, the subtasks of that problem. Absent while it has no points.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub subtasks: Vec<CountedSubtask>,
+}
+
+/// The result that counts for a team in one subtask.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CountedSubtask {
+    /// Its name, or its number from 1 if the contest limits feedback.
+    pub name: String,
+    /// The score, in the contest's points.
+    pub score: f64,
+    /// Its full score. Null if the package states none.
+    pub max_score: Option<f64>,
+    /// Why it lost points. Absent if it did not, or if the contest shows only verdicts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The submission with this result.
+    pub submission_id: String,
 }
 
 impl From<Row> for OwnRow {
@@ -93,6 +113,7 @@ impl From<Row> for OwnRow {
             score: row.score,
             problems: row.problems,
             tries_left: BTreeMap::new(),
+            subtasks: Vec::new(),
         }
     }
 }

@@ -112,6 +112,21 @@ impl Service {
         Ok(view)
     }
 
+    /// Returns a submission if it is still stored, and the caller may see its subtasks.
+    pub(crate) async fn with_subtasks(
+        &self,
+        caller: &Caller,
+        id: SubmissionId,
+    ) -> Result<Option<SubmissionView>, Refusal> {
+        match self.find(caller, id) {
+            Ok((found, seen)) if sees(seen.audience, "", "subtasks") => {
+                self.shown(found, seen.audience).await.map(Some)
+            }
+            Ok(_) | Err(Refusal::NoSubmission) => Ok(None),
+            Err(refusal) => Err(refusal),
+        }
+    }
+
     /// Returns the source files of a submission.
     pub async fn sources(
         &self,

@@ -8,9 +8,9 @@ duration: 168:00:00
 scoreboard_freeze_duration: 1:00:00
 penalty_time: 20
 problems:
-  - {id: hello, label: A, rgb: "#e6194b", color: red}
-  - {id: coins, label: B, rgb: "#3cb44b", color: green}
-  - {id: pebbles, label: C, rgb: "#4363d8", color: blue}
+  - {id: hello, label: A, rgb: "#4363d8", color: blue}
+  - {id: coins, label: B, rgb: "#911eb4", color: purple}
+  - {id: pebbles, label: C, rgb: "#42d4f4", color: cyan}
 teams:
   - {id: otters, name: Overflowing Otters, organization: University of Kessel}
   - {id: herons, name: Hashing Herons, organization: Port Halcyon Polytechnic}

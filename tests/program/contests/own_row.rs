@@ -80,3 +80,61 @@ fn only_staff_get_cells_before_the_start() {
     let row = row_after(&arena, &arena.judge, "@jury", "sum", RIGHT);
     assert_eq!(row["problems"][0]["solved"], true);
 }
+
+#[test]
+fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
+    let arena = Arena::open();
+    let groups = [("1", 20), ("2", 30), ("3", 50)];
+    let problem = json!({
+        "id": "echo", "timeLimitMs": 5000,
+        "groups": groups.map(|(n, points)| json!({"name": format!("trap{n}"), "points": points})),
+        "testcases": groups.map(|(n, _)| json!({"input": n, "output": n, "group": format!("trap{n}")})),
+    });
+    let send = |line: &str, body: &Value| {
+        let response = arena.organiser.send(arena.url(), line, body);
+        assert!(response.status < 300, "{}", response.json());
+    };
+    send("POST /api/v1/problems", &problem);
+    arena.create(&json!({"scoring": "ioi", "problems": [{"id": "echo", "points": 10}]}));
+    for source in ["echo 3", "echo 0", "echo 1"] {
+        row_after(&arena, &arena.otters, "otters", "echo", source);
+    }
+    let row = || arena.get(&arena.otters, &(path("otters") + "?problem=echo"));
+    for (scoring, expected) in [
+        ("ioi-best", [0.0, 0.0, 5.0]),
+        ("ioi-last", [2.0, 0.0, 0.0]),
+        ("ioi", [2.0, 0.0, 5.0]),
+    ] {
+        send("PATCH /api/v1/contests/final", &json!({"scoring": scoring}));
+        let row = row();
+        assert_eq!(
+            [0, 1, 2].map(|at| row["subtasks"][at]["score"].clone()),
+            expected,
+            "{scoring}"
+        );
+        assert_eq!(row["score"], expected.iter().sum::<f64>());
+    }
+    let failed =
+        || json!(["name", "maxScore", "message"].map(|it| row()["subtasks"][1][it].clone()));
+    assert_eq!(failed(), json!(["2", 3.0, null]));
+    send(
+        "PATCH /api/v1/contests/final",
+        &json!({"feedback": "testcase"}),
+    );
+    assert_eq!(failed(), json!(["2", 3.0, "secret/2: wrong answer"]));
+
+    let scores_of_newts = || {
+        let sheet = arena
+            .organiser
+            .get(arena.url(), "contests/final/exports/results.csv")
+            .text;
+        let mut rows = csv::Reader::from_reader(sheet.as_bytes())
+            .into_records()
+            .map(Result::unwrap);
+        let row = rows.find(|it| &it[1] == "newts").unwrap();
+        [6, 7].map(|at| row[at].to_owned())
+    };
+    assert_eq!(scores_of_newts(), ["", ""]);
+    row_after(&arena, &arena.newts, "newts", "echo", "echo 0");
+    assert_eq!(scores_of_newts(), ["0", "0"]);
+}

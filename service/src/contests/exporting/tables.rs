@@ -65,9 +65,16 @@ pub(super) fn total_headings(scoring: Scoring) -> &'static [&'static str] {
     }
 }
 
-/// Returns the figures for [`total_headings`].
+/// Returns the figures for [`total_headings`]. A team that submitted nothing has no score.
 pub(super) fn totals(row: &Row) -> Vec<String> {
+    let is_absent = row
+        .problems
+        .iter()
+        .all(|it| it.num_judged + it.num_pending == 0);
     match (row.score, row.total_seconds) {
+        (Some(0.0), seconds) if is_absent => {
+            vec![String::new(); 1 + usize::from(seconds.is_some())]
+        }
         (None, _) => vec![row.num_solved.to_string(), row.total_time.to_string()],
         (Some(score), Some(seconds)) => vec![score.to_string(), seconds.to_string()],
         (Some(score), None) => vec![score.to_string()],
@@ -172,7 +179,10 @@ pub(super) fn csv(results: &Results) -> Result<Vec<u8>, Refusal> {
         ];
         let cells = row.problems.iter().flat_map(|cell| {
             [
-                cell.score.unwrap_or(cell.solved.into()).to_string(),
+                match scoring {
+                    Scoring::Icpc => u8::from(cell.solved).to_string(),
+                    _ => optional(cell.score),
+                },
                 optional(cell.time),
                 cell.num_judged.to_string(),
                 cell.num_pending.to_string(),
