@@ -4,6 +4,7 @@
 #   sudo install -d -m 700 -o "$(id -un)" data/secrets
 #   for name in cluster gateway; do openssl rand -hex 32 >"data/secrets/$name.secret"; done
 #   deploy/rabbitmq.d/users --make --passwords data/secrets --producer school --topology >data/secrets/definitions.json
+#   docker compose -f deploy/compose.yaml build
 #   docker compose -f deploy/compose.yaml up -d --scale judgehost-container=4
 #
 # Keep data/secrets private (chmod 700). definitions.json contains only salted hashes of random
@@ -28,11 +29,6 @@ name: gavel
 
 x-gavel: &gavel
   image: ${GAVEL_IMAGE:-gavel:latest}
-  build:
-    context: ..
-    dockerfile: deploy/images/gavel.Dockerfile
-    args:
-      LANGUAGES: ${LANGUAGES:-c cpp python3 java}
   restart: always
   depends_on:
     rabbitmq:
@@ -89,6 +85,12 @@ services:
   # Two services instead of two replicas, because each gateway needs its own volume and address.
   gateway-1:
     <<: *gateway
+    # All services use this image. Several builds of one tag would collide.
+    build:
+      context: ..
+      dockerfile: deploy/images/gavel.Dockerfile
+      args:
+        LANGUAGES: ${LANGUAGES:-c cpp python3 java}
     environment:
       <<: *gateway-environment
       GAVEL_CLUSTER_NAME: gateway-1

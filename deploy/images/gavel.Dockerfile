@@ -5,6 +5,7 @@ FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN deploy/page && deploy/testlib && cargo build --profile dist --locked && testdata/generate
+RUN deploy/images/licences /licences
 
 FROM debian:bookworm-slim
 # The ids of sandboxes/languages/*.toml, for --build-arg.
@@ -17,6 +18,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 COPY --from=mambaorg/micromamba:2.3.2 /bin/micromamba /usr/local/bin/micromamba
 COPY --from=build /src/target/dist/gavel /usr/local/bin/gavel
 COPY --from=build /src/testdata/problems /usr/local/share/gavel/problems
+COPY --from=build /licences /usr/local/share/gavel/licences
 ENV GAVEL_DATA=/var/lib/gavel GAVEL_PROBLEMS=/usr/local/share/gavel/problems GAVEL_CONTESTS=
 VOLUME /var/lib/gavel
 ENTRYPOINT ["gavel"]

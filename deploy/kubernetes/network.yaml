@@ -40,7 +40,7 @@ spec:
   ingress:
     # The API and apps. Gateways trust X-Forwarded-For from the pod network, so allow only the
     # ingress controller. Replace the name with that of your controller's namespace.
-    - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]
+    - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: traefik}}}]
       ports: [{protocol: TCP, port: 8080}, {protocol: TCP, port: 8082}]
     - from: [{podSelector: {matchLabels: {app: gavel}}}]
       ports: [{protocol: TCP, port: 8090}]

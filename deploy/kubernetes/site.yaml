@@ -17,13 +17,9 @@ kind: Ingress
 metadata:
   name: gavel
   namespace: gavel
-  # For another controller, see the requirements in docs/operate/production.md.
-  annotations:
-    nginx.ingress.kubernetes.io/proxy-body-size: 1024m
-    nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
-    nginx.ingress.kubernetes.io/proxy-read-timeout: "900"
 spec:
-  ingressClassName: nginx
+  # Any controller works that meets the requirements in docs/operate/production.md.
+  ingressClassName: traefik
   tls:
     - {secretName: gavel-tls, hosts: [judge.example.org, "*.apps.example.org"]}
   rules:

@@ -58,10 +58,13 @@ pub(crate) fn load_restricted(landlock_abi: u32) -> Result<OwnedFd> {
     const WAIT_KILLABLE: libc::c_uint = 32;
     let rules = runner::policy::restricted::rules(landlock_abi >= crate::landlock::SCOPES_ABI);
     let filter = assemble_of(&rules, Kernel::Linux, password());
-    sys::owned(load_with(
-        &filter,
-        SPEC_ALLOW | NEW_LISTENER | WAIT_KILLABLE,
-    )?)
+    match load_with(&filter, SPEC_ALLOW | NEW_LISTENER | WAIT_KILLABLE) {
+        Err(error) if error.raw_os_error() == Some(libc::EBUSY) => Err(Error::other(
+            "Gavel runs below another seccomp listener, as on WSL2 with mirrored networking, and \
+             Linux allows only one; remove it or use the native backend",
+        )),
+        loaded => sys::owned(loaded?),
+    }
 }
 
 /// Irreversibly denies the calls that only runs may make.
