@@ -3,6 +3,7 @@
 
 #[cfg(feature = "jemalloc")]
 pub(crate) mod allocator;
+pub(crate) mod log_queue;
 mod log_targets;
 pub(crate) mod logging;
 pub(crate) mod open_files;

@@ -5,12 +5,13 @@
 
 mod disk;
 mod erasure;
+mod index;
 
 use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use judging::judgements::CompileReport;
 use parking_lot::Mutex;
@@ -165,7 +166,24 @@ impl CompileCache {
         if let Some(warm) = &self.warm {
             warm.clear_preambles();
         }
-        self.disk.remove_where(|key| !key.ends_with(JURY_SUFFIX))
+        self.disk.remove_submitted()
+    }
+
+    /// Evicts what exceeds the bound or takes the disk's reserve, and the submitted programs that
+    /// were not used for `max_age`.
+    pub async fn trim(&self, max_age: Option<Duration>) {
+        self.forget_refused();
+        let expiry = max_age.and_then(|it| SystemTime::now().checked_sub(it));
+        let mut has_more = true;
+        while has_more {
+            let disk = Arc::clone(&self.disk);
+            has_more = supervision::blocking(move || disk.trim(expiry))
+                .await
+                .unwrap_or(false);
+            let (count, bytes) = self.size();
+            metrics::gauge!("gavel_compile_cache_entries").set(count as f64);
+            metrics::gauge!("gavel_compile_cache_bytes").set(bytes as f64);
+        }
     }
 
     fn forget_refused(&self) {
@@ -222,7 +240,7 @@ impl CompileCache {
         Ok((Build::Ready(kept?, outcome), false))
     }
 
-    /// Stores a program. If the disk is full, clears the cache and retries until there is space.
+    /// Stores a program. If the disk is full, evicts others and retries until there is space.
     async fn keep(&self, key: String, compiled: Compiled) -> Result<Artifact, BuildError> {
         let (key, compiled) = (Arc::new(key), Arc::new(compiled));
         loop {
@@ -236,7 +254,7 @@ impl CompileCache {
                         warm.clear_preambles();
                     }
                     let disk = Arc::clone(&self.disk);
-                    supervision::blocking(move || disk.clear()).await?;
+                    supervision::blocking(move || disk.make_room()).await?;
                     tokio::time::sleep(ROOM_AGAIN).await;
                 }
                 kept => return kept.map_err(BuildError::Keep),

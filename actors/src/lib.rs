@@ -9,6 +9,7 @@ pub mod calibration;
 pub mod checksummed;
 pub mod compile_cache;
 pub mod contests;
+pub mod descriptors;
 pub mod janitor;
 pub mod job_source;
 pub mod judge;

@@ -41,8 +41,6 @@ use crate::middleware::{connections, guard};
 
 /// One thread handles network I/O. Disk I/O runs on the blocking thread pool.
 const WORKERS: usize = 1;
-/// Enough for a few connections from each judgehost of a large cluster.
-const MAX_CONNECTIONS: usize = 1024;
 /// How long an idle connection is kept.
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
 /// The timeouts for connections from judgehosts.
@@ -91,7 +89,11 @@ impl ClusterState {
 ///
 /// # Errors
 /// If the listener cannot be used.
-pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io::Result<Running> {
+pub(crate) fn start(
+    listener: TcpListener,
+    state: web::Data<ClusterState>,
+    max_connections: usize,
+) -> io::Result<Running> {
     let address = listener.local_addr()?;
     let server = HttpServer::new(move || {
         App::new()
@@ -99,7 +101,7 @@ pub(crate) fn start(listener: TcpListener, state: web::Data<ClusterState>) -> io
             .configure(|app| configure(app, state.clone()))
     })
     .workers(WORKERS)
-    .max_connections(MAX_CONNECTIONS)
+    .max_connections(max_connections)
     .client_request_timeout(Duration::ZERO)
     .keep_alive(KEEP_ALIVE)
     .shutdown_timeout(3)

@@ -21,6 +21,7 @@ pub(crate) fn start(
     listener: TcpListener,
 ) -> io::Result<Running> {
     let address = listener.local_addr()?;
+    let max_connections = system.connections.members;
     let (system, counters) = (system.clone(), web::Data::new(counters));
     let server = HttpServer::new(move || {
         App::new()
@@ -31,6 +32,7 @@ pub(crate) fn start(
             .route("/metrics", web::get().to(metrics::render))
     })
     .workers(1)
+    .max_connections(max_connections)
     .disable_signals()
     .listen(listener)?;
     Ok(Running::spawn(address, server.run(), "health"))

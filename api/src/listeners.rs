@@ -72,6 +72,9 @@ impl Addresses {
         let packages = serve_packages(config, system, self.packages)?;
         if self.api.is_some() {
             check_exposure(config, system).await?;
+            if system.connections.api < config.http.max_connections {
+                tracing::warn!(name: "routine", connections = system.connections.api, "http.max_connections is lowered to fit the limit of open files; raise that with ulimit -Hn or LimitNOFILE");
+            }
         }
         self.apps
             .map(|bound| serve_apps(config, system, bound))
@@ -183,7 +186,11 @@ fn serve_packages(
     trials.enable(Arc::clone(members), Arc::clone(speak));
     state.log = Some(gateway.log.clone());
     state.directory = Some(Arc::clone(system.service().directory()));
-    let running = cluster::start(bound.listen()?, web::Data::new(state))?;
+    let running = cluster::start(
+        bound.listen()?,
+        web::Data::new(state),
+        system.connections.members,
+    )?;
     let advertise = &config.cluster.advertise;
     let url = if advertise.is_empty() {
         format!("http://{}", running.address)
@@ -204,6 +211,7 @@ fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::
         .context("apps.url")?;
     system.service().serve_apps_at(addresses.clone());
     let apps = Arc::new(Apps {
+        max_connections: system.connections.apps,
         directory: Arc::clone(system.service().directory()),
         addresses,
         is_proxy: Box::new(move |peer| proxies.iter().any(|it| it.contains(&peer))),

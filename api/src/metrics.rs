@@ -7,6 +7,8 @@ mod resources;
 use std::time::Duration;
 
 use actix_web::{HttpResponse, web};
+use actors::breaker::BreakerState;
+use cluster::broker::BrokerState;
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
 use super::error::ApiError;
@@ -64,6 +66,7 @@ pub async fn metrics(
     }
     if let Some(store) = system.replica() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
+        metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));
         resources::sample_data_directory(store.directory());
     }
     metrics::gauge!("gavel_http_body_bytes").set(BUDGET.used_bytes() as f64);
@@ -77,7 +80,22 @@ pub(super) async fn render(
 ) -> HttpResponse {
     metrics::gauge!("gavel_ready").set(u8::from(system.why_not_ready().is_none()));
     resources::sample_process();
+    sample_health(&system);
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")
         .body(handle.render())
+}
+
+fn sample_health(system: &System) {
+    system.supervision.registry().sample_turns();
+    for pool in system.judging().into_iter().flat_map(|it| it.pools.all()) {
+        let is_open = pool.report().breaker != BreakerState::Closed;
+        metrics::gauge!("gavel_pool_breaker_open", "pool" => pool.kind().name())
+            .set(u8::from(is_open));
+    }
+    if let Some(state) = system.broker_state() {
+        let is_blocked = matches!(state, BrokerState::Blocked { .. });
+        metrics::gauge!("gavel_broker_up").set(u8::from(state == BrokerState::Up));
+        metrics::gauge!("gavel_broker_blocked").set(u8::from(is_blocked));
+    }
 }

@@ -76,6 +76,7 @@ pub(crate) fn start(
         idle: http.keep_alive.0,
         acknowledgement: config.websocket.user_timeout.0,
     };
+    let limits = system.connections;
     let (crowd, host) = (ConnectionCounts::default(), system.clone());
     let server = HttpServer::new(move || {
         App::new()
@@ -92,7 +93,7 @@ pub(crate) fn start(
             .configure(|app| serve(app, only))
     })
     .workers(workers)
-    .max_connections(http.max_connections.div_ceil(workers))
+    .max_connections((limits.api + limits.refused).div_ceil(workers))
     // Disabled, because `connections.rs` implements this timeout.
     .client_request_timeout(Duration::ZERO)
     .keep_alive(http.keep_alive.0)
@@ -100,6 +101,7 @@ pub(crate) fn start(
     .disable_signals()
     .client_disconnect_timeout(Duration::from_secs(1))
     .on_connect(move |io, connection| {
+        let max_wait = crowd.admit(connection, limits.api, max_wait);
         connections::watch(io, connection, max_wait);
         if let Some(stream) = connections::socket_of(io) {
             crowd.seat(stream, connection, &host);

@@ -104,7 +104,10 @@ impl Server {
     ) -> anyhow::Result<Self> {
         // GAVEL_BENCH_AMQP is for the benchmark and is not a server setting.
         command
-            .env("GAVEL_LOG", "error")
+            .env(
+                "GAVEL_LOG",
+                std::env::var_os("GAVEL_LOG").unwrap_or("error".into()),
+            )
             .env_remove("GAVEL_BENCH_AMQP");
         let begin = Instant::now();
         let process = launch(command)?;

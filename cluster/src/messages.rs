@@ -11,6 +11,7 @@
 mod commits;
 mod envelope;
 mod passed;
+mod size;
 
 use std::collections::BTreeSet;
 
@@ -28,6 +29,7 @@ use crate::topology::{self, Topology};
 pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
 pub use passed::{history, passed_job};
+pub(crate) use size::publish_fitting;
 
 /// Larger source files are sent separately, because a submission's message is stored in two queues
 /// and repeated in its verdict.
@@ -180,7 +182,7 @@ impl StreamMessage {
     pub fn body(&self) -> Vec<u8> {
         let body = match self {
             Self::Accepted(envelope) => serde_json::to_vec(envelope),
-            Self::Judged(judged) => serde_json::to_vec(judged),
+            Self::Judged(judged) => return judged.encode(size::MAX_BYTES),
             Self::Artifact(content) | Self::CommitPart(content) => return content.clone(),
             Self::Released(submissions) => serde_json::to_vec(submissions),
             Self::Amended(amendments) => serde_json::to_vec(amendments),

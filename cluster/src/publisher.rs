@@ -61,6 +61,9 @@ pub enum PublishError {
     /// it.
     #[error("a queue refused the message")]
     Refused,
+    /// It exceeds the broker's limit. Nothing was stored, and sending it again cannot help.
+    #[error("the message exceeds the broker's max_message_size")]
+    TooLarge,
     /// A resource alarm is active. The broker accepts no messages, and this one was not sent.
     #[error("the broker takes no messages: {0}")]
     Blocked(String),
@@ -139,6 +142,7 @@ impl Publisher {
             let tried = self.before(end, link.publish(&message)).await;
             match tried {
                 Some(Outcome::Stored) => return Ok(()),
+                Some(Outcome::TooLarge) => return Err(PublishError::TooLarge),
                 Some(Outcome::Returned) => return Err(PublishError::Unroutable),
                 Some(Outcome::Refused) => return Err(PublishError::Refused),
                 Some(Outcome::Lost(reason)) => {

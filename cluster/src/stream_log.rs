@@ -141,8 +141,7 @@ pub(crate) struct Shared {
 pub struct Note {
     /// Where to send a reply with the verdict.
     pub reply: Option<ReplyTo>,
-    /// W3C trace context.
-    pub traceparent: Option<String>,
+
     /// The time after which the verdict is no longer needed.
     pub expires_at: Option<judging::ids::Timestamp>,
 }
@@ -287,7 +286,6 @@ impl Shared {
         envelope.package = destination.package;
         envelope.via.clone_from(&self.name);
         envelope.reply = note.reply;
-        envelope.traceparent = note.traceparent;
         envelope.expires_at = note.expires_at;
         envelope.deferred = deferred;
         for content in large {
@@ -304,9 +302,9 @@ impl Shared {
         let message = StreamMessage::Accepted(Box::new(envelope));
         self.doubts.begin(id, self.now());
         let echo = match self.confirmed(&message, &key).await {
-            Err(LogError::Busy) => {
+            Err(error @ (LogError::Busy | LogError::TooLarge)) => {
                 self.doubts.settled(id);
-                return Err(LogError::Busy);
+                return Err(error);
             }
             confirmed => confirmed?,
         };
@@ -350,6 +348,7 @@ impl Shared {
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
             match self.publisher.publish(message.clone(), left).await {
                 Ok(()) => return Ok(echo),
+                Err(PublishError::TooLarge) => return Err(LogError::TooLarge),
                 // Nothing was sent, so the message is certainly not stored.
                 Err(PublishError::Blocked(_)) if pause == REFUSED => return Err(LogError::Busy),
                 // One queue is full or briefly has no leader. The other queues have the message, so

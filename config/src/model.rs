@@ -127,7 +127,8 @@ pub struct Http {
     pub behind_access_control: bool,
     /// Number of worker threads. 0: one per CPU.
     pub workers: usize,
-    /// Maximum open connections across all workers.
+    /// Maximum open connections across all workers. Further clients get 503. It is lowered if the
+    /// limit of open files requires that.
     pub max_connections: usize,
     /// Maximum request body size, except for package uploads.
     pub max_body: Size,
@@ -448,6 +449,18 @@ pub struct Debug {
     pub skip_commit_conditions: bool,
     /// Gateways answer without the read barrier, so requests can miss acknowledged changes.
     pub skip_read_barrier: bool,
+}
+
+impl Debug {
+    /// Returns the switches that take effect: none without `faults`.
+    #[must_use]
+    pub fn in_effect(&self) -> Self {
+        if self.faults {
+            self.clone()
+        } else {
+            Self::default()
+        }
+    }
 }
 
 /// Deserialises a list from an array, a single value or a comma-separated string.

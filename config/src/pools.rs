@@ -139,7 +139,7 @@ pub struct Pools {
     pub judging: bool,
     /// Use only one hyperthread of each core. Times are steadier, and fewer programs run at once.
     pub one_slot_per_core: bool,
-    /// Disk space for cached compiled programs.
+    /// Disk space for cached compiled programs. Each takes at least 12 KiB.
     pub compile_cache: Size,
     /// Pool used for compiling, if it supports the language. `own`: each pool compiles its own
     /// programs.

@@ -157,6 +157,9 @@ pub struct Extras {
     /// The sender's own data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<crate::metadata::Metadata>,
+    /// The request that created it. Only the log uses this, and older members drop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<Box<crate::trace::RequestTrace>>,
 }
 
 /// A token that one gateway took from a client's bucket, and that the others take too.

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
 use actors::compile_cache::ProgramErasure;
+use actors::descriptors::Descriptors;
 use actors::judge::Environment;
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
@@ -23,11 +24,13 @@ use tokio::sync::{Notify, watch};
 use crate::amqp::{ClusterLink, Gateway};
 use crate::service_manager;
 
+mod connections;
 mod environments;
 pub mod features;
 mod judging;
 mod live;
 pub mod pools;
+mod program_copies;
 mod readiness;
 mod settings;
 mod simulation;
@@ -35,12 +38,16 @@ mod storage;
 mod tasks;
 mod workspaces;
 
+pub use connections::ConnectionLimits;
 pub use judging::Judging;
 use judging::SubsystemBuilder;
 pub use settings::{catalogue, definitions, linking_to, name, problems, supervision};
 pub use simulation::Substitutes;
 use storage::Storage;
 
+/// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
+/// process, and unfinished jobs are requeued.
+pub const GAVE_UP: u8 = 70;
 /// Time for actors to stop after a failed startup.
 const FAILED_START_DELAY: Duration = Duration::from_millis(100);
 /// How long a shutdown waits for each group of background tasks.
@@ -107,6 +114,8 @@ pub struct Launch {
 pub struct System {
     /// Limits of the HTTP server.
     pub http: Http,
+    /// The connections that the limit of open files allows.
+    pub connections: ConnectionLimits,
     /// Proxies that are trusted to report a client's address.
     pub proxies: Vec<IpNet>,
     /// Limits of WebSocket sessions.
@@ -169,9 +178,11 @@ impl System {
             system.start_workspaces(config).await?;
         }
         system.start_tasks(config, &launch)?;
+        let mut root = RootConfig::default();
+        root.shutdown_timeout += config.shutdown.notice.0 + config.shutdown.drain.0;
         system
             .supervision
-            .start_root(RootConfig::default(), service_manager::watchdog())
+            .start_root(root, service_manager::watchdog(), exit_without_shutdown)
             .context("failed to start the root supervisor")?;
         tracing::info!(after = ?system.since.elapsed(), problems = system.problems.list().len(), "ready");
         Ok(system)
@@ -221,8 +232,10 @@ impl System {
         let http = settings::http(config, link.is_some());
         let service = |storage| builder.service(storage, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
+        let slots = judging.as_ref().map_or(0, |it| it.pools.slots());
         let system = Self {
             workspace_host: None,
+            connections: ConnectionLimits::within(Descriptors::of_process(), config, slots),
             programs: judging::program_erasure(config, judging.as_ref()),
             tasks: tasks::Tasks::new(&supervision),
             service: storage.as_ref().map(service).transpose()?,
@@ -262,6 +275,11 @@ impl System {
     /// Returns the gateway, if this process is one in a cluster.
     pub fn gateway(&self) -> Option<&Gateway> {
         self.storage.as_ref()?.cluster.as_ref()
+    }
+
+    /// Returns the state of the broker, in a cluster.
+    pub fn broker_state(&self) -> Option<cluster::broker::BrokerState> {
+        Some(self.link.as_ref()?.broker.state().borrow().clone())
     }
 
     /// Returns the store, for the endpoints that a gateway serves to other members of its cluster.
@@ -372,6 +390,12 @@ impl System {
             tracing::error!("closing the store panicked");
         }
     }
+}
+
+/// Ends the process as a crash would, which loses nothing that was acknowledged.
+fn exit_without_shutdown() {
+    tracing::error!("the shutdown did not finish in time; exiting");
+    std::process::exit(GAVE_UP.into());
 }
 
 /// Connects to the cluster, if one is configured.

@@ -7,9 +7,9 @@ use actors::{admission, in_full};
 use contests::EditError;
 use judging::codes::Code;
 use judging::drafts;
-use store::StoreError;
 use store::event_log::LogError;
 use store::records::RecordError;
+use store::{Shortage, StoreError};
 
 use crate::problems::ProblemError;
 
@@ -152,14 +152,14 @@ impl Refusal {
         }
     }
 
-    /// Logs a failure of ours. The client learns the cause only if it is a full disk.
+    /// Logs a failure of ours. The client learns the cause only if a resource is used up.
     pub fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
         if store::disk_space::is_cause_of(cause) {
             tracing::warn!(step, cause = in_full(cause), "the disk is full");
             return Self::DiskFull;
         }
         tracing::error!(step, cause = in_full(cause), "request failed");
-        Self::Failed
+        Shortage::behind(cause).map_or(Self::Failed, Self::from)
     }
 }
 
@@ -173,6 +173,12 @@ impl From<StoreError> for Refusal {
             }
             error => Self::failed("read the store", &error),
         }
+    }
+}
+
+impl From<Shortage> for Refusal {
+    fn from(shortage: Shortage) -> Self {
+        Self::NotNow(shortage.into())
     }
 }
 
@@ -199,6 +205,7 @@ impl From<RecordError> for Refusal {
             RecordError::Conflict => Self::Contended,
             RecordError::Prevented => Self::PreconditionFailed,
             RecordError::DiskFull => Self::DiskFull,
+            RecordError::Shortage(shortage) => shortage.into(),
             RecordError::Behind => Self::Behind,
             RecordError::CutOff => {
                 admission::AdmissionError::without_broker(&error.to_string()).into()

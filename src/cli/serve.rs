@@ -13,6 +13,7 @@ use sandboxes::languages::Language;
 
 use super::built_in;
 
+use crate::process::log_queue::LogQueue;
 use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_api::listeners::Addresses;
@@ -22,11 +23,7 @@ use gavel_config::layers::Sources;
 use gavel_config::model::Config;
 use gavel_config::pools::BackendKind;
 use gavel_server::service_manager;
-use gavel_server::system::{Launch, Role, System, name};
-
-/// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
-/// process, and unfinished jobs are requeued.
-const GAVE_UP: u8 = 70;
+use gavel_server::system::{GAVE_UP, Launch, Role, System, name};
 
 /// Server flags. They override the configuration file and the environment.
 #[derive(clap::Args)]
@@ -136,18 +133,25 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let address = address.or(config.cluster.health);
     sandboxes::native::drop_privileges(address.map_or(0, |address| address.port()))
         .context("failed to drop the privileges that the sandbox backends do not need")?;
-    logging::init(&config.log)?;
     // No thread may start before the privileges are dropped.
+    let log = logging::init_queued(&config.log)?;
     #[cfg(feature = "jemalloc")]
     crate::process::allocator::return_memory_at_rest();
     let addresses = Addresses::bind(&config, role)?;
     if cfg!(unoptimised) {
         tracing::info!("this is an unoptimised build: use `cargo build --release` in production");
     }
-    actix::System::new().block_on(serve(config, role, addresses))
+    let ended = actix::System::new().block_on(serve(config, role, addresses, log));
+    log.flush();
+    ended
 }
 
-async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::Result<ExitCode> {
+async fn serve(
+    mut config: Config,
+    role: Role,
+    addresses: Addresses,
+    log: &LogQueue,
+) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
     let counters = metrics::install().context("failed to set up metrics")?;
 
@@ -179,6 +183,7 @@ async fn serve(mut config: Config, role: Role, addresses: Addresses) -> anyhow::
             return end;
         }
     };
+    log.flush();
     if let Some(running) = &listeners.api {
         let scheme = if config.http.tls.is_on() {
             "https"

@@ -5,7 +5,9 @@
 //! The human-readable format hides them unless `GAVEL_LOG` is set. JSON always includes them.
 
 use std::fmt;
+use std::fs::File;
 use std::io::IsTerminal;
+use std::os::fd::AsFd;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
@@ -14,9 +16,11 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use super::log_queue::LogQueue;
 use gavel_config::model::{Log, LogFormat};
 
 /// Starts logging. Later calls in the same process have no effect.
@@ -24,6 +28,21 @@ use gavel_config::model::{Log, LogFormat};
 /// # Errors
 /// Fails if the filter is invalid.
 pub(crate) fn init(log: &Log) -> anyhow::Result<()> {
+    init_with(log, BoxMakeWriter::new(std::io::stderr))
+}
+
+/// Like [`init`], for a server. Flush the queue before the process ends.
+pub(crate) fn init_queued(log: &Log) -> anyhow::Result<&'static LogQueue> {
+    // With a descriptor of its own, a blocked write does not hold the lock of standard error.
+    let out = std::io::stderr().as_fd().try_clone_to_owned();
+    let queue = out
+        .and_then(|it| LogQueue::start(File::from(it)))
+        .context("failed to start the log")?;
+    init_with(log, BoxMakeWriter::new(queue))?;
+    Ok(queue)
+}
+
+fn init_with(log: &Log, writer: BoxMakeWriter) -> anyhow::Result<()> {
     let asked = std::env::var("GAVEL_LOG").ok();
     let is_for_a_person = is_human(log) && asked.is_none();
     let filter = asked.unwrap_or_else(|| log.filter.clone());
@@ -38,7 +57,7 @@ pub(crate) fn init(log: &Log) -> anyhow::Result<()> {
         .with_context(|| format!("log.filter {filter:?} is not a valid filter"))?;
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(std::io::stderr)
+        .with_writer(writer)
         .with_ansi(std::io::stderr().is_terminal());
     // `try_init` fails only if logging has already been started.
     if is_for_a_person {

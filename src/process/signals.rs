@@ -32,7 +32,7 @@ impl Signals {
     pub(crate) fn exit_on_next_signal(mut self) {
         actix::spawn(async move {
             let name = self.next().await;
-            tracing::warn!(signal = name, "second signal, stopping immediately");
+            tracing::error!(signal = name, "second signal, stopping immediately");
             std::process::exit(130);
         });
     }

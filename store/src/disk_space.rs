@@ -7,6 +7,8 @@ use std::path::Path;
 
 /// The bytes reserved for the verdicts of accepted submissions, capped at a twentieth of the disk.
 pub const RESERVE: u64 = 128 << 20;
+/// The same for inodes, on file systems that have a fixed number.
+const RESERVED_INODES: u64 = 1024;
 
 /// The free space relative to the reserve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +36,15 @@ pub fn remains_after(dir: &Path, bytes: u64) -> bool {
 pub(crate) fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
     let disk = rustix::fs::statvfs(dir).ok()?;
     let (free, whole) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
-    Some((free, reserve.min(whole / 20)))
+    let (reserved, inodes) = (
+        reserve.min(whole / 20),
+        RESERVED_INODES.min(disk.f_files / 20),
+    );
+    if disk.f_favail < inodes {
+        // Free blocks are useless without inodes.
+        return Some((free.min(reserved / inodes * disk.f_favail), reserved));
+    }
+    Some((free, reserved))
 }
 
 fn of(free: u64, reserve: u64) -> Room {

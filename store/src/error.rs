@@ -194,4 +194,13 @@ pub enum LogError {
     /// The operation failed. The events may or may not have been stored.
     #[error("the event log failed: {0}")]
     Failed(String),
+    /// The broker takes no message of this size. Nothing was stored, and a retry cannot help.
+    #[error("the event is too large for the broker")]
+    TooLarge,
+}
+
+impl From<crate::Shortage> for LogError {
+    fn from(shortage: crate::Shortage) -> Self {
+        Self::Failed(shortage.to_string())
+    }
 }

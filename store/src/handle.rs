@@ -103,6 +103,10 @@ pub(crate) struct Shared {
     pub(crate) has_room: AtomicBool,
     /// Whether the store was closed because the disk was full.
     pub(crate) ran_full: AtomicBool,
+    /// Whether the store has failed for lack of descriptors, and waits for some.
+    pub(crate) lacks_descriptors: AtomicBool,
+    /// The heartbeat of the store thread.
+    pub(crate) beat: OnceLock<supervision::Heartbeat>,
     /// Whether damage was found since it was opened.
     pub(crate) is_damaged: AtomicBool,
     pub(crate) excuses: InterruptedAttempts,

@@ -26,6 +26,7 @@ pub mod retention;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
 mod schema;
+mod shortage;
 mod startup;
 #[cfg(test)]
 mod tests;
@@ -56,9 +57,9 @@ pub use retention::erasures::ErasureStage;
 pub use retention::expiry::IndexRange;
 pub use retention::tally::Tally;
 pub use schema::codec::CodecError;
-pub use schema::convert::content_of;
 pub use schema::event_numbers::{block_start, progress_number};
 pub use schema::expiry_keys::{Kind, Target};
+pub use shortage::Shortage;
 pub use writer::requests::{
     Aside, Cleanup, Deferral, Deletion, Folded, KeptRow, Position, Replicated,
 };

@@ -99,6 +99,9 @@ pub enum RecordError {
     /// The disk has no room for the change, and nothing was written.
     #[error("the disk is full")]
     DiskFull,
+    /// The store cannot write for now, and nothing was written.
+    #[error(transparent)]
+    Shortage(crate::Shortage),
     /// Another commit came first, and nothing was written.
     #[error("another change came first")]
     Conflict,

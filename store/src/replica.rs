@@ -275,11 +275,16 @@ impl Store {
             let _ = sender.send(folded);
         });
         let request = Request::Replicate { replication, reply };
+        let of_client = (!request.waits_for_room()).then(|| self.clone());
         if self.shared.intake.push(request, bytes).is_err() {
             return ready(Err(LogError::Busy)).boxed();
         }
         let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
-        answer.map(move |answer| answer.map_err(|_| lost())).boxed()
+        let answer = answer.map(move |answer| answer.map_err(|_| lost()));
+        match of_client {
+            Some(store) => async move { store.unless_stalled(answer).await? }.boxed(),
+            None => answer.boxed(),
+        }
     }
 
     /// Whether the store has this submission.

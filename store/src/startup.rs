@@ -63,6 +63,8 @@ impl Store {
             begun: AtomicU64::new(0),
             has_room: AtomicBool::new(true),
             ran_full: AtomicBool::new(false),
+            lacks_descriptors: AtomicBool::new(false),
+            beat: Default::default(),
             is_damaged: AtomicBool::new(false),
             excuses,
             retention_guard: OnceLock::new(),

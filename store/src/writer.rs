@@ -12,6 +12,7 @@ pub(crate) mod fold;
 pub(crate) mod interruptions;
 pub(crate) mod queue;
 pub(crate) mod requests;
+mod submission_log;
 pub(crate) mod verdict_metrics;
 pub(crate) mod wakeups;
 
@@ -32,6 +33,7 @@ use crate::error::in_full;
 use crate::event_log::LogError;
 use crate::index::arrivals;
 use crate::replica::snapshot;
+use crate::shortage::{Shortage, has_spare_descriptors};
 use crate::writer::batch_size::{LINGER, LoadEstimate};
 use crate::writer::fold::Batch;
 use crate::writer::queue::Taken;
@@ -57,6 +59,7 @@ const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// # Panics
 /// When the database fails. The supervisor then calls this again, and the database is reopened.
 pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
+    shared.beat.get_or_init(|| beat.clone());
     if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
         return;
     }
@@ -108,6 +111,7 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
             Taken::Nothing => {
                 or_fail(shared, "settling", settle(shared, true));
                 is_unsettled = false;
+                ballast.await_disk();
                 // Check a full disk more often.
                 is_idle = has_room;
             }
@@ -127,10 +131,20 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
 fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
     done.unwrap_or_else(|error| {
         let error = shared.stop_if_damaged(error);
-        let is_full = error.is_disk_full();
-        shared.ran_full.store(is_full, Ordering::Relaxed);
+        note_shortage(shared, Some(&error));
         panic!("{what} failed: {}", in_full(&error));
     })
+}
+
+/// Notes and returns whether the store has failed for lack of disk space or descriptors.
+fn note_shortage(shared: &Shared, error: Option<&StoreError>) -> bool {
+    let is_full = error.is_some_and(StoreError::is_disk_full);
+    let lacks_descriptors = error.is_some_and(|it| Shortage::behind(it).is_some());
+    shared.ran_full.store(is_full, Ordering::Relaxed);
+    shared
+        .lacks_descriptors
+        .store(lacks_descriptors, Ordering::Relaxed);
+    is_full || lacks_descriptors
 }
 
 /// Moves commits from the redo files into sled: all of them, or in the background if enough have
@@ -247,6 +261,7 @@ fn commit(
     rush.saw(replies.len() + shared.intake.len());
     // Reply before waking the followers, because clients are waiting and there may be few CPUs.
     replies.into_iter().for_each(PendingReply::give);
+    submission_log::write(shared, database, &events);
     Ok(has_decisions || !events.is_empty())
 }
 
@@ -293,8 +308,8 @@ fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
     reach(shared, last.seq);
 }
 
-/// Reopens the database after a failure. If the disk was full, waits for free space first, because
-/// opening writes. Returns false if the store is damaged or was closed meanwhile.
+/// Reopens the database after a failure, once there is the disk space and the descriptors that this
+/// needs. Returns false if the store is damaged or was closed meanwhile.
 fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
     let mut is_logged = false;
     while !shared.intake.is_closed() {
@@ -303,23 +318,30 @@ fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
             refuse_everything(shared);
             break;
         }
-        if !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None {
+        let has_space = !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None;
+        if !has_spare_descriptors() {
+            shared.lacks_descriptors.store(true, Ordering::Relaxed);
+        } else if has_space {
             match reopen(shared).map_err(|error| shared.stop_if_damaged(error)) {
                 Ok(()) => {
-                    shared.ran_full.store(false, Ordering::Relaxed);
+                    note_shortage(shared, None);
                     return true;
                 }
                 Err(StoreError::Damaged { .. }) => continue,
-                Err(error) if error.is_disk_full() => {
-                    shared.ran_full.store(true, Ordering::Relaxed)
-                }
+                Err(error) if note_shortage(shared, Some(&error)) => {}
                 Err(error) => panic!("failed to reopen the database: {}", in_full(&error)),
             }
         }
-        shared.has_room.store(false, Ordering::Relaxed);
+        let is_full = shared.ran_full.load(Ordering::Relaxed);
+        shared.has_room.store(!is_full, Ordering::Relaxed);
         shared.intake.retain(Request::waits_for_room);
         if !std::mem::replace(&mut is_logged, true) {
-            tracing::error!("the disk is full: the store is closed until there is room");
+            let cause = if is_full {
+                "the disk is full"
+            } else {
+                "too many files are open"
+            };
+            tracing::error!("{cause}: the store is closed until there is room");
         }
         std::thread::sleep(IDLE_TIMEOUT);
     }

@@ -11,8 +11,9 @@
 //! what to do.
 //!
 //! The root watchdog ([`Supervision::start_root`]) pings every long-lived actor and reads every
-//! thread's heartbeat. It escalates those that stay unresponsive. Escalation calls a callback once,
-//! which drains the server and exits with a non-zero code.
+//! thread's heartbeat. It escalates those that stay unresponsive, unless they wait for a disk.
+//! Escalation calls a callback once, which drains the server and exits with a non-zero code. If
+//! that takes too long, the watchdog ends the process.
 //!
 //! **Invariant**: an actor is never dropped while its own panic unwinds, so a second panic in
 //! `stopping`, `stopped` or `Drop` does not abort the process.
@@ -22,6 +23,7 @@
 #[cfg(panic = "abort")]
 compile_error!("supervision needs panic = \"unwind\": with abort one bug ends every judgement");
 
+mod activity;
 mod blocking_pool;
 pub mod clock;
 mod faults;
@@ -36,6 +38,7 @@ pub mod tasks;
 mod tests;
 mod threads;
 mod tree;
+mod turns;
 
 pub use self::tree::{Escalation, Ping, Supervision};
 pub use blocking_pool::blocking;

@@ -10,6 +10,7 @@ use actix::dev::ContextFut;
 use actix::prelude::*;
 
 use super::registry::ActorKind;
+use super::turns::Turns;
 use super::{InjectPanic, Supervision, panic_text};
 
 /// Why an actor ended.
@@ -56,6 +57,7 @@ where
         .registry()
         .started(kind, ActorKind::Linked, None, inject);
     let body = CatchPanic {
+        turns: supervision.registry().turns(kind),
         fut: Some(ctx.into_future(actor)),
     };
     let watcher = Watcher {
@@ -104,6 +106,7 @@ impl Drop for Watcher {
 /// Runs an actor and catches its panic before anything of it is dropped.
 struct CatchPanic<C: Actor<Context = Context<C>>> {
     fut: Option<ContextFut<C, Context<C>>>,
+    turns: Turns,
 }
 
 impl<C: Actor<Context = Context<C>>> Future for CatchPanic<C> {
@@ -114,7 +117,8 @@ impl<C: Actor<Context = Context<C>>> Future for CatchPanic<C> {
         let Some(fut) = this.fut.as_mut() else {
             return Poll::Ready(Ok(()));
         };
-        match catch_unwind(AssertUnwindSafe(|| Pin::new(fut).poll(cx))) {
+        let turn = AssertUnwindSafe(|| Pin::new(fut).poll(cx));
+        match this.turns.measure(|| catch_unwind(turn)) {
             Ok(Poll::Pending) => Poll::Pending,
             Ok(Poll::Ready(())) => Poll::Ready(drop_quietly(this.fut.take())),
             Err(payload) => {

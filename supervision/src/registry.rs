@@ -7,10 +7,12 @@ use std::time::Duration;
 use actix::WeakRecipient;
 use judging::ids::Timestamp;
 use parking_lot::Mutex;
+use rustix::process::Pid;
 use serde::Serialize;
 
 use super::{InjectPanic, PanicPlace, Ping};
 use crate::clock::wall_now;
+use crate::turns::Turns;
 
 /// How an actor is supervised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
@@ -56,6 +58,9 @@ struct Entry {
     status: ActorStatus,
     ping: Option<WeakRecipient<Ping>>,
     inject: Vec<WeakRecipient<InjectPanic>>,
+    thread: Option<Pid>,
+    /// The name of its thread, and its turns on it.
+    turns: Option<(String, Turns)>,
 }
 
 /// The registry of one tree.
@@ -118,6 +123,8 @@ impl Registry {
             },
             ping: None,
             inject: Vec::new(),
+            thread: None,
+            turns: None,
         });
         entry.status.alive += 1;
         entry.status.started += 1;
@@ -129,6 +136,50 @@ impl Registry {
             entry.inject.remove(0);
         }
         entry.inject.extend(inject);
+    }
+
+    /// Notes that a started actor runs on the calling thread.
+    pub(crate) fn runs_here(&self, name: &str) {
+        if let Some(entry) = self.entries.lock().get_mut(name) {
+            entry.thread = Some(rustix::thread::gettid());
+        }
+    }
+
+    pub(crate) fn thread_of(&self, name: &str) -> Option<Pid> {
+        self.entries.lock().get(name)?.thread
+    }
+
+    /// Returns what measures the turns of a started actor on the calling thread.
+    pub(crate) fn turns(&self, name: &str) -> Turns {
+        let thread = std::thread::current();
+        let new = || {
+            (
+                thread.name().unwrap_or_default().to_owned(),
+                Turns::default(),
+            )
+        };
+        let mut entries = self.entries.lock();
+        entries
+            .get_mut(name)
+            .map(|it| it.turns.get_or_insert_with(new).1.clone())
+            .unwrap_or_default()
+    }
+
+    pub(crate) fn begin_period(&self) {
+        let entries = self.entries.lock();
+        for (_, turns) in entries.values().filter_map(|it| it.turns.as_ref()) {
+            turns.begin_period();
+        }
+    }
+
+    /// Updates the metric of the longest turns.
+    pub fn sample_turns(&self) {
+        for (name, entry) in &*self.entries.lock() {
+            if let Some((thread, turns)) = &entry.turns {
+                let labels = [("thread", thread.clone()), ("actor", name.clone())];
+                metrics::gauge!("gavel_actor_longest_turn_seconds", &labels).set(turns.longest());
+            }
+        }
     }
 
     pub(crate) fn panicked(&self, name: &str, text: &str) {

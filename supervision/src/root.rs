@@ -7,25 +7,39 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use rustix::process::Pid;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
 use super::{Escalation, Ping, Registry, Supervision};
+use crate::activity::Activity;
+
+/// The disk has stalled when a silent thread has waited for it in this many rounds.
+const STALL_ROUNDS: u32 = 2;
+/// The rounds in each period for which the longest turns are kept.
+const ROUNDS_PER_PERIOD: u64 = 30;
 
 /// The watchdog's interval and tolerance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RootConfig {
     /// The interval between pings, which is also their timeout.
     pub every: Duration,
-    /// The number of consecutive missed responses after which an actor counts as dead.
+    /// The number of unexplained missed responses after which an actor counts as dead.
     pub misses: u32,
+    /// The same for an actor that computes or waits for a CPU. Waiting for a disk has no limit,
+    /// because a restart would wait too.
+    pub busy_misses: u32,
+    /// How long the shutdown after an escalation may take. It may need the thread that hangs.
+    pub shutdown_timeout: Duration,
 }
 
 impl Default for RootConfig {
     fn default() -> Self {
         Self {
             every: Duration::from_secs(2),
-            misses: 3,
+            misses: 10,
+            busy_misses: 150,
+            shutdown_timeout: Duration::from_secs(10),
         }
     }
 }
@@ -36,6 +50,8 @@ pub struct Heartbeat {
     ticks: Arc<AtomicU64>,
     over: Arc<AtomicBool>,
     read: Arc<Notify>,
+    /// Set by the watchdog, and cleared by the next tick.
+    stalled: watch::Sender<bool>,
     /// Set by fault injection.
     must_panic: Arc<AtomicBool>,
 }
@@ -44,6 +60,7 @@ impl Heartbeat {
     /// Signals that the thread is alive.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
+        self.stalled.send_if_modified(std::mem::take);
         assert!(
             !self.must_panic.swap(false, Ordering::Relaxed),
             "injected panic in a thread"
@@ -57,6 +74,18 @@ impl Heartbeat {
             self.tick();
             self.read.notified().await;
         }
+    }
+
+    /// Whether the thread has been waiting for a disk for several seconds.
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        *self.stalled.borrow()
+    }
+
+    /// Resolves when [`Heartbeat::is_stalled`] is true.
+    pub async fn stalled(&self) {
+        // This cannot fail, because `self` has the sender.
+        let _ = self.stalled.subscribe().wait_for(|it| *it).await;
     }
 
     /// The number of ticks so far.
@@ -111,6 +140,12 @@ impl Beats {
         true
     }
 
+    fn mark_stalled(&self, name: &str) {
+        for (_, beat) in self.all.lock().iter().filter(|it| it.0 == name) {
+            beat.stalled.send_replace(true);
+        }
+    }
+
     fn read(&self) -> Vec<(String, u64)> {
         let mut all = self.all.lock();
         all.retain(|(_, beat)| !beat.over.load(Ordering::Relaxed));
@@ -128,7 +163,9 @@ impl Beats {
 pub(crate) fn start(
     supervision: &Supervision,
     config: RootConfig,
+    mut watch: Watch,
     lives: impl Fn() + Send + 'static,
+    exit: impl FnOnce() + Send + 'static,
 ) -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
@@ -137,17 +174,22 @@ pub(crate) fn start(
     std::thread::Builder::new()
         .name("root".to_owned())
         .spawn(move || {
-            let mut watch = Watch::default();
             runtime.block_on(async {
+                let (mut is_watching, mut escalated_at) = (true, None);
                 loop {
                     tokio::time::sleep(config.every).await;
                     let Some(inner) = weak.upgrade() else { return };
-                    let pause = inner.beats.pause.lock().upgrade();
-                    let is_paused = pause.is_some_and(|began| began.elapsed() < MAX_PAUSE);
-                    if !is_paused && !watch.round(&Supervision { inner }, config).await {
-                        return;
+                    let tree = Supervision { inner };
+                    is_watching = is_watching && watch.round(&tree, config).await;
+                    if is_watching {
+                        lives();
                     }
-                    lives();
+                    if tree.has_escalated()
+                        && escalated_at.get_or_insert_with(Instant::now).elapsed()
+                            >= config.shutdown_timeout
+                    {
+                        return exit();
+                    }
                 }
             });
         })?;
@@ -155,21 +197,59 @@ pub(crate) fn start(
 }
 
 /// What the root remembers between two rounds.
-#[derive(Default)]
 pub(crate) struct Watch {
-    missed: HashMap<String, u32>,
+    activity_of: fn(Option<Pid>) -> Activity,
+    rounds: u64,
+    missed: HashMap<String, Misses>,
     beats: HashMap<String, u64>,
 }
 
+/// The rounds since an actor's last response, by what its thread was doing.
+#[derive(Clone, Copy, Default)]
+struct Misses {
+    asleep: u32,
+    busy: u32,
+    waiting_for_disk: u32,
+}
+
 impl Watch {
+    pub(crate) fn new(activity_of: fn(Option<Pid>) -> Activity) -> Self {
+        Self {
+            activity_of,
+            rounds: 0,
+            missed: HashMap::new(),
+            beats: HashMap::new(),
+        }
+    }
+
     /// Checks all actors and threads once. Returns false if it escalated.
     pub(crate) async fn round(&mut self, supervision: &Supervision, config: RootConfig) -> bool {
-        let silent = ask(supervision.registry(), config.every).await;
-        let mut missed = HashMap::new();
-        for name in silent.into_iter().chain(self.stalled(supervision)) {
-            let count = self.missed.get(&name).copied().unwrap_or(0) + 1;
-            tracing::warn!(actor = %name, count, "no sign of life");
-            if count >= config.misses {
+        let (registry, beats) = (supervision.registry(), &supervision.inner.beats);
+        self.rounds += 1;
+        if self.rounds.is_multiple_of(ROUNDS_PER_PERIOD) {
+            registry.begin_period();
+        }
+        let silent = ask(registry, config.every).await;
+        let pause = beats.pause.lock().upgrade();
+        let is_paused = pause.is_some_and(|began| began.elapsed() < MAX_PAUSE);
+        let before = std::mem::take(&mut self.missed);
+        for name in silent.into_iter().chain(self.silent_threads(supervision)) {
+            let mut misses = before.get(&name).copied().unwrap_or_default();
+            let activity = (self.activity_of)(registry.thread_of(&name));
+            match activity {
+                Activity::WaitingForDisk => misses.waiting_for_disk += 1,
+                _ if is_paused => continue,
+                Activity::Busy => misses.busy += 1,
+                Activity::Asleep => misses.asleep += 1,
+            }
+            let count = misses.asleep + misses.busy + misses.waiting_for_disk;
+            if count.is_power_of_two() {
+                tracing::warn!(actor = %name, count, ?activity, "no sign of life");
+            }
+            if misses.waiting_for_disk >= STALL_ROUNDS {
+                beats.mark_stalled(&name);
+            }
+            if misses.asleep >= config.misses || misses.busy >= config.busy_misses {
                 let reason = format!("gave no sign of life {count} times in a row");
                 supervision.escalate(Escalation {
                     actor: name,
@@ -177,13 +257,12 @@ impl Watch {
                 });
                 return false;
             }
-            missed.insert(name, count);
+            self.missed.insert(name, misses);
         }
-        self.missed = missed;
         true
     }
 
-    fn stalled(&mut self, supervision: &Supervision) -> Vec<String> {
+    fn silent_threads(&mut self, supervision: &Supervision) -> Vec<String> {
         let now = supervision.inner.beats.read();
         let stalled = now
             .iter()

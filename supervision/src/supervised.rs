@@ -11,6 +11,7 @@ use tokio::time::{Instant, Sleep};
 
 use super::linked::drop_quietly;
 use super::registry::ActorKind;
+use super::turns::Turns;
 use super::{
     Escalation, InjectPanic, Ping, RestartVerdict, RestartWindow, Supervision, panic_text,
 };
@@ -36,7 +37,9 @@ where
     supervision
         .registry()
         .started(name, ActorKind::Supervised, Some(ping), inject);
+    supervision.registry().runs_here(name);
     actix::spawn(PanicSupervisor {
+        turns: supervision.registry().turns(name),
         fut: Some(ctx.into_future(actor)),
         name,
         window: RestartWindow::new(supervision.inner.intensity),
@@ -51,6 +54,7 @@ struct PanicSupervisor<A: Actor<Context = Context<A>>> {
     fut: Option<ContextFut<A, Context<A>>>,
     name: &'static str,
     window: RestartWindow,
+    turns: Turns,
     born: Instant,
     delay: Option<Pin<Box<Sleep>>>,
     supervision: Supervision,
@@ -73,7 +77,8 @@ impl<A: Supervised + Actor<Context = Context<A>>> Future for PanicSupervisor<A> 
             let Some(fut) = this.fut.as_mut() else {
                 return Poll::Ready(());
             };
-            match catch_unwind(AssertUnwindSafe(|| Pin::new(fut).poll(cx))) {
+            let turn = AssertUnwindSafe(|| Pin::new(fut).poll(cx));
+            match this.turns.measure(|| catch_unwind(turn)) {
                 Ok(Poll::Pending) => return Poll::Pending,
                 Ok(Poll::Ready(())) => {
                     tracing::debug!(actor = this.name, "actor ended");

@@ -96,6 +96,7 @@ impl TaskGroup {
 
     fn start_thread(&self, name: &'static str, work: Work) -> std::io::Result<()> {
         let mut stopped = self.stopped.subscribe();
+        let registry = self.supervision.registry().clone();
         let thread = self.supervision.supervise_thread(name, move |beat| {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -103,8 +104,10 @@ impl TaskGroup {
                 .unwrap_or_else(|error| panic!("failed to start a runtime: {error}"));
             let ended = catch_unwind(AssertUnwindSafe(|| {
                 runtime.block_on(async {
+                    let (turns, mut work) = (registry.turns(name), work());
+                    let work = std::future::poll_fn(|cx| turns.measure(|| work.poll_unpin(cx)));
                     tokio::select! {
-                        () = work() => {}
+                        () = work => {}
                         _ = stopped.wait_for(|stopped| *stopped) => {}
                         () = beat.answer() => {}
                     }

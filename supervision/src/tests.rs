@@ -8,7 +8,15 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
 use super::*;
+use crate::activity::Activity;
 use crate::impl_supervision_handlers;
+
+const ROOT: RootConfig = RootConfig {
+    every: Duration::from_secs(2),
+    misses: 3,
+    busy_misses: 20,
+    shutdown_timeout: Duration::from_millis(5),
+};
 
 #[derive(Default)]
 struct Counter {
@@ -286,8 +294,8 @@ async fn the_root_escalates_an_actor_that_is_silent_three_times() {
         ..Counter::default()
     });
     let _live = tree.supervise("live", 16, |_| Counter::default());
-    let mut watch = root::Watch::default();
-    let config = RootConfig::default();
+    let mut watch = root::Watch::new(|_| Activity::Asleep);
+    let config = ROOT;
     assert!(watch.round(&tree, config).await);
     stuck.send(WaitForGate).await.expect("it lives");
     assert!(watch.round(&tree, config).await);
@@ -305,22 +313,22 @@ async fn the_root_escalates_an_actor_that_is_silent_three_times() {
 async fn the_root_escalates_a_thread_whose_beat_stops() {
     let (tree, escalations) = tree();
     let beat = tree.inner.beats.add("store");
-    let mut watch = root::Watch::default();
+    let mut watch = root::Watch::new(|_| Activity::Asleep);
     for _ in 0..4 {
         beat.tick();
-        assert!(watch.round(&tree, RootConfig::default()).await);
+        assert!(watch.round(&tree, ROOT).await);
     }
-    assert!(watch.round(&tree, RootConfig::default()).await);
-    assert!(watch.round(&tree, RootConfig::default()).await);
-    assert!(!watch.round(&tree, RootConfig::default()).await);
+    assert!(watch.round(&tree, ROOT).await);
+    assert!(watch.round(&tree, ROOT).await);
+    assert!(!watch.round(&tree, ROOT).await);
     assert_eq!(escalations.lock()[0].actor, "store");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_stops() {
     let (tree, escalations) = tree();
-    let (beat, config) = (tree.inner.beats.add("apps"), RootConfig::default());
-    let mut watch = root::Watch::default();
+    let (beat, config) = (tree.inner.beats.add("apps"), ROOT);
+    let mut watch = root::Watch::new(|_| Activity::Asleep);
     let mut look = async || {
         tokio::time::sleep(config.every).await;
         watch.round(&tree, config).await
@@ -399,13 +407,51 @@ fn signs_of_life_end_when_the_root_gives_up() {
     let (says, heard) = std::sync::mpsc::channel();
     let config = RootConfig {
         every: Duration::from_millis(1),
-        misses: 3,
+        ..ROOT
     };
-    tree.start_root(config, move || says.send(()).unwrap())
-        .unwrap();
+    let (watch, (exit, exited)) = (
+        root::Watch::new(|_| Activity::Asleep),
+        std::sync::mpsc::channel(),
+    );
+    root::start(
+        &tree,
+        config,
+        watch,
+        move || says.send(()).unwrap(),
+        move || exit.send(()).unwrap(),
+    )
+    .unwrap();
     // The first round reads the beat, the next two miss it, and the fourth gives up.
     assert_eq!(heard.iter().count(), 3);
     assert!(tree.has_escalated());
+    exited
+        .recv()
+        .expect("the hung thread does not prevent the exit");
     drop(release);
     hung.join().unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_thread_that_waits_for_a_disk_is_stalled_and_never_dead() {
+    let (tree, _) = tree();
+    let beat = tree.inner.beats.add("store");
+    let mut watch = root::Watch::new(|_| Activity::WaitingForDisk);
+    for misses in 0..1000 {
+        assert!(watch.round(&tree, ROOT).await);
+        assert_eq!(beat.is_stalled(), misses >= 2);
+    }
+    beat.stalled().await;
+    beat.tick();
+    assert!(!beat.is_stalled());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_busy_thread_gets_longer_but_not_forever() {
+    let (tree, _) = tree();
+    let beat = tree.inner.beats.add("store");
+    let mut watch = root::Watch::new(|_| Activity::Busy);
+    for misses in 0..=ROOT.busy_misses {
+        assert_eq!(watch.round(&tree, ROOT).await, misses < ROOT.busy_misses);
+    }
+    assert!(!beat.is_stalled());
 }

@@ -17,6 +17,7 @@ pub(crate) fn start(
     let tree = supervision.clone();
     let ended = beat.clone();
     let run = move || {
+        tree.registry().runs_here(name);
         let mut window = RestartWindow::new(tree.inner.intensity);
         let born = Instant::now();
         while let Err(payload) = catch_unwind(AssertUnwindSafe(|| body(&beat))) {

@@ -135,7 +135,8 @@ impl Supervision {
 
     /// Starts the root watchdog, a thread that pings every long-lived actor and reads every
     /// heartbeat until the tree is dropped or escalates. After each round it calls `lives`, which
-    /// must not block.
+    /// must not block. It calls `exit` if the tree outlives an escalation by
+    /// [`RootConfig::shutdown_timeout`].
     ///
     /// # Errors
     /// If the operating system cannot create the thread.
@@ -143,8 +144,15 @@ impl Supervision {
         &self,
         config: RootConfig,
         lives: impl Fn() + Send + 'static,
+        exit: impl FnOnce() + Send + 'static,
     ) -> std::io::Result<()> {
-        root::start(self, config, lives)
+        root::start(
+            self,
+            config,
+            root::Watch::new(crate::activity::of),
+            lives,
+            exit,
+        )
     }
 
     /// Makes the named actor or thread, or one live child of that kind, panic if fault injection is

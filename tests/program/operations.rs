@@ -9,6 +9,7 @@ pub(crate) mod deleting;
 pub(crate) mod environments;
 pub(crate) mod every_backend;
 pub(crate) mod full_disk;
+pub(crate) mod long_running;
 pub(crate) mod monitoring;
 pub(crate) mod panics;
 pub(crate) mod pools;

@@ -33,8 +33,6 @@ use crate::state::{State, Workspace};
 
 /// The name of the query parameter, and later the cookie, that holds the token of a signed app.
 const TOKEN: &str = "gavel_token";
-/// The maximum number of open connections. Further ones wait to be accepted.
-const CONNECTIONS: usize = 2048;
 const MOST_BODY: usize = 32 << 20;
 /// How long an app may take to send the response headers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
@@ -51,6 +49,8 @@ pub struct Apps {
     pub directory: Arc<Directory>,
     /// The pattern of the apps' host names.
     pub addresses: Addresses,
+    /// The maximum number of open connections. Further ones wait to be accepted.
+    pub max_connections: usize,
     /// Whether a peer is a trusted proxy, whose `X-Forwarded-For` header is kept.
     pub is_proxy: Box<dyn Fn(IpAddr) -> bool + Send + Sync>,
 }
@@ -80,7 +80,7 @@ impl Apps {
         loop {
             tokio::select! {
                 Some(_) = visits.join_next() => {}
-                accepted = listener.accept(), if visits.len() < CONNECTIONS => match accepted {
+                accepted = listener.accept(), if visits.len() < self.max_connections => match accepted {
                     Ok((stream, peer)) => drop(visits.spawn(Arc::clone(&self).visit(stream, peer.ip()))),
                     Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
                 },

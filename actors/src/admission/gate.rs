@@ -78,6 +78,8 @@ pub struct GateStatus {
     pub shedding: bool,
     /// Verdicts per second of busy time.
     pub drain_per_second: Option<f64>,
+    /// Counts verdicts. It begins again at 0 after a restart.
+    pub verdicts: u64,
     /// The name and state of each circuit breaker.
     pub breakers: Vec<(String, BreakerState)>,
 }
@@ -412,6 +414,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             tenants: checks.load.tenants(),
             shedding: checks.shedding.is_active(),
             drain_per_second: checks.load.drain().per_second(),
+            verdicts: checks.load.verdicts,
             breakers,
         }
     }

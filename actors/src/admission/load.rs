@@ -51,6 +51,8 @@ pub(super) struct Member {
 /// The outstanding submissions.
 #[derive(Default)]
 pub(super) struct Load {
+    /// The number of verdicts so far.
+    pub(super) verdicts: u64,
     /// The tenant of each synchronous run that has not started. These amount to a few seconds of
     /// work.
     awaited: BTreeMap<u128, Mark>,
@@ -226,6 +228,7 @@ impl Load {
     pub(super) fn judged(&mut self, id: SubmissionId, now: Duration) {
         let had_backlog = self.has_backlog();
         if self.remove(id, now) {
+            self.verdicts += 1;
             self.drain.verdict(now);
             if had_backlog {
                 self.capacity.verdict(now);

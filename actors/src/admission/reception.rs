@@ -6,15 +6,18 @@ use std::time::Duration;
 
 use judging::codes::Code;
 use judging::events::Event;
-use judging::ids::{SubmissionId, TenantId};
+use judging::ids::{ContentHash, SubmissionId, TenantId};
 use judging::submissions::Submission;
 use store::event_log::{EventLog, LogError};
-use store::{Known, Store, StoreError, content_of};
+use store::{Store, StoreError};
 
 use super::checks::Admitted;
 use super::client::Client;
 use super::gate::{AdmissionGate, Outcome, Ticket};
 use super::refusal::AdmissionError;
+
+/// When to retry while the store cannot write.
+const SHORTAGE_RETRY: Duration = Duration::from_secs(5);
 
 /// Confirms that a submission is durable and will get exactly one verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +67,9 @@ impl Reception {
         if let Some(earlier) = self.earlier(&submission)? {
             return Ok(earlier);
         }
+        if let Some(shortage) = self.store.shortage() {
+            return Err(shortage.into());
+        }
         if !self.store.has_room() {
             let message = "The disk of this server is almost full; submissions are refused until space is freed.";
             let again = Duration::from_secs(30);
@@ -72,7 +78,7 @@ impl Reception {
         let once = submission
             .idempotency_key
             .clone()
-            .map(|key| (submission.tenant.clone(), key, content_of(&submission)));
+            .map(|key| (submission.tenant.clone(), key, submission.fingerprint()));
         let admitted = self.gate.check(&submission, client)?;
         submission.extras.charge = self.gate.charge_of(client).map(Box::new);
         let ticket = Ticket::of(&submission);
@@ -104,15 +110,9 @@ impl Reception {
             return Ok(None);
         };
         let known = self.known(&submission.tenant, key)?;
-        let Some(known) = known else { return Ok(None) };
-        let mut content = content_of(submission);
-        if known.content != content && submission.extras.metadata.is_some() {
-            // An older version may have accepted the first attempt, and dropped its metadata.
-            let mut plain = submission.clone();
-            plain.extras.metadata = None;
-            content = content_of(&plain);
-        }
-        repeated(known, content, submission.id).map(Some)
+        known
+            .map(|it| repeated(it, submission.fingerprint(), submission.id))
+            .transpose()
     }
 
     async fn append(
@@ -128,7 +128,21 @@ impl Reception {
         } else {
             self.log.append(vec![Event::SubmissionAccepted(submission)])
         };
-        match tokio::time::timeout(max_wait, appended).await {
+        let appended = tokio::time::timeout(max_wait, appended);
+        // A stall does not open the circuit breaker, because the store knows when it is over.
+        let appended = self.store.unless_stalled(appended).await.map_err(|cause| {
+            let message = format!("{cause}; the submission may or may not have been stored");
+            AdmissionError::temporary(Code::StoreTimeout, message, SHORTAGE_RETRY)
+        })?;
+        match appended {
+            Ok(Err(LogError::TooLarge)) => {
+                self.gate.cancel(ticket, client);
+                Err(AdmissionError {
+                    code: Code::SourceTooLarge,
+                    message: "The submission is too large for this cluster's broker.".to_owned(),
+                    retry_after: None,
+                })
+            }
             Ok(Ok(seq)) => {
                 self.gate.report(Outcome::Succeeded);
                 Ok(seq)
@@ -167,7 +181,18 @@ impl Reception {
     }
 
     fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, AdmissionError> {
-        self.store.known(tenant, key).map_err(|error: StoreError| {
+        let read = || {
+            let Some(known) = self.store.known(tenant, key)? else {
+                return Ok(None);
+            };
+            let stored = self.store.fingerprint(known.submission)?;
+            Ok(stored.map(|(_, fingerprint)| Known {
+                submission: known.submission,
+                seq: known.seq,
+                fingerprint,
+            }))
+        };
+        read().map_err(|error: StoreError| {
             tracing::error!(%error, "failed to read an idempotency key");
             let message = "The store cannot be read; retry later.";
             AdmissionError::temporary(Code::StoreUnavailable, message, Duration::from_secs(1))
@@ -175,12 +200,26 @@ impl Reception {
     }
 }
 
+impl From<store::Shortage> for AdmissionError {
+    fn from(shortage: store::Shortage) -> Self {
+        let message = format!("{shortage}; retry later");
+        Self::temporary(Code::StoreUnavailable, message, SHORTAGE_RETRY)
+    }
+}
+
+/// The submission that has an idempotency key.
+struct Known {
+    submission: SubmissionId,
+    seq: u64,
+    fingerprint: ContentHash,
+}
+
 fn repeated(
     known: Known,
-    content: judging::ids::ContentHash,
+    content: ContentHash,
     own: SubmissionId,
 ) -> Result<Receipt, AdmissionError> {
-    if known.content == content {
+    if known.fingerprint == content {
         let repeated = known.submission != own;
         return Ok(Receipt {
             submission: known.submission,

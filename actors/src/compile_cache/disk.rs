@@ -3,83 +3,61 @@
 //! executed by file descriptor but cannot be modified through one.
 //!
 //! **Invariants**: an entry appears complete, by a single `rename`. An entry that does not match
-//! its manifest is removed and reported as absent. After every insert the total size is within the
-//! bound, and entries are evicted if the disk space reserved for verdicts is at risk.
+//! its manifest is removed and reported as absent. An insert evicts no more than it adds, and
+//! [`DiskCache::trim`] does the rest. The index is never locked during I/O, because the scheduler's
+//! thread reads it.
 
-use std::collections::HashMap;
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use sandboxes::languages::{Artifact, ArtifactError, Compiled};
 use store::disk_space;
 use store::disk_space::Room;
 
-/// Entries kept open: enough for every problem of a contest and its validators.
-const OPEN_ENTRIES: usize = 128;
-/// The maximum size of open entries held in memory (class files, scripts). Executables only use a
-/// file descriptor.
-const OPEN_BYTES: u64 = 32 << 20;
-/// How often the time of last use is written to disk.
-const TOUCH_EVERY: Duration = Duration::from_secs(600);
+use super::index::{Index, Key, Open, Stamp};
+use crate::descriptors::Descriptors;
+
+/// Bounds the memory of the index to about 60 MiB, and the time of a start.
+const MAX_ENTRIES: usize = 250_000;
+/// Each file and directory counts as at least one block, so that the bound limits inodes too.
+const BLOCK_BYTES: u64 = 4096;
+/// The most entries that one trim removes, so that it delays neither a start nor a shutdown.
+const TRIM_ENTRIES: usize = 1000;
 
 /// The cache on disk. [`DiskCache::get_open`] costs a `stat`; everything else may block for long.
 #[derive(Debug)]
 pub(crate) struct DiskCache {
     root: PathBuf,
     bound_bytes: u64,
+    max_open: usize,
     index: Mutex<Index>,
+    /// One of these is held while the files of an entry are opened, written or deleted.
+    file_locks: [Mutex<()>; 32],
 }
-
-#[derive(Debug, Default)]
-struct Index {
-    entries: HashMap<String, Entry>,
-    total_bytes: u64,
-    clock: u64,
-}
-
-#[derive(Debug)]
-struct Entry {
-    bytes: u64,
-    used: u64,
-    touched: SystemTime,
-    open: Option<(Artifact, Stamp)>,
-}
-
-/// File metadata that changes when an executable is modified or replaced; `None` for entries held
-/// in memory.
-type Stamp = Option<(u64, i64, i64, u64)>;
 
 impl DiskCache {
-    /// Opens or creates the cache in `root`. Evicts the least recently used entries until it fits
-    /// in `bound_bytes`.
+    /// Opens or creates the cache in `root`, which may take `bound_bytes` of disk space.
     pub(crate) fn open(root: &Path, bound_bytes: u64) -> io::Result<Self> {
         fs::create_dir_all(root)?;
         let cache = Self {
             root: root.to_owned(),
             bound_bytes,
+            max_open: Descriptors::of_process().programs(),
             index: Mutex::new(scan(root)?),
+            file_locks: Default::default(),
         };
-        cache.evict(&mut cache.index.lock(), "");
+        cache.trim(None);
         Ok(cache)
     }
 
     /// Returns the entry if it is already open and has not been modified since.
     pub(crate) fn get_open(&self, key: &str) -> Option<Artifact> {
-        let mut index = self.index.lock();
-        index.clock += 1;
-        let clock = index.clock;
-        let entry = index.entries.get_mut(key)?;
-        let (artifact, stamp) = entry.open.as_ref()?;
-        if stamp.is_some() && stamp_of(artifact).ok() != Some(*stamp) {
-            entry.open = None;
-            return None;
-        }
-        entry.used = clock;
-        Some(artifact.clone())
+        let open = self.index.lock().use_open(key)?;
+        (stamp_of(&open.artifact).ok() == Some(open.stamp)).then_some(open.artifact)
     }
 
     /// Opens the entry and verifies its hashes. A damaged entry is removed. Blocks.
@@ -87,17 +65,20 @@ impl DiskCache {
         if let Some(artifact) = self.get_open(key) {
             return Some(artifact);
         }
-        if !self.index.lock().entries.contains_key(key) {
+        if !self.index.lock().touch(key) {
             return None;
         }
-        match open_verified(&self.entry_dir(key)) {
+        let (files, dir) = (self.lock_files(key), self.entry_dir(key));
+        match open_verified(&dir) {
             Ok(opened) => {
-                self.opened(key, opened.clone());
-                Some(opened.0)
+                // Without this, the entry is only evicted sooner after a restart.
+                let _ = File::open(dir).and_then(|dir| dir.set_modified(SystemTime::now()));
+                Some(self.keep_open(key, opened))
             }
             Err(error) => {
                 tracing::warn!(key, %error, "removed a damaged entry of the compile cache");
-                self.remove(key);
+                drop(files);
+                self.evict(key);
                 None
             }
         }
@@ -105,105 +86,101 @@ impl DiskCache {
 
     /// Stores a program and returns it opened. Blocks.
     pub(crate) fn insert(&self, key: &str, compiled: &Compiled) -> Result<Artifact, ArtifactError> {
-        self.remove(key);
-        let place = self.entry_dir(key);
+        let (files, place) = (self.lock_files(key), self.entry_dir(key));
         let failed = |source| ArtifactError::Io {
             step: "create",
             path: place.clone(),
             source,
         };
-        fs::create_dir_all(place.parent().unwrap_or(&self.root)).map_err(failed)?;
-        Artifact::write(&place, compiled)?;
-        let opened = open_verified(&place)?;
-        let mut index = self.index.lock();
-        let bytes = opened.0.total_bytes() + opened.0.manifest().message.len() as u64;
-        let entry = Entry {
-            bytes,
-            used: 0,
-            touched: SystemTime::now(),
-            open: None,
-        };
-        index.total_bytes += bytes;
-        index.entries.insert(key.to_owned(), entry);
-        self.evict(&mut index, key);
-        drop(index);
-        self.opened(key, opened.clone());
-        Ok(opened.0)
-    }
-
-    /// Removes every entry, to free a full disk.
-    pub(crate) fn clear(&self) {
-        let keys: Vec<String> = self.index.lock().entries.keys().cloned().collect();
-        keys.iter().for_each(|key| self.remove(key));
-    }
-
-    /// Removes the entries whose keys match. One that cannot be deleted stays in the index.
-    pub(crate) fn remove_where(&self, matches: impl Fn(&str) -> bool) -> io::Result<()> {
-        let keys: Vec<String> = self.index.lock().entries.keys().cloned().collect();
-        for key in keys.iter().filter(|key| matches(key)) {
-            let mut index = self.index.lock();
-            if index.entries.contains_key(key)
-                && let Err(error) = fs::remove_dir_all(self.entry_dir(key))
-                && error.kind() != io::ErrorKind::NotFound
-            {
-                return Err(error);
-            }
-            if let Some(entry) = index.entries.remove(key) {
-                index.total_bytes -= entry.bytes;
-            }
+        self.remove(key, &files).map_err(failed)?;
+        let opened = Artifact::write(&place, compiled).and_then(|_| open_verified(&place));
+        // Whatever a failure has left must be found by eviction and retention too.
+        let bytes = disk_usage(&place).map_or(BLOCK_BYTES, |it| it.1);
+        self.index.lock().add(key.into(), SystemTime::now(), bytes);
+        let artifact = self.keep_open(key, opened?);
+        drop(files);
+        let mut freed = 0;
+        while freed < bytes
+            && let Some(more) = self.surplus(key).and_then(|it| self.evict(&it))
+        {
+            freed += more;
         }
-        Ok(())
+        Ok(artifact)
     }
 
-    /// Returns the number of entries and their total size in bytes.
+    /// Evicts entries while the cache exceeds its bound or the disk lacks its reserve, and
+    /// submitted programs that were not used since `expiry`. Returns whether more may be left to
+    /// evict.
+    pub(crate) fn trim(&self, expiry: Option<SystemTime>) -> bool {
+        (0..TRIM_ENTRIES).all(|_| {
+            let expired = expiry.and_then(|it| self.index.lock().unused_since(it));
+            let victim = expired.or_else(|| self.surplus(""));
+            victim.and_then(|it| self.evict(&it)).is_some()
+        })
+    }
+
+    /// Evicts some entries after a write has failed for lack of space, which a quota can cause on a
+    /// disk that has enough.
+    pub(crate) fn make_room(&self) {
+        let oldest = std::iter::from_fn(|| self.index.lock().oldest(""));
+        oldest
+            .take(TRIM_ENTRIES)
+            .try_for_each(|it| self.evict(&it).map(drop));
+    }
+
+    /// Removes all programs except the jury's. One that cannot be deleted stays in the index.
+    pub(crate) fn remove_submitted(&self) -> io::Result<()> {
+        let keys = self.index.lock().submitted();
+        keys.iter()
+            .try_for_each(|key| self.remove(key, &self.lock_files(key)).map(drop))
+    }
+
+    /// Returns the number of entries and their disk space in bytes.
     pub(crate) fn size(&self) -> (usize, u64) {
-        let index = self.index.lock();
-        (index.entries.len(), index.total_bytes)
+        self.index.lock().size()
     }
 
-    /// Marks an entry as used and open.
-    fn opened(&self, key: &str, opened: (Artifact, Stamp)) {
-        let mut index = self.index.lock();
-        index.clock += 1;
-        let clock = index.clock;
-        let Some(entry) = index.entries.get_mut(key) else {
-            return;
+    fn keep_open(&self, key: &str, (artifact, stamp): (Artifact, Stamp)) -> Artifact {
+        let open = Open {
+            key: key.into(),
+            artifact: artifact.clone(),
+            stamp,
         };
-        entry.used = clock;
-        entry.open = Some(opened);
-        let now = SystemTime::now();
-        if now.duration_since(entry.touched).unwrap_or_default() >= TOUCH_EVERY {
-            entry.touched = now;
-            // Only the order of eviction after a restart depends on it.
-            let _ = File::open(self.entry_dir(key)).and_then(|dir| dir.set_modified(now));
-        }
-        close_oldest(&mut index);
+        let _closed = self.index.lock().keep_open(open, self.max_open);
+        artifact
     }
 
-    fn remove(&self, key: &str) {
-        let mut index = self.index.lock();
-        if let Some(entry) = index.entries.remove(key) {
-            index.total_bytes -= entry.bytes;
-        }
-        // Programs that run from it keep their open files.
-        let _ = fs::remove_dir_all(self.entry_dir(key));
+    /// Returns the next entry to evict, if the cache must shrink.
+    fn surplus(&self, keep: &str) -> Option<Key> {
+        let (count, bytes) = self.size();
+        let must_shrink = count > MAX_ENTRIES
+            || bytes > self.bound_bytes
+            || disk_space::at(&self.root, disk_space::RESERVE) < Room::Plenty;
+        must_shrink.then(|| self.index.lock().oldest(keep))?
     }
 
-    /// Evicts the least recently used entries, except `keep`, until the cache fits its bound and
-    /// the disk has its reserve for verdicts.
-    fn evict(&self, index: &mut Index, keep: &str) {
-        let is_disk_short = || disk_space::at(&self.root, disk_space::RESERVE) < Room::Plenty;
-        while index.total_bytes > self.bound_bytes || is_disk_short() {
-            let others = index.entries.iter().filter(|(key, _)| *key != keep);
-            let Some(oldest) = others.min_by_key(|(_, entry)| entry.used) else {
-                return;
-            };
-            let oldest = oldest.0.clone();
-            if let Some(entry) = index.entries.remove(&oldest) {
-                index.total_bytes -= entry.bytes;
-            }
-            let _ = fs::remove_dir_all(self.entry_dir(&oldest));
+    /// Returns the freed bytes. An entry that cannot be deleted is tried again after the others.
+    fn evict(&self, key: &str) -> Option<u64> {
+        let removed = self.remove(key, &self.lock_files(key));
+        if let Err(error) = &removed {
+            tracing::warn!(key, %error, "failed to delete an entry of the compile cache");
+            self.index.lock().touch(key);
         }
+        removed.ok()
+    }
+
+    /// Programs that run from the entry keep their open files.
+    fn remove(&self, key: &str, _files: &MutexGuard<'_, ()>) -> io::Result<u64> {
+        let _closed = self.index.lock().close(key);
+        match fs::remove_dir_all(self.entry_dir(key)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(self.index.lock().remove(key).map_or(0, |it| it.1)),
+        }
+    }
+
+    fn lock_files(&self, key: &str) -> MutexGuard<'_, ()> {
+        let sum: usize = key.bytes().map(usize::from).sum();
+        self.file_locks[sum % self.file_locks.len()].lock()
     }
 
     fn entry_dir(&self, key: &str) -> PathBuf {
@@ -236,40 +213,9 @@ fn stamp_of(artifact: &Artifact) -> io::Result<Stamp> {
     )))
 }
 
-fn memory_bytes(artifact: &Artifact) -> u64 {
-    if artifact.manifest().executable {
-        0
-    } else {
-        artifact.total_bytes()
-    }
-}
-
-fn close_oldest(index: &mut Index) {
-    loop {
-        let open = index
-            .entries
-            .values()
-            .filter_map(|entry| entry.open.as_ref());
-        let (count, bytes) = open.fold((0, 0), |(count, bytes), (artifact, _)| {
-            (count + 1, bytes + memory_bytes(artifact))
-        });
-        if count <= OPEN_ENTRIES && (bytes <= OPEN_BYTES || count <= 1) {
-            return;
-        }
-        let open = index
-            .entries
-            .values_mut()
-            .filter(|entry| entry.open.is_some());
-        match open.min_by_key(|entry| entry.used) {
-            Some(oldest) => oldest.open = None,
-            None => return,
-        }
-    }
-}
-
 /// Indexes the entries in `root` by last use, and removes incomplete ones that a crash left.
 fn scan(root: &Path) -> io::Result<Index> {
-    let mut found = Vec::new();
+    let mut index = Index::default();
     for shard in fs::read_dir(root)?.flatten() {
         let Ok(entries) = fs::read_dir(shard.path()) else {
             continue;
@@ -280,33 +226,30 @@ fn scan(root: &Path) -> io::Result<Index> {
                 let _ = fs::remove_dir_all(entry.path());
                 continue;
             }
-            let touched = entry.metadata()?.modified()?;
-            found.push((touched, name, directory_bytes(&entry.path())?));
+            let (used, bytes) = disk_usage(&entry.path())?;
+            index.add(name.into(), used.min(SystemTime::now()), bytes);
         }
-    }
-    found.sort();
-    let mut index = Index::default();
-    for (touched, key, bytes) in found {
-        index.clock += 1;
-        index.total_bytes += bytes;
-        let entry = Entry {
-            bytes,
-            used: index.clock,
-            touched,
-            open: None,
-        };
-        index.entries.insert(key, entry);
     }
     Ok(index)
 }
 
-fn directory_bytes(dir: &Path) -> io::Result<u64> {
-    let files = fs::read_dir(dir)?.flatten();
-    files.map(|file| file.metadata().map(|m| m.len())).sum()
+/// Returns the modification time of an entry, and the disk space of its directory and files.
+fn disk_usage(dir: &Path) -> io::Result<(SystemTime, u64)> {
+    // Some file systems report the blocks of a file only once it is written out.
+    let space =
+        |it: &Metadata| (it.blocks() * 512).max(it.len().max(1).next_multiple_of(BLOCK_BYTES));
+    let own = fs::metadata(dir)?;
+    let mut bytes = space(&own);
+    for file in fs::read_dir(dir)? {
+        bytes += space(&file?.metadata()?);
+    }
+    Ok((own.modified()?, bytes))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use sandboxes::languages::{ArtifactRule, Produced};
     use sandboxes::sandbox::Content;
 
@@ -382,7 +325,7 @@ mod tests {
     #[test]
     fn the_least_recently_used_goes_first() {
         let dir = tempfile::tempdir().unwrap();
-        let cache = DiskCache::open(dir.path(), 2_500).unwrap();
+        let cache = DiskCache::open(dir.path(), 30_000).unwrap();
         insert(&cache, "a", &[1; 1000]);
         insert(&cache, "b", &[2; 1000]);
         assert!(cache.get(&key("a")).is_some());
@@ -390,7 +333,7 @@ mod tests {
         assert!(cache.get(&key("b")).is_none());
         assert!(cache.get(&key("a")).is_some());
         assert!(cache.get(&key("c")).is_some());
-        assert!(cache.size().1 <= 2_500);
+        assert!(cache.size().1 <= 30_000);
         // A smaller bound applies immediately after a restart.
         assert_eq!(DiskCache::open(dir.path(), 100).unwrap().size(), (0, 0));
     }
@@ -402,5 +345,43 @@ mod tests {
         fs::create_dir_all(&partial).unwrap();
         assert_eq!(DiskCache::open(dir.path(), 1 << 20).unwrap().size().0, 0);
         assert!(!partial.exists());
+    }
+
+    #[test]
+    fn small_entries_count_with_their_blocks_before_and_after_a_restart() {
+        let dir = tempfile::tempdir().unwrap();
+        let cache = DiskCache::open(dir.path(), 10 * BLOCK_BYTES).unwrap();
+        (0..10).for_each(|n| insert(&cache, &n.to_string(), b"x"));
+        assert_eq!(cache.size(), (3, 9 * BLOCK_BYTES));
+        assert_eq!(scan(dir.path()).unwrap().size(), cache.size());
+    }
+
+    #[test]
+    fn an_insert_evicts_only_what_it_adds_and_trimming_does_the_rest() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut cache = DiskCache::open(dir.path(), 1 << 20).unwrap();
+        (0..10).for_each(|n| insert(&cache, &n.to_string(), b"x"));
+        cache.bound_bytes = 3 * BLOCK_BYTES;
+        insert(&cache, "a", b"x");
+        assert_eq!(cache.size().0, 10);
+        assert!(!cache.trim(None));
+        assert_eq!(cache.size().0, 1);
+        assert!(cache.get(&key("a")).is_some());
+    }
+
+    #[test]
+    fn unused_programs_expire_unless_they_are_the_jurys() {
+        let dir = tempfile::tempdir().unwrap();
+        let cache = DiskCache::open(dir.path(), 1 << 20).unwrap();
+        let letters = ["j", "a", "b"];
+        letters.iter().for_each(|it| insert(&cache, it, b"x"));
+        let expiry = SystemTime::now();
+        cache.get_open(&key("a")).unwrap();
+        cache.trim(Some(expiry));
+        assert_eq!(
+            letters.map(|it| cache.entry_dir(&key(it)).exists()),
+            [true, true, false]
+        );
+        assert!(cache.get_open(&key("b")).is_none());
     }
 }

@@ -10,6 +10,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
+use parking_lot::Mutex;
+use store::retention::policy::Period;
+
 /// The file in the data directory that has the round.
 const ROUND_FILE: &str = "erasure-round";
 
@@ -18,6 +21,7 @@ pub struct ProgramErasure {
     file: PathBuf,
     delete: Box<dyn Fn() -> io::Result<()> + Send + Sync>,
     round: AtomicI64,
+    max_age: Mutex<Option<Period>>,
 }
 
 impl ProgramErasure {
@@ -34,8 +38,21 @@ impl ProgramErasure {
         Arc::new(Self {
             file,
             delete: Box::new(delete),
+            max_age: Mutex::default(),
             round,
         })
+    }
+
+    /// Returns how long this process keeps an unused program, once that is known. Gateways announce
+    /// it.
+    #[must_use]
+    pub fn max_age(&self) -> Option<Period> {
+        *self.max_age.lock()
+    }
+
+    /// Sets [`ProgramErasure::max_age`].
+    pub fn set_max_age(&self, period: Period) {
+        *self.max_age.lock() = Some(period);
     }
 
     /// Returns the last completed round, or 0.

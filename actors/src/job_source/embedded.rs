@@ -18,7 +18,7 @@ use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
 use judging::submissions::Party;
 use parking_lot::Mutex;
-use store::event_log::{EmbeddedEventLog, EventLog, LogError};
+use store::event_log::{EmbeddedEventLog, EventLog};
 use store::{PendingJudgement, Store, StoreError};
 use tokio::sync::Notify;
 
@@ -111,7 +111,7 @@ impl EmbeddedJobSource {
         while queue.cursor < newest {
             let events = match self.log.read(queue.cursor, CHUNK) {
                 Ok(events) => events,
-                Err(error @ (LogError::Busy | LogError::Failed(_))) => {
+                Err(error) => {
                     tracing::warn!(%error, "the job source cannot follow the log");
                     return;
                 }

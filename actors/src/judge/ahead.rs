@@ -7,6 +7,9 @@ use super::environment::Environment;
 use super::jury;
 use crate::pool::SlotLease;
 
+/// A package that was forgotten costs one more look into the compile cache.
+const MAX_REMEMBERED: usize = 4096;
+
 /// Never returns. A judgement that needs the programs waits for them in the compile cache.
 pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {
     let made = &env.precompiled_packages.0;
@@ -23,7 +26,11 @@ pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &Sl
             // this is rare and would enlarge every judgement's future.
             let _ = Box::pin(jury::program(env, package, "a program", source, &idle)).await;
         }
-        made.lock().insert(package.hash);
+        let mut made = made.lock();
+        if made.len() >= MAX_REMEMBERED {
+            made.clear();
+        }
+        made.insert(package.hash);
     }
     std::future::pending().await
 }

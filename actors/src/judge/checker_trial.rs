@@ -73,7 +73,7 @@ pub(super) async fn warning(
         program.limits.cpu = program.limits.cpu.min(MAX_CPU);
     }
     // The library's cache must not keep the files of a version that may be discarded.
-    let files = OpenTestcases::default().get(package, index);
+    let files = OpenTestcases::default().get(package, index).await;
     let files = files.map_err(AttemptError::Package)?;
     let turn = Turn::first(testcase, &files);
     let mut validators = Validators::new(lease, &programs, false);

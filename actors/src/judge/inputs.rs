@@ -131,7 +131,7 @@ async fn check_with(
         if testcase.static_validation.is_some() {
             continue;
         }
-        let opened = env.library.testcases().get(package, index);
+        let opened = env.library.testcases().get(package, index).await;
         let opened = opened.map_err(AttemptError::Package)?;
         let input = Arc::clone(&opened.input);
         let outcome = run(&mut sandbox, validator, testcase, input).await;

@@ -209,7 +209,7 @@ impl<'a> SlotRuns<'a> {
             if !self.starts_ahead(testcase) {
                 return Ok(());
             }
-            let files = self.files(testcase)?;
+            let files = self.files(testcase).await?;
             let turn = Turn::first(&self.prepared.package.testcases[testcase], &files);
             if let Some(run) = self.prepared.run_of(&turn) {
                 sandbox.start(run).await?;
@@ -240,7 +240,7 @@ impl<'a> SlotRuns<'a> {
         Ok(())
     }
 
-    fn files(&self, testcase: usize) -> Result<Arc<OpenTestcase>, RunError> {
+    async fn files(&self, testcase: usize) -> Result<Arc<OpenTestcase>, RunError> {
         if let Some(custom) = self.prepared.custom() {
             return Ok(Arc::clone(custom));
         }
@@ -248,7 +248,8 @@ impl<'a> SlotRuns<'a> {
             .prepared
             .library
             .testcases()
-            .get(self.prepared.package, testcase);
+            .get(self.prepared.package, testcase)
+            .await;
         opened.map_err(|error| RunError::Attempt(AttemptError::Package(error)))
     }
 }

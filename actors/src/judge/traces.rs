@@ -1,7 +1,7 @@
 //! Keeps what a program and its validators wrote, as evidence for the jury.
 //!
-//! **Invariant**: a judgement keeps at most twice [`JUDGEMENT_BYTES`], so that its verdict fits
-//! into a message of the broker.
+//! **Invariant**: a judgement keeps at most twice [`JUDGEMENT_BYTES`] and twice [`IMAGE_BYTES`], so
+//! that its verdict fits into a message of the broker.
 
 use std::cell::Cell;
 
@@ -14,6 +14,8 @@ use crate::admission::max_min;
 
 /// The budget for failed testcases, and again for all others.
 const JUDGEMENT_BYTES: u64 = 2 << 20;
+/// The same for the images that validators draw.
+const IMAGE_BYTES: usize = 3 << 20;
 /// The budget of a testcase that the jury is likely to look at.
 const LARGE_BYTES: u64 = 128 << 10;
 /// The budget of other testcases. It fits into a row of the store, so it costs no file.
@@ -104,6 +106,8 @@ pub(super) struct TraceBudget {
     /// The budget of a failed testcase, once `large_left` is used up.
     failed: u64,
     large_left: Cell<u64>,
+    /// The bytes left for the images of failed testcases, and of accepted ones.
+    images_left: [Cell<usize>; 2],
     /// Whether the jury asked for this judgement in order to see everything.
     pub(super) is_rerun: bool,
 }
@@ -119,9 +123,29 @@ impl TraceBudget {
         Self {
             accepted: if has_jury { each } else { 0 },
             failed: each,
+            images_left: [IMAGE_BYTES; 2].map(Cell::new),
             large_left: Cell::new(if has_jury { JUDGEMENT_BYTES } else { 0 }),
             is_rerun,
         }
+    }
+
+    /// Replaces the images that exceed the judgement's budget with a note.
+    pub(super) fn keep_images(
+        &self,
+        mut images: Vec<Attachment>,
+        is_accepted: bool,
+    ) -> Vec<Attachment> {
+        let left = &self.images_left[usize::from(is_accepted)];
+        for image in &mut images {
+            match left.get().checked_sub(image.content.len()) {
+                Some(rest) => left.set(rest),
+                None => {
+                    image.name.push_str(".omitted.txt");
+                    image.content = b"the judgement has too many images to keep all\n".to_vec();
+                }
+            }
+        }
+        images
     }
 
     /// Returns the attachments of a testcase. A trace that cannot be read is left out, because

@@ -17,6 +17,8 @@ use crate::checksummed;
 pub struct RememberedLimits {
     path: PathBuf,
     known: Mutex<BTreeMap<String, MeasuredLimits>>,
+    /// Held while the file is written, so that readers of `known` do not wait for the disk.
+    writing: Mutex<()>,
 }
 
 impl RememberedLimits {
@@ -38,6 +40,7 @@ impl RememberedLimits {
         Self {
             path: path.to_owned(),
             known: Mutex::new(known),
+            writing: Mutex::default(),
         }
     }
 
@@ -58,9 +61,9 @@ impl RememberedLimits {
     /// # Errors
     /// If the file cannot be written.
     pub fn remember(&self, package: ContentHash, limits: MeasuredLimits) -> io::Result<()> {
-        let mut known = self.known.lock();
-        known.insert(package.to_string(), limits);
-        let text = serde_json::to_vec_pretty(&*known)?;
+        self.known.lock().insert(package.to_string(), limits);
+        let _writing = self.writing.lock();
+        let text = serde_json::to_vec_pretty(&*self.known.lock())?;
         if let Some(dir) = self.path.parent() {
             fs::create_dir_all(dir)?;
         }

@@ -14,10 +14,11 @@ use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
 use rustix::fs::{MemfdFlags, Mode, OFlags};
 
-/// How many testcases are kept open. Each uses two of the at least 1,024 available file
-/// descriptors.
-const OPEN_TESTCASES: usize = 200;
-/// Answers up to this size are kept in memory; [`OPEN_TESTCASES`] of them are 12.5 MiB at most.
+use crate::descriptors::Descriptors;
+
+/// The most that the copies of open inputs take in the temporary directory, beyond the newest.
+const COPIED_BYTES: u64 = 256 << 20;
+/// Answers up to this size are kept in memory. Those of all open testcases take at most 12.5 MiB.
 const SMALL_ANSWER_BYTES: u64 = 64 << 10;
 
 /// A testcase with its files open.
@@ -41,13 +42,20 @@ pub enum Answer {
 /// The open testcases of all problems, the least recently used closed first.
 #[derive(Debug, Default)]
 pub struct OpenTestcases {
-    open: Mutex<Lru>,
+    open: Arc<Mutex<Lru>>,
 }
 
 #[derive(Debug, Default)]
 struct Lru {
     clock: u64,
-    entries: HashMap<(ContentHash, usize), (u64, Arc<OpenTestcase>)>,
+    entries: HashMap<(ContentHash, usize), Entry>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    used: u64,
+    copied_bytes: u64,
+    testcase: Arc<OpenTestcase>,
 }
 
 impl OpenTestcase {
@@ -65,23 +73,33 @@ impl OpenTestcases {
     ///
     /// # Errors
     /// If a file cannot be opened or read. The message names the file.
-    pub fn get(&self, package: &ProblemPackage, index: usize) -> io::Result<Arc<OpenTestcase>> {
+    pub async fn get(
+        &self,
+        package: &ProblemPackage,
+        index: usize,
+    ) -> io::Result<Arc<OpenTestcase>> {
         let key = (package.hash, index);
         if let Some(found) = self.open.lock().get(key) {
             return Ok(found);
         }
         let testcase = &package.testcases[index];
-        let named = |path: &Path, error: io::Error| {
-            io::Error::new(error.kind(), format!("{}: {error}", path.display()))
-        };
-        let input = open_input(&testcase.input).map_err(|e| named(&testcase.input, e))?;
-        let answer = open_answer(&testcase.answer).map_err(|e| named(&testcase.answer, e))?;
-        let opened = Arc::new(OpenTestcase {
-            input: Arc::new(input),
-            answer,
+        let (input, answer) = (testcase.input.clone(), testcase.answer.clone());
+        let open = Arc::clone(&self.open);
+        let opening = supervision::blocking(move || {
+            let named = |path: &Path, error: io::Error| {
+                io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+            };
+            let (input, copied_bytes) = open_input(&input).map_err(|e| named(&input, e))?;
+            let answer = open_answer(&answer).map_err(|e| named(&answer, e))?;
+            let opened = Arc::new(OpenTestcase {
+                input: Arc::new(input),
+                answer,
+            });
+            // Closing a copy frees its space, so that happens outside of the lock.
+            let _closed = open.lock().put(key, Arc::clone(&opened), copied_bytes);
+            Ok(opened)
         });
-        self.open.lock().put(key, Arc::clone(&opened));
-        Ok(opened)
+        opening.await.map_err(io::Error::other)?
     }
 }
 
@@ -89,32 +107,48 @@ impl Lru {
     fn get(&mut self, key: (ContentHash, usize)) -> Option<Arc<OpenTestcase>> {
         self.clock += 1;
         let entry = self.entries.get_mut(&key)?;
-        entry.0 = self.clock;
-        Some(Arc::clone(&entry.1))
+        entry.used = self.clock;
+        Some(Arc::clone(&entry.testcase))
     }
 
-    fn put(&mut self, key: (ContentHash, usize), testcase: Arc<OpenTestcase>) {
-        self.clock += 1;
-        self.entries.insert(key, (self.clock, testcase));
-        while self.entries.len() > OPEN_TESTCASES {
-            let oldest = self.entries.iter().min_by_key(|(_, (used, _))| *used);
-            let Some(oldest) = oldest.map(|(key, _)| *key) else {
-                return;
-            };
-            self.entries.remove(&oldest);
+    /// Returns the entries that the new one displaces.
+    fn put(
+        &mut self,
+        key: (ContentHash, usize),
+        testcase: Arc<OpenTestcase>,
+        copied_bytes: u64,
+    ) -> Vec<Entry> {
+        let (max_open, mut closed) = (Descriptors::of_process().testcases(), Vec::new());
+        while (self.entries.len() >= max_open || self.copied_bytes() > COPIED_BYTES)
+            && let Some((&oldest, _)) = self.entries.iter().min_by_key(|(_, it)| it.used)
+        {
+            closed.extend(self.entries.remove(&oldest));
         }
+        self.clock += 1;
+        let entry = Entry {
+            used: self.clock,
+            copied_bytes,
+            testcase,
+        };
+        closed.extend(self.entries.insert(key, entry));
+        closed
+    }
+
+    fn copied_bytes(&self) -> u64 {
+        self.entries.values().map(|it| it.copied_bytes).sum()
     }
 }
 
 /// Opens an input so that programs can read it. Many reopen it as `/dev/stdin`, which checks the
 /// file's mode. If the file is not world-readable, as under a strict umask, programs get an
-/// anonymous copy.
-fn open_input(path: &Path) -> io::Result<File> {
+/// anonymous copy. Also returns the size of that copy.
+fn open_input(path: &Path) -> io::Result<(File, u64)> {
     let file = File::open(path)?;
-    if file.metadata()?.mode() & 0o004 != 0 {
-        return Ok(file);
+    let metadata = file.metadata()?;
+    if metadata.mode() & 0o004 != 0 {
+        return Ok((file, 0));
     }
-    anonymous_copy(file)
+    Ok((anonymous_copy(file)?, metadata.len()))
 }
 
 fn anonymous_copy(mut content: impl io::Read) -> io::Result<File> {

@@ -5,18 +5,20 @@ use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, OnceLock};
 use std::task::Poll;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use actix_web::body::{BoxBody, EitherBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
-use actix_web::http::{StatusCode, header};
+use actix_web::http::{ConnectionType, StatusCode, header};
 use actix_web::middleware::Next;
-use actix_web::{Error, HttpRequest, web};
-use futures_util::FutureExt;
+use actix_web::{Error, HttpMessage, HttpRequest, web};
+use futures_util::{FutureExt, TryFutureExt};
 use gavel_service::{Refusal, Service};
+use judging::trace::{RequestTrace, is_traceparent};
 
 use super::connections::{InFlight, ResponseBody};
+use super::crowding::Surplus;
 use crate::error::{ApiError, Code, code_of_status};
 
 /// The header with the request id, in requests and responses.
@@ -41,20 +43,38 @@ pub(crate) async fn guard<B: MessageBody + 'static>(
     let in_flight = InFlight::take(&mut request, task)?;
     let id = request_id(request.headers());
     let began = Instant::now();
-    let outcome = AssertUnwindSafe(next.call(request)).catch_unwind().await;
+    request.extensions_mut().insert(id.clone());
+    let surplus = request.conn_data::<Surplus>();
+    let is_surplus = surplus.is_some();
+    let outcome = match surplus.and_then(|it| it.refusal(&request)) {
+        Some(refusal) => Ok(Ok(request.error_response(refusal))),
+        None => {
+            let handled = next
+                .call(request)
+                .map_ok(ServiceResponse::map_into_boxed_body);
+            AssertUnwindSafe(handled).catch_unwind().await
+        }
+    };
     let response = match outcome {
         Ok(response) => response?,
         // The panic dropped the request, so the response is built from the error alone.
         Err(panic) => return Err(panicked(panic.as_ref(), &id).into()),
     };
     let mut response = normalise_error(response, &id);
+    if is_surplus {
+        response
+            .response_mut()
+            .head_mut()
+            .set_connection_type(ConnectionType::Close);
+    }
     count(response.status(), began);
     tracing::debug!(
         request_id = id.as_str(),
         method = %response.request().method(),
         path = response.request().path(),
         status = response.status().as_u16(),
-        location = ?response.headers().get(header::LOCATION),
+        location = response.headers().get(header::LOCATION).and_then(|it| it.to_str().ok()),
+        traceparent = traceparent(response.request()),
         "request answered"
     );
     if response.status() == StatusCode::UNAUTHORIZED
@@ -86,6 +106,23 @@ fn challenge<B>(response: &mut ServiceResponse<B>) {
             .headers_mut()
             .append(header::WWW_AUTHENTICATE, HeaderValue::from_static(scheme));
     }
+}
+
+/// Returns the ids by which the log names a request.
+pub(super) fn trace_of(request: &HttpRequest) -> Option<Box<RequestTrace>> {
+    Some(Box::new(RequestTrace {
+        id: request.extensions().get::<RequestId>()?.as_str().to_owned(),
+        traceparent: traceparent(request).map(str::to_owned),
+    }))
+}
+
+fn traceparent(request: &HttpRequest) -> Option<&str> {
+    request
+        .headers()
+        .get("traceparent")?
+        .to_str()
+        .ok()
+        .filter(|it| is_traceparent(it))
 }
 
 fn request_id(headers: &HeaderMap) -> RequestId {
@@ -157,7 +194,7 @@ fn normalise_error<B: MessageBody + 'static>(
                 .to_lowercase(),
         ),
     };
-    let error = name_full_disk(error, response.request()).with_field(response.request());
+    let error = name_shortage(error, response.request()).with_field(response.request());
     if status.is_server_error() {
         let (code, path) = (error.code(), response.request().path());
         tracing::warn!(request_id = id.as_str(), code, path, "request failed");
@@ -177,18 +214,27 @@ fn normalise_error<B: MessageBody + 'static>(
     ServiceResponse::new(request, answer).map_into_right_body()
 }
 
-/// A store that waits for disk space makes requests fail in several ways. This names the cause.
-fn name_full_disk(error: ApiError, request: &HttpRequest) -> ApiError {
+/// A store that waits for a resource makes requests fail in several ways. This names the cause.
+fn name_shortage(error: ApiError, request: &HttpRequest) -> ApiError {
     let symptoms = [
         Code::Internal,
         Code::StoreFailed,
         Code::StoreUnavailable,
         Code::ReplicaBehind,
     ];
-    let is_symptom = symptoms.into_iter().any(|it| it.name() == error.code());
-    match request.app_data::<web::Data<Service>>() {
-        Some(service) if is_symptom && service.is_out_of_space() => Refusal::DiskFull.into(),
-        _ => error,
+    let symptom = symptoms.into_iter().find(|it| it.name() == error.code());
+    let Some((symptom, service)) = symptom.zip(request.app_data::<web::Data<Service>>()) else {
+        return error;
+    };
+    match service.shortage() {
+        _ if service.is_out_of_space() => Refusal::DiskFull.into(),
+        // This code says that the change may have been applied.
+        Some(cause) if symptom == Code::StoreFailed => {
+            let message = format!("{cause}; {}", error.message());
+            ApiError::new(symptom, message).retry_after(Duration::from_secs(5))
+        }
+        Some(cause) => Refusal::from(cause).into(),
+        None => error,
     }
 }
 

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::LocalBoxFuture;
 
-use super::{origin, proxies, rate_limits};
+use super::{guard, origin, proxies, rate_limits};
 use crate::error::ApiError;
 use gavel_server::system::System;
 use gavel_service::access::{Credentials, Grant, Secret};
@@ -88,7 +88,8 @@ pub(crate) fn address(system: &System, request: &HttpRequest) -> Option<std::net
     proxies::client(request, &system.proxies, system.http.proxy_header).address
 }
 
-/// Applies the per-address rate limit to an unauthenticated request.
+/// Applies the per-address rate limit to an unauthenticated request, and tells the caller the
+/// ids of its request.
 pub(crate) fn counted(
     system: &System,
     request: &HttpRequest,
@@ -108,7 +109,9 @@ pub(crate) fn counted(
         rate_limits::note(request, vec![quota]);
         refusal.map_or(Ok(()), Err)?;
     }
-    identified
+    let (mut caller, grant) = identified?;
+    caller.request = guard::trace_of(request);
+    Ok((caller, grant))
 }
 
 pub(super) fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {

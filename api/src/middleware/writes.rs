@@ -8,12 +8,12 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
 use actix_web::middleware::Next;
-use actix_web::{Error, HttpRequest, HttpResponse};
-use gavel_service::Refusal;
+use actix_web::{Error, HttpRequest, HttpResponse, web};
 use gavel_service::access::Grant;
 use gavel_service::requests::{
     Claim, IdempotencyKey, Replay, Resource, StoredResponse, WriteGuard,
 };
+use gavel_service::{Refusal, Service};
 
 use super::entity_tags::{self, if_match, resource_of};
 use super::fingerprints::HashedBody;
@@ -62,6 +62,13 @@ pub(crate) async fn write(
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, Error> {
     let head = request.request().clone();
+    // Changes of problems write files before they reach the store.
+    if route.contains(" /api/v1/problems")
+        && let Some(service) = head.app_data::<web::Data<Service>>()
+        && let Some(shortage) = service.shortage()
+    {
+        return Ok(request.error_response(ApiError::from(Refusal::from(shortage))));
+    }
     let result = match guard_of(route, &head, &mut request).await {
         Ok(None) => return next.call(request).await,
         Ok(Some((guard, None))) => run(&guard, request, next).await,

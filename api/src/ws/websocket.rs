@@ -35,7 +35,7 @@ pub(crate) async fn open(
     }
     let limits = &system.websocket;
     // Reserve a tenth of all connections for ordinary requests.
-    let all = system.http.max_connections;
+    let all = system.connections.api;
     let most = (all - all.div_ceil(10)).clamp(1, limits.max_sessions);
     let place = Place::take(&system.open_sessions, most).ok_or_else(|| {
         ApiError::new(

@@ -22,7 +22,7 @@ use super::members::FORGET_AFTER;
 use super::sweeping::publish_end;
 use super::{ClusterLanguages, Members};
 use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number, passed_job};
-use crate::publisher::Message;
+use crate::publisher::{Message, PublishError};
 use crate::rules::Millis;
 use crate::rules::delivery::Origin;
 use crate::rules::delivery::dead_lettered_early;
@@ -271,6 +271,10 @@ async fn hand_over(
         .publish(message.clone(), PUBLISH_TIMEOUT)
         .await
     {
+        if error == PublishError::TooLarge {
+            // The search for lost jobs finds it again.
+            return tracing::error!(%judgement, %error, "failed to requeue a job");
+        }
         tracing::warn!(%judgement, %error, "failed to requeue a job; retrying");
         tokio::time::sleep(PAUSE).await;
     }
@@ -292,7 +296,7 @@ async fn park(shared: &Arc<Shared>, delivery: &Delivery) {
         .publisher
         .publish(message.clone(), PUBLISH_TIMEOUT)
         .await
-        .is_err()
+        .is_err_and(|it| it != PublishError::TooLarge)
     {
         tokio::time::sleep(PAUSE).await;
     }

@@ -128,7 +128,9 @@ async fn republish(shared: &Shared, message: &StreamMessage) {
     );
     metrics::counter!("gavel_journal_repaired_total").increment(1);
     let message = shared.stream_only(message, shared.clock.now());
-    if let Err(error) = shared.publisher.publish(message, PUBLISH_TIMEOUT).await {
+    if let Err(error) =
+        crate::messages::publish_fitting(&shared.publisher, message, PUBLISH_TIMEOUT).await
+    {
         tracing::warn!(%error, "failed to repair the stream; will retry");
     }
 }

@@ -111,31 +111,3 @@ fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
             .iter()
             .any(|prefix| queue.starts_with(prefix))
 }
-
-/// Whether a text is a valid `traceparent` (W3C Trace Context, section 3.2). An invalid one is
-/// ignored.
-pub(super) fn is_traceparent(text: &str) -> bool {
-    let hex = |part: &str, digits: usize| {
-        part.len() == digits
-            && part
-                .bytes()
-                .all(|byte| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte))
-    };
-    let zero = |part: &str| part.bytes().all(|byte| byte == b'0');
-    let mut parts = text.splitn(5, '-');
-    let (Some(version), Some(trace), Some(parent), Some(flags)) =
-        (parts.next(), parts.next(), parts.next(), parts.next())
-    else {
-        return false;
-    };
-    hex(version, 2)
-        && version != "ff"
-        && hex(trace, 32)
-        && !zero(trace)
-        && hex(parent, 16)
-        && !zero(parent)
-        && hex(flags, 2)
-        // Later versions may append fields, but version 00 may not.
-        && (version != "00" || parts.next().is_none())
-        && text.len() <= 128
-}

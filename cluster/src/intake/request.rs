@@ -6,11 +6,12 @@ use judging::drafts::{
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Priority, USER_NAME_RULE, is_user_name};
+use judging::trace::is_traceparent;
 use serde_json::Value;
 use uuid::Uuid;
 
 use super::opened::{Opened, check_media_type, json, object, of_properties};
-use super::origin::{is_traceparent, producer, reply_to, tenant};
+use super::origin::{producer, reply_to, tenant};
 use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events, nestjs, properties};
 use crate::messages::{ReplyForm, ReplyTo};
 

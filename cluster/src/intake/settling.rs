@@ -159,6 +159,10 @@ impl Shared {
             &self.bounds,
         );
         while let Err(error) = self.sender.publisher().publish(copy.clone(), PARKING).await {
+            if error == crate::publisher::PublishError::TooLarge {
+                tracing::error!(%error, code, "no copy of a rejected message is kept");
+                break;
+            }
             tracing::warn!(%error, code, "failed to park a rejected message; retrying");
             let again = Instant::now() + RETRY_DELAY_BOUNDS.1.min(PARKING);
             if again >= until {

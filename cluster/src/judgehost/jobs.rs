@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::job_source::{Job, JobSource, QueueDepth};
 use actors::pool::PoolKind;
@@ -155,12 +156,13 @@ impl AmqpJobs {
         self.shared.flush_settlements(link).await;
     }
 
-    /// Removes the confirmed verdicts, which contain their sources, from the outbox. Blocks.
+    /// Removes the confirmed verdicts, which contain their sources, from the outbox if one is at
+    /// least `max_age` old. Blocks.
     ///
     /// # Errors
     /// Fails if the outbox cannot be written.
-    pub fn forget_confirmed(&self) -> std::io::Result<()> {
-        self.shared.outbox.compact()
+    pub fn forget_confirmed(&self, max_age: Duration) -> std::io::Result<()> {
+        self.shared.outbox.compact(max_age)
     }
 }
 

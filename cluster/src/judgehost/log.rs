@@ -104,7 +104,7 @@ impl Shared {
         self.wake.notify_one();
         let content = of.content();
         let message = StreamMessage::Judged(Box::new(Judged { report, of }));
-        Ok(self.outbox.send(&message, Name { judgement, content }))
+        Ok(self.outbox.send(message, Name { judgement, content }))
     }
 
     fn progress(&self, event: Event) -> Message {

@@ -1,9 +1,11 @@
 //! The outbox stores verdicts on disk and publishes them until the broker confirms them.
+//!
+//! **Invariant**: only blocking threads use the file, and never while they hold the state's lock.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use store::event_log::LogError;
@@ -12,7 +14,7 @@ use supervision::clock::Clock;
 use tokio::sync::{Notify, oneshot};
 
 use super::outbox_file::{Name, OutboxFile};
-use crate::messages::StreamMessage;
+use crate::messages::{JUDGED, StreamMessage, publish_fitting};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::rules::{self, Millis};
 use crate::topology::Topology;
@@ -28,15 +30,29 @@ pub(super) type Receipt = oneshot::Receiver<Result<(), LogError>>;
 type ReceiptSender = oneshot::Sender<Result<(), LogError>>;
 
 struct State {
-    file: OutboxFile,
+    /// The verdicts that are not in the file yet.
+    unwritten: HashMap<Name, Arc<StreamMessage>>,
+    /// The verdicts in the file.
+    written: HashSet<Name>,
+    /// The verdicts that a task is publishing.
+    in_flight: HashSet<Name>,
+    /// When the oldest confirmed verdict in the file was confirmed.
+    confirmed_since: Option<Instant>,
     core: rules::outbox::Outbox<Name>,
     waiting: HashMap<Name, Vec<ReceiptSender>>,
+}
+
+impl State {
+    fn has(&self, id: Name) -> bool {
+        self.core.has(&id) && (self.written.contains(&id) || self.unwritten.contains_key(&id))
+    }
 }
 
 /// The outbox of a judgehost; cheap to clone.
 #[derive(Clone)]
 pub(super) struct Outbox {
     state: Arc<Mutex<State>>,
+    file: Arc<Mutex<OutboxFile>>,
     due: Arc<Notify>,
     publisher: Publisher,
     exchange: String,
@@ -61,10 +77,14 @@ impl Outbox {
         }
         Ok(Self {
             state: Arc::new(Mutex::new(State {
-                file,
+                unwritten: HashMap::new(),
+                written: file.names().collect(),
+                in_flight: HashSet::new(),
+                confirmed_since: None,
                 core,
                 waiting: HashMap::new(),
             })),
+            file: Arc::new(Mutex::new(file)),
             due: Arc::default(),
             publisher: publisher.clone(),
             exchange: topology.exchange(),
@@ -78,46 +98,32 @@ impl Outbox {
     }
 
     /// Sends a verdict. The receipt resolves when the broker has confirmed it.
-    pub(super) fn send(&self, message: &StreamMessage, id: Name) -> Receipt {
-        let (sender, wait) = oneshot::channel();
+    pub(super) fn send(&self, message: StreamMessage, id: Name) -> Receipt {
         let mut state = self.state.lock();
         // Keep the first verdict. A retried append carries the same one.
-        let kept = if state.core.has(&id) && state.file.read(id).is_some() {
-            Ok(())
-        } else {
-            state.file.made(id, &message.body())
-        };
-        if let Err(error) = kept {
-            let error = LogError::Failed(format!("failed to store a verdict: {error}"));
-            // The receiver may have been dropped.
-            let _ = sender.send(Err(error));
-            return wait;
+        if !state.has(id) {
+            state.unwritten.insert(id, Arc::new(message));
         }
-        let now = self.now();
-        state.core.put(id, now);
-        state.waiting.entry(id).or_default().push(sender);
-        drop(state);
-        self.due.notify_one();
-        wait
+        self.schedule(&mut state, id)
     }
 
     /// Republishes an earlier verdict. Returns `None` if the verdict is no longer in the file.
     pub(super) fn send_again(&self, id: Name) -> Option<Receipt> {
         let mut state = self.state.lock();
-        state.file.read(id)?;
-        let (sender, wait) = oneshot::channel();
-        let now = self.now();
-        state.core.put(id, now);
+        state.has(id).then(|| self.schedule(&mut state, id))
+    }
+
+    fn schedule(&self, state: &mut State, id: Name) -> Receipt {
+        let (sender, receipt) = oneshot::channel();
+        state.core.put(id, self.now());
         state.waiting.entry(id).or_default().push(sender);
-        drop(state);
         self.due.notify_one();
-        Some(wait)
+        receipt
     }
 
     /// Returns whether this host has a verdict for `id`.
     pub(super) fn has(&self, id: Name) -> bool {
-        let state = self.state.lock();
-        state.core.has(&id) && state.file.read(id).is_some()
+        self.state.lock().has(id)
     }
 
     /// Returns whether so many verdicts are unconfirmed that no more work should start.
@@ -125,9 +131,16 @@ impl Outbox {
         self.state.lock().core.must_stop_pulling()
     }
 
-    /// Removes the confirmed verdicts from the file. Blocks.
-    pub(super) fn compact(&self) -> std::io::Result<()> {
-        self.state.lock().file.compact()
+    /// Removes the confirmed verdicts from the file if one is at least `max_age` old. Blocks.
+    pub(super) fn compact(&self, max_age: Duration) -> std::io::Result<()> {
+        let mut file = self.file.lock();
+        let since = self.state.lock().confirmed_since;
+        if since.is_some_and(|it| it.elapsed() >= max_age) {
+            file.compact()?;
+            let mut state = self.state.lock();
+            (state.written, state.confirmed_since) = (file.names().collect(), None);
+        }
+        Ok(())
     }
 
     /// Waits until everything is confirmed.
@@ -139,67 +152,103 @@ impl Outbox {
 
     /// Publishes the verdicts that are due. Runs forever.
     pub(super) async fn run(&self) {
+        // A restart of this task has ended those that it had spawned.
+        self.state.lock().in_flight.clear();
         loop {
-            let due = {
-                let now = self.now();
-                let mut state = self.state.lock();
-                let due = state.core.publish(now).into_iter();
-                due.map(|id| (id, state.file.read(id))).collect::<Vec<_>>()
-            };
-            for (id, body) in due {
-                let own = self.clone();
+            for id in self.take_due() {
                 // Use one task per verdict, so that a refused one does not delay the others.
-                tokio::spawn(async move { own.publish(id, body).await });
+                tokio::spawn(self.clone().publish(id));
             }
             // Wait for a notification or the timeout.
             let _ = tokio::time::timeout(POLL_INTERVAL, self.due.notified()).await;
         }
     }
 
-    async fn publish(&self, id: Name, body: Option<Vec<u8>>) {
-        let message =
-            body.and_then(|body| StreamMessage::read(crate::messages::JUDGED, &body).ok());
-        let Some(message) = message else {
-            tracing::error!(judgement = %id.judgement, "a verdict in the outbox cannot be read; its job will be redelivered");
-            self.ended(
-                id,
-                Err(LogError::Failed("the verdict cannot be read".to_owned())),
-            );
-            return;
+    fn take_due(&self) -> Vec<Name> {
+        let mut state = self.state.lock();
+        let mut due = state.core.publish(self.now());
+        due.retain(|id| state.in_flight.insert(*id));
+        due
+    }
+
+    async fn publish(self, id: Name) {
+        let (own, judgement) = (self.clone(), id.judgement);
+        let Ok(Some(message)) = supervision::blocking(move || own.stored(id)).await else {
+            tracing::error!(%judgement, "a verdict in the outbox cannot be read; its job will be redelivered");
+            let error = LogError::Failed("the verdict cannot be read".to_owned());
+            return self.end(id, Err(error)).await;
         };
-        let message = Message {
-            exchange: self.exchange.clone(),
-            key: "ev.judged".to_owned(),
-            body: message.body(),
-            properties: message.properties(self.clock.now()),
-        };
-        match self.publisher.publish(message, PUBLISH_TIMEOUT).await {
+        match publish_fitting(&self.publisher, message, PUBLISH_TIMEOUT).await {
             Ok(()) => {
                 self.faults.deadly("verdict-confirmed");
-                self.ended(id, Ok(()));
+                return self.end(id, Ok(())).await;
+            }
+            Err(error @ PublishError::TooLarge) => {
+                tracing::error!(%judgement, %error, "gave up on a verdict that cannot be shortened");
+                return self.end(id, Err(LogError::TooLarge)).await;
             }
             Err(error @ (PublishError::Blocked(_) | PublishError::Unknown(_))) => {
-                tracing::debug!(judgement = %id.judgement, %error, "a verdict waits in the outbox");
-                let now = self.now();
-                self.state.lock().core.unknown(&id, now);
+                tracing::debug!(%judgement, %error, "a verdict waits in the outbox");
             }
             Err(error) => {
-                tracing::warn!(judgement = %id.judgement, %error, "the broker rejected a verdict; retrying");
-                let now = self.now();
-                self.state.lock().core.unknown(&id, now);
+                tracing::warn!(%judgement, %error, "the broker rejected a verdict; retrying")
             }
+        }
+        let mut state = self.state.lock();
+        state.in_flight.remove(&id);
+        state.core.unknown(&id, self.now());
+    }
+
+    /// Writes a verdict to the file or reads it from there, and returns its message. Blocks.
+    fn stored(&self, id: Name) -> Option<Message> {
+        let encode = |verdict: &StreamMessage| Message {
+            exchange: self.exchange.clone(),
+            key: "ev.judged".to_owned(),
+            body: verdict.body(),
+            properties: verdict.properties(self.clock.now()),
+        };
+        let Some(verdict) = self.state.lock().unwritten.get(&id).cloned() else {
+            let body = self.file.lock().read(id)?;
+            return Some(encode(&StreamMessage::read(JUDGED, &body).ok()?));
+        };
+        let (message, mut file) = (encode(&verdict), self.file.lock());
+        if let Err(error) = file.made(id, &message.body) {
+            // If this process ends before the confirm, the job is judged again.
+            tracing::warn!(judgement = %id.judgement, %error, "failed to store a verdict; sending it anyway");
+        } else {
+            let mut state = self.state.lock();
+            state.unwritten.remove(&id);
+            state.written.insert(id);
+        }
+        Some(message)
+    }
+
+    /// Marks a verdict as done in the file, which may compact itself. Blocks.
+    fn mark_done(&self, id: Name) {
+        let mut file = self.file.lock();
+        let count = file.names().len();
+        if let Err(error) = file.confirmed(id) {
+            tracing::warn!(judgement = %id.judgement, %error, "failed to mark a verdict as confirmed; it will be published again");
+        }
+        let mut state = self.state.lock();
+        state.confirmed_since.get_or_insert_with(Instant::now);
+        if file.names().len() < count {
+            state.written = file.names().collect();
         }
     }
 
-    fn ended(&self, id: Name, result: Result<(), LogError>) {
+    async fn end(&self, id: Name, result: Result<(), LogError>) {
+        let own = self.clone();
+        // Without the mark, the verdict is only published once more after a restart.
+        let _ = supervision::blocking(move || own.mark_done(id)).await;
         let mut state = self.state.lock();
-        if let Err(error) = state.file.confirmed(id) {
-            tracing::warn!(judgement = %id.judgement, %error, "failed to mark a verdict as confirmed; it will be published again");
+        state.in_flight.remove(&id);
+        state.unwritten.remove(&id);
+        if result.is_err() {
+            state.written.remove(&id);
         }
         state.core.confirmed(id);
-        let waiting = state.waiting.remove(&id).unwrap_or_default();
-        drop(state);
-        for sender in waiting {
+        for sender in state.waiting.remove(&id).unwrap_or_default() {
             // The receiver may have been dropped. The verdict is published either way.
             let _ = sender.send(result.clone());
         }

@@ -117,6 +117,11 @@ impl OutboxFile {
         Ok(())
     }
 
+    /// Returns the verdicts in the file.
+    pub(super) fn names(&self) -> impl ExactSizeIterator<Item = Name> {
+        self.index.keys().copied()
+    }
+
     /// Reads a verdict if it is still in the file.
     pub(super) fn read(&self, name: Name) -> Option<Vec<u8>> {
         let place = self.index.get(&name)?;

@@ -195,7 +195,7 @@ fn expire(shared: &Arc<Shared>, name: Name, envelope: Arc<Envelope>, acker: Acke
     let report = expired(name.judgement, now);
     let of = envelope.as_ref().clone();
     let message = StreamMessage::Judged(Box::new(Judged { report, of }));
-    let sent = shared.outbox.send(&message, name);
+    let sent = shared.outbox.send(message, name);
     let shared = Arc::clone(shared);
     tokio::spawn(async move {
         if matches!(sent.await, Ok(Ok(()))) {

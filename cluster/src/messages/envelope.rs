@@ -1,5 +1,6 @@
 //! The message format of a submission, with the metadata needed for judging and replying.
 
+use judging::content::Content;
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::submissions::{SourceFile, Submission};
 use serde::{Deserialize, Serialize};
@@ -20,13 +21,6 @@ impl File {
         match self {
             Self::Here(file) => (&file.name, ContentHash::of(&file.content)),
             Self::Elsewhere { name, hash } => (name, *hash),
-        }
-    }
-
-    fn are_same((one, other): (&Self, &Self)) -> bool {
-        match (one, other) {
-            (Self::Here(one), Self::Here(other)) => one == other,
-            (one, other) => one.named() == other.named(),
         }
     }
 }
@@ -142,12 +136,14 @@ impl Envelope {
                 File::Elsewhere { name, hash }
             })
             .collect();
+        let request = submission.extras.request.as_ref();
+        let traceparent = request.and_then(|it| it.traceparent.clone());
         let envelope = Self {
             submission,
             files,
             package: None,
             reply: None,
-            traceparent: None,
+            traceparent,
             via: String::new(),
             expires_at: None,
             deferred: false,
@@ -218,58 +214,16 @@ impl Envelope {
         })
     }
 
-    /// Returns the fields, apart from the files, that must match in a repeated request.
-    fn names(&self) -> [Option<&str>; 7] {
-        let head = &self.submission;
-        [
-            Some(head.problem.as_str()),
-            Some(head.language.as_str()),
-            head.entry_point.as_deref(),
-            Some(head.tenant.as_str()),
-            Some(head.user.as_str()),
-            head.contest.as_ref().map(|contest| contest.as_str()),
-            head.team.as_ref().map(|team| team.as_str()),
-        ]
-    }
-
-    /// Returns whether another envelope has the same [`Envelope::content`]. Files that are inline
-    /// in both are compared without hashing.
+    /// Returns whether another envelope has the same [`Envelope::content`].
     #[must_use]
     pub fn repeats(&self, other: &Self) -> bool {
-        self.names() == other.names()
-            && self.submission.extras.samples_only == other.submission.extras.samples_only
-            // An older gateway drops metadata.
-&& self.submission.extras.metadata.as_ref().zip(other.submission.extras.metadata.as_ref()).is_none_or(|(one, other)| one == other)
-            && self.submission.extras.args == other.submission.extras.args
-            && self.files.len() == other.files.len()
-            && self.files.iter().zip(&other.files).all(File::are_same)
+        self.content() == other.content()
     }
 
-    /// Hashes everything that must match in a repeated request: tenant, user, contest, team,
-    /// problem, language, entry point and files.
+    /// Returns its [`Content::job_hash`].
     #[must_use]
     pub fn content(&self) -> ContentHash {
-        let mut hasher = blake3::Hasher::new();
-        let mut add = |part: &[u8]| {
-            hasher.update(&(part.len() as u64).to_le_bytes());
-            hasher.update(part);
-        };
-        for part in self.names() {
-            // A missing name differs from an empty one.
-            add(part.unwrap_or("\0").as_bytes());
-        }
-        for file in &self.files {
-            let (name, hash) = file.named();
-            add(name.as_bytes());
-            add(&hash.0);
-        }
-        if self.submission.extras.samples_only {
-            add(b"samples only");
-        }
-        if let Some(args) = &self.submission.extras.args {
-            add(args.as_bytes());
-        }
-        ContentHash(*hasher.finalize().as_bytes())
+        Content::of(&self.submission).job_hash(self.files.iter().map(File::named))
     }
 
     /// Rebuilds the submission. `find` looks up the content of a large file by its hash.

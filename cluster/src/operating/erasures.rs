@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::compile_cache::ProgramErasure;
+use store::retention::policy::Period;
 use tokio::sync::Notify;
 
 use crate::gateway::Members;
@@ -23,6 +24,21 @@ pub fn rounds(members: &Members, role: Role) -> Vec<i64> {
         all.extend(status.and_then(|it| it.erasure_round));
     });
     all
+}
+
+/// Returns the shortest retention period that a live gateway announces.
+#[must_use]
+pub fn shortest_period(members: &Members) -> Option<Period> {
+    let mut all = Vec::<Period>::new();
+    members.each(|member| {
+        let status = member
+            .state
+            .status
+            .as_ref()
+            .filter(|_| member.role == Role::Gateway);
+        all.extend(status.and_then(|it| it.keep_programs.as_ref()?.parse::<Period>().ok()));
+    });
+    all.into_iter().min()
 }
 
 /// Follows the highest round of the gateways, and announces each change. Runs forever.

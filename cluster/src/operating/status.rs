@@ -36,6 +36,9 @@ pub struct MemberStatus {
     /// The number of the last deletion of compiled programs after an erasure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub erasure_round: Option<i64>,
+    /// How long copies of submitted programs may be kept, such as `7d` or `forever`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_programs: Option<String>,
 }
 
 /// The results of this process's [`super::SelfCheck`].

@@ -3,7 +3,8 @@
 //! Each feed follows the event log with its own cursor. While its queue is full the cursor waits,
 //! so the feed catches up from the store afterwards and delays nothing else.
 //!
-//! **Invariant**: a feed's cursor never passes a verdict that the broker has not confirmed.
+//! **Invariant**: a feed's cursor never passes a verdict that the broker has not confirmed, unless
+//! the broker refuses its size.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -266,9 +267,7 @@ impl FeedTask {
         let mut delay = BACKOFF.0;
         let mut has_warned = false;
         loop {
-            let attempts = messages
-                .iter()
-                .map(|it| self.outbound.sender.publish(it.clone()));
+            let attempts = messages.iter().map(|it| self.publish_one(it));
             let results = join_all(attempts).await;
             let (before, mut sent) = (messages.len(), results.iter().map(Result::is_ok));
             messages.retain(|_| sent.next() != Some(true));
@@ -288,6 +287,22 @@ impl FeedTask {
             self.note_lag(self.outbound.store.log().last_seq().saturating_sub(read));
             tokio::time::sleep(delay).await;
             delay = (delay * 2).min(BACKOFF.1);
+        }
+    }
+
+    /// Skips a message that the broker will never take, because it would block all later ones.
+    async fn publish_one(&self, message: &Message) -> Result<(), PublishError> {
+        match self.outbound.sender.publish(message.clone()).await {
+            Err(error @ PublishError::TooLarge) => {
+                let id = message
+                    .properties
+                    .message_id()
+                    .as_ref()
+                    .map(|it| it.as_str());
+                tracing::error!(queue = self.queue, message_id = id, %error, "a feed lacks a verdict");
+                Ok(())
+            }
+            result => result,
         }
     }
 

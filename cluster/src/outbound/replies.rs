@@ -10,7 +10,7 @@ use store::event_log::EventLog;
 
 use super::addresses::REPLY_ADDRESSES;
 use super::sender::MAX_WAITING;
-use super::{Address, Outbound};
+use super::{Address, Outbound, Outputs};
 use crate::consumer::{Consumer, FollowError, Step};
 use crate::cursor::{Cursor, MARGIN, receiver_name};
 use crate::intake::amqp::{message, traced};
@@ -108,8 +108,11 @@ impl Outbound {
     }
 
     async fn reply(&self, judgement: JudgementId, address: &Address) {
-        let build = || async {
-            let outcome = self.outcome_with_outputs(judgement).await?;
+        let build = |outputs| async move {
+            let outcome = match outputs {
+                Outputs::Included => self.outcome_with_outputs(judgement).await?,
+                Outputs::Omitted => self.outcome(judgement, outputs)?,
+            };
             let reply = outcome.map(|outcome| message(outcome.reply(&address.to)));
             Ok(reply.map(|reply| traced(reply, address.traceparent.as_deref())))
         };

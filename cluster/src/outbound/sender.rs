@@ -13,6 +13,7 @@ use store::StoreError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
+use super::Outputs;
 use crate::publisher::{CONFIRM, Message, PublishError, Publisher};
 
 /// The maximum number of concurrent attempts. It leaves half of the publisher's channels for
@@ -29,6 +30,7 @@ pub(super) const MAX_WAITING: usize = 50_000;
 const MAX_BYTES: usize = 32 << 20;
 /// The bytes counted for such a reply in addition to its body.
 const OVERHEAD: usize = 1024;
+const TOO_LARGE: &str = "it exceeds the broker's max_message_size";
 
 /// Publishes replies. Cheap to clone.
 #[derive(Clone)]
@@ -70,6 +72,7 @@ struct Failure {
 enum Failed {
     Temporarily(String),
     Permanently(&'static str),
+    TooLarge,
 }
 
 /// Counts one reply as waiting until it is dropped.
@@ -111,6 +114,7 @@ impl Sender {
         match self.attempt(message.clone()).await {
             Ok(()) => return,
             Err(Failed::Permanently(reason)) => return give_up(&queue, &id, reason),
+            Err(Failed::TooLarge) => return give_up(&queue, &id, TOO_LARGE),
             Err(Failed::Temporarily(_)) => {}
         }
         let bytes = u32::try_from(message.body.len() + OVERHEAD).unwrap_or(u32::MAX);
@@ -120,7 +124,7 @@ impl Sender {
         let own = self.clone();
         let unsettled = Unsettled(Some((queue.clone(), id.clone())));
         tokio::spawn(async move {
-            own.deliver(&queue, &id, || async { Ok(Some(message.clone())) })
+            own.deliver(&queue, &id, |_| async { Ok(Some(message.clone())) })
                 .await;
             unsettled.settle();
             drop(room);
@@ -128,19 +132,24 @@ impl Sender {
     }
 
     /// Returns when the reply `id` has been delivered or given up. `build` is called for each
-    /// attempt, so that a waiting reply needs little memory.
+    /// attempt, so that a waiting reply needs little memory. One that is too large loses its
+    /// outputs.
     pub(super) async fn deliver<F: Future<Output = Result<Option<Message>, StoreError>>>(
         &self,
         queue: &str,
         id: &str,
-        build: impl Fn() -> F,
+        build: impl Fn(Outputs) -> F,
     ) {
         let deadline = Instant::now() + self.shared.retry_for;
         let waiting = Waiting::new(&self.shared, queue);
-        let attempt = async || match build().await {
+        let attempt_with = async |outputs| match build(outputs).await {
             Ok(Some(message)) => self.attempt(message).await,
             Ok(None) => Err(Failed::Permanently("the verdict is no longer stored")),
             Err(error) => Err(Failed::Temporarily(error.to_string())),
+        };
+        let attempt = async || match attempt_with(Outputs::Included).await {
+            Err(Failed::TooLarge) => attempt_with(Outputs::Omitted).await,
+            result => result,
         };
         let turn = waiting.queue.first_attempts.acquire().await;
         let mut result = attempt().await;
@@ -150,6 +159,7 @@ impl Sender {
             match result {
                 Ok(()) => return waiting.note_success(),
                 Err(Failed::Permanently(reason)) => return give_up(queue, id, reason),
+                Err(Failed::TooLarge) => return give_up(queue, id, TOO_LARGE),
                 Err(Failed::Temporarily(reason)) => waiting.note_failure(reason),
             }
             if turn.is_none() {
@@ -182,6 +192,7 @@ impl Sender {
             Err(PublishError::Unroutable) => {
                 Err(Failed::Temporarily("the queue does not exist".into()))
             }
+            Err(PublishError::TooLarge) => Err(Failed::TooLarge),
             Err(PublishError::Refused) => Err(Failed::Temporarily("the queue is full".into())),
             Err(error) => Err(Failed::Temporarily(error.to_string())),
         }

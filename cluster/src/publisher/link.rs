@@ -28,6 +28,7 @@ pub(super) enum Outcome {
     Stored,
     Returned,
     Refused,
+    TooLarge,
     Lost(String),
 }
 
@@ -83,6 +84,10 @@ impl Link {
         self.silences.lock().responded(&message.key);
         match attempt {
             Ok(outcome) => outcome,
+            Err(error) if is_too_large(&error, message) => {
+                metrics::counter!("gavel_broker_oversized_total").increment(1);
+                Outcome::TooLarge
+            }
             Err(error) => Outcome::Lost(error.to_string()),
         }
     }
@@ -162,6 +167,13 @@ impl Link {
             () = self.giving_up.notified() => format!("no confirm for {} s", SILENCE.as_secs()),
         }
     }
+}
+
+/// RabbitMQ closes the channel with `PRECONDITION_FAILED` and names the size. If lapin then closes
+/// the connection, other messages fail with the same error.
+fn is_too_large(error: &lapin::Error, message: &Message) -> bool {
+    let refusal = format!("message size {} is larger", message.body.len());
+    error.to_string().contains(&refusal)
 }
 
 /// Keeps the channel of an abandoned publish open until the broker responds. The broker may respond

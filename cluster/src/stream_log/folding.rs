@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use store::Folded;
-use store::event_log::LogError;
 
 use super::detached::Detached;
 use super::meaning::{Contents, Prepared};
@@ -57,8 +56,7 @@ pub(super) async fn replicate(
             Err(error) if tries < 20 => {
                 tracing::warn!(%error, tries, "failed to store messages from the stream; retrying");
             }
-            Err(LogError::Busy) => return Err(Detached::Store("it is busy".to_owned())),
-            Err(LogError::Failed(reason)) => return Err(Detached::Store(reason)),
+            Err(error) => return Err(Detached::Store(error.to_string())),
         }
         tries += 1;
         tokio::time::sleep(PAUSE).await;

@@ -324,6 +324,7 @@ pub(crate) async fn publish(
     at: judging::ids::Timestamp,
 ) -> Result<(), Detached> {
     let message = shared.stream_only(message, at);
-    let published = shared.publisher.publish(message, REPUBLISH_TIMEOUT).await;
+    let published =
+        crate::messages::publish_fitting(&shared.publisher, message, REPUBLISH_TIMEOUT).await;
     published.map_err(|error| Detached::Repair(error.to_string()))
 }

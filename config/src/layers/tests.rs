@@ -169,3 +169,12 @@ fn the_file_may_come_from_windows() {
         assert_eq!(load(&sources).unwrap().http.workers, 3);
     }
 }
+
+#[test]
+fn debug_switches_take_effect_only_with_faults() {
+    let mut debug = Config::default().debug;
+    (debug.skip_commit_conditions, debug.skip_read_barrier) = (true, true);
+    assert_eq!(debug.in_effect(), Config::default().debug);
+    debug.faults = true;
+    assert_eq!(debug.in_effect(), debug);
+}

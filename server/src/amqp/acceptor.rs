@@ -15,6 +15,7 @@ use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
 use judging::drafts::{Body, Fields, Names, SnippetBody};
 use judging::ids::{SubmissionId, Timestamp};
+use judging::trace::RequestTrace;
 use serde_json::{Value, json};
 use supervision::clock::wall_now;
 
@@ -43,7 +44,7 @@ impl Acceptor for Orders {
     }
 
     fn is_open(&self) -> bool {
-        self.service.has_room()
+        self.service.has_room() && self.service.shortage().is_none()
     }
 
     fn knows(&self, order: &SubmissionRequest) -> bool {
@@ -65,7 +66,11 @@ impl Orders {
     async fn take(&self, mut order: SubmissionRequest) -> Result<Accepted, Refusal> {
         // Producers are services, so they are limited by their queue and by load shedding.
         let access = self.service.access();
-        let caller = access.producer(&order.tenant, order.user.clone()).await?;
+        let mut caller = access.producer(&order.tenant, order.user.clone()).await?;
+        caller.request = Some(Box::new(RequestTrace {
+            id: format!("{:.128}", order.message_id),
+            traceparent: order.traceparent.clone(),
+        }));
         let mut warnings = std::mem::take(&mut order.warnings);
         let webhook = match self.webhook(&caller, order.webhook.take()) {
             // Released versions ignored this field, so it does not make a message invalid.
@@ -83,7 +88,6 @@ impl Orders {
         });
         let note = Note {
             reply: reply.clone(),
-            traceparent: traceparent.clone(),
             expires_at: order.expires_at,
         };
         self.log.note(id, note);
@@ -162,6 +166,9 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
             if matches!(refusal.code, Code::IdConflict | Code::IdempotencyConflict) =>
         {
             Refused::Never(Problem::new(Code::IdConflict, refusal.message))
+        }
+        Refusal::NotNow(refusal) if refusal.code == Code::SourceTooLarge => {
+            Refused::Never(Problem::new(refusal.code, refusal.message))
         }
         // Such messages could wait for days, and would fill the intake.
         Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => {

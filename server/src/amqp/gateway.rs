@@ -91,25 +91,27 @@ impl Gateway {
 
     /// Returns the records of the cluster.
     pub(crate) fn records(&self, config: &Config) -> Records {
+        let debug = config.debug.in_effect();
         let log = StreamRecords {
             log: self.log.clone(),
             members: Arc::clone(&self.link.members),
             barrier: Arc::clone(&self.barrier),
-            skips_conditions: config.debug.skip_commit_conditions,
-            skips_barrier: config.debug.skip_read_barrier,
+            skips_conditions: debug.skip_commit_conditions,
+            skips_barrier: debug.skip_read_barrier,
         };
         Records::new(&self.store, log)
     }
 
     /// Returns the tasks that recover lost jobs and events.
     pub(crate) fn housekeeping(&self, config: &Config) -> Housekeeping {
+        let debug = config.debug.in_effect();
         Housekeeping {
             log: self.log.clone(),
             leading: self.leading.clone(),
             members: Arc::clone(&self.link.members),
             languages: Arc::clone(&self.languages),
-            sweep_after: Some(config.debug.sweep_after.0).filter(|after| !after.is_zero()),
-            reseed_after: Some(config.debug.reseed_after.0).filter(|after| !after.is_zero()),
+            sweep_after: Some(debug.sweep_after.0).filter(|after| !after.is_zero()),
+            reseed_after: Some(debug.reseed_after.0).filter(|after| !after.is_zero()),
         }
     }
 

@@ -117,7 +117,8 @@ pub(super) fn program_erasure(config: &Config, judging: Option<&Judging>) -> Arc
     let jobs = judging.and_then(|it| it.jobs.clone());
     ProgramErasure::open(&config.paths.data, move || {
         cache.iter().try_for_each(CompileCache::remove_submitted)?;
-        jobs.iter().try_for_each(AmqpJobs::forget_confirmed)
+        jobs.iter()
+            .try_for_each(|it| it.forget_confirmed(Duration::ZERO))
     })
 }
 

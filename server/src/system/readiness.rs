@@ -62,6 +62,7 @@ impl Readiness {
         status.erasure_round = Some(self.programs.round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
+            status.keep_programs = self.programs.max_age().map(String::from);
             status.lag_ms = gateway
                 .log
                 .lag()

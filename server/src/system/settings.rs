@@ -133,6 +133,9 @@ pub fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
             poison: config.debug.poison.clone(),
         })
     } else {
+        if config.debug != config.debug.in_effect() {
+            tracing::warn!("the debug settings are ignored, because debug.faults is off");
+        }
         Faults::off()
     };
     let notify = Arc::clone(given_up);

@@ -23,6 +23,7 @@ use supervision::tasks::TaskGroup;
 use workspaces::apps::Apps;
 use workspaces::tunnel;
 
+use super::program_copies::ProgramCopies;
 use super::storage::Storage;
 use super::{Launch, System, environments, judging};
 use crate::amqp::{self, ClusterLink, Gateway};
@@ -66,6 +67,11 @@ impl System {
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();
+            self.tasks.service.actor(
+                "compile-cache",
+                self.program_copies(config),
+                ProgramCopies::keep_trimming,
+            );
             self.start_workspace_tasks(config)?;
             self.start_import_tasks(config)?;
         }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use actors::admission::{Client, Rule};
 use judging::identities::Holder;
 use judging::ids::{TenantId, Timestamp, UserId};
+use judging::trace::RequestTrace;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -31,6 +32,8 @@ pub struct Caller {
     pub(crate) inherits: Option<Timestamp>,
     /// When the credentials expire.
     pub expires_at: Option<Timestamp>,
+    /// The request or message that it was built for, which the log names with its submissions.
+    pub request: Option<Box<RequestTrace>>,
 }
 
 /// A role, with its team and judge assignments.
@@ -172,6 +175,7 @@ impl Caller {
             },
             inherits: None,
             expires_at: None,
+            request: None,
         }
     }
 

@@ -119,15 +119,17 @@ impl Service {
     }
 
     /// Returns a place for an archive that the caller is about to send.
-    pub fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
+    pub async fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
         self.may_upload(caller)?;
+        let library = self.problems.library.clone();
+        let create = super::uploading::blocking(move || Ok(library.incoming()?));
         Ok(ReceivedArchive {
             _permit: Some(
                 self.problems
                     .uploading
                     .archive_permit(caller.tenant.owner())?,
             ),
-            dir: self.problems.library.incoming()?,
+            dir: self.unless_stalled(create).await??,
         })
     }
 

@@ -55,6 +55,9 @@ impl Service {
     }
 
     async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {
+        if let Some(shortage) = self.shortage() {
+            return Err(shortage.into());
+        }
         if self.is_out_of_space() {
             return Err(Refusal::DiskFull);
         }
@@ -72,7 +75,9 @@ impl Service {
             Arc::clone(&self.submissions.stop),
         );
         // Use a separate task, so that the sandbox is killed even if the caller disconnects.
-        let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) }).await;
+        let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) });
+        let ended = self.unless_stalled(ended).await;
+        let ended = ended.map_err(|_| Refusal::Unconfirmed)?;
         ended.map_err(|error| Refusal::failed("cancel", &error))??;
         Ok(judgement)
     }

@@ -2,10 +2,9 @@
 
 use actors::admission::{self, Client, LimitStatus, Receipt};
 use actors::judge::ANSWERS;
-use cluster::messages::Envelope;
 use judging::codes::Code;
 use judging::drafts;
-use judging::ids::{LanguageId, ProblemId, SubmissionId};
+use judging::ids::{ContentHash, LanguageId, ProblemId, SubmissionId, Timestamp};
 use judging::metadata::Metadata;
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
@@ -18,6 +17,23 @@ pub struct AcceptedSubmission {
     pub language: LanguageId,
     pub receipt: Receipt,
     pub metadata: Option<Metadata>,
+}
+
+/// What tells a submission from another one with its id.
+struct Identity {
+    id: SubmissionId,
+    received_at: Timestamp,
+    fingerprint: ContentHash,
+}
+
+impl Identity {
+    fn of(submission: &Submission) -> Self {
+        Self {
+            id: submission.id,
+            received_at: submission.received_at,
+            fingerprint: submission.fingerprint(),
+        }
+    }
 }
 
 impl Service {
@@ -76,7 +92,7 @@ impl Service {
         submission: Box<Submission>,
         may_be_new: impl FnOnce(&Submission) -> Result<(), Refusal>,
     ) -> Result<Receipt, Refusal> {
-        let own = Envelope::pack((*submission).clone()).0;
+        let own = Identity::of(&submission);
         if let Some(receipt) = self.under_the_id_of(&own)? {
             return Ok(Receipt {
                 repeated: true,
@@ -136,6 +152,19 @@ impl Service {
         self.submissions.store.is_out_of_space()
     }
 
+    /// Returns what keeps the store from writing now, apart from a full disk.
+    pub fn shortage(&self) -> Option<store::Shortage> {
+        self.submissions.store.shortage()
+    }
+
+    /// See [`store::Store::unless_stalled`].
+    pub(crate) async fn unless_stalled<T>(
+        &self,
+        write: impl Future<Output = T>,
+    ) -> Result<T, store::Shortage> {
+        self.submissions.store.unless_stalled(write).await
+    }
+
     /// Whether the disk has room for more submissions.
     pub fn has_room(&self) -> bool {
         self.submissions.store.has_room()
@@ -153,17 +182,17 @@ impl Service {
     ) -> Result<Option<Receipt>, Refusal> {
         match self.is_new(submission.id) {
             true => Ok(self.submissions.reception.earlier(submission)?),
-            false => self.under_the_id_of(&Envelope::pack(submission.clone()).0),
+            false => self.under_the_id_of(&Identity::of(submission)),
         }
     }
 
-    fn under_the_id_of(&self, own: &Envelope) -> Result<Option<Receipt>, Refusal> {
-        let (store, id) = (&self.submissions.store, own.id());
-        let Some(known) = Envelope::stored(store, id)? else {
+    fn under_the_id_of(&self, own: &Identity) -> Result<Option<Receipt>, Refusal> {
+        let (store, id) = (&self.submissions.store, own.id);
+        let Some((known, fingerprint)) = store.fingerprint(id)? else {
             return Ok(None);
         };
-        let repeated = known.head().received_at != own.head().received_at;
-        if !known.repeats(own) {
+        let repeated = known.received_at != own.received_at;
+        if fingerprint != own.fingerprint {
             return Err(Refusal::NotNow(admission::AdmissionError {
                 code: Code::IdConflict,
                 message: format!("submission {id} already exists with different content"),
@@ -205,9 +234,10 @@ impl Service {
     pub(crate) async fn pass_to_admission(
         &self,
         caller: &Caller,
-        submission: Box<Submission>,
+        mut submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
         self.check_pool(&submission)?;
+        submission.extras.request.clone_from(&caller.request);
         let client = Client {
             pools_back_in: self.pools_back_in(&submission),
             is_run: submission.is_awaited(),

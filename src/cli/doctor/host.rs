@@ -10,8 +10,8 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
 
-/// The open file limit that a server with thousands of sessions needs.
-const OPEN_FILES: u64 = 10_000;
+/// The open file limit that the default of `http.max_connections` needs.
+const OPEN_FILES: u64 = 40_000;
 /// With less free space, the database and the compile cache soon fill the disk.
 const FREE_BYTES: u64 = 1 << 30;
 
@@ -70,7 +70,7 @@ pub(super) fn limits() -> Vec<Finding> {
         Finding::new(
             "open files",
             Health::Warning,
-            format!("up to {hard}; thousands of sessions need more"),
+            format!("up to {hard}; the server takes fewer than 10,000 connections"),
         )
         .with_fix(format!("ulimit -Hn {OPEN_FILES}"))
     };

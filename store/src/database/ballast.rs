@@ -44,6 +44,14 @@ impl<'a> Ballast<'a> {
         }
     }
 
+    /// Blocks while the file system is frozen, so that an idle store shows the stall too. An empty
+    /// write causes no I/O.
+    pub(crate) fn await_disk(&self) {
+        if let Some(file) = &self.file {
+            let _ = rustix::io::write(file, &[]);
+        }
+    }
+
     fn take(&mut self, room: Room) {
         (self.file, self.is_whole, self.is_lent) = (None, room == Room::Plenty, false);
         let dir = &self.config.dir;

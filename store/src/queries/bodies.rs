@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use judging::amendments::Current;
+use judging::content::Content;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::outputs::{FOR_JURY, Kept};
@@ -211,6 +212,21 @@ impl Store {
         // The extras are stored as a last file.
         hashes.truncate(submission.files.len());
         Ok(Some((submission, hashes)))
+    }
+
+    /// Returns a submission without the contents of its files, and its [`Content::fingerprint`].
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn fingerprint(
+        &self,
+        id: SubmissionId,
+    ) -> Result<Option<(Submission, ContentHash)>, StoreError> {
+        Ok(self.submission_with_hashes(id)?.map(|(head, hashes)| {
+            let names = head.files.iter().map(|it| it.name.as_str());
+            let fingerprint = Content::of(&head).fingerprint(names.zip(hashes));
+            (head, fingerprint)
+        }))
     }
 
     /// Runs a read that may download, without blocking the caller's thread on the network.

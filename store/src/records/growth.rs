@@ -17,6 +17,9 @@ const AMPLIFICATION: u64 = 4;
 impl Records {
     /// Checks that the disk has room for these writes.
     pub(super) fn check_room(&self, sets: &[RecordSet]) -> Result<(), RecordError> {
+        if let Some(shortage) = self.store.shortage() {
+            return Err(RecordError::Shortage(shortage));
+        }
         if self.store.is_out_of_space() {
             return Err(RecordError::DiskFull);
         }

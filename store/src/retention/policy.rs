@@ -56,6 +56,13 @@ impl Default for RetentionConfig {
 }
 
 impl RetentionConfig {
+    /// Returns the shortest configured period of submissions.
+    #[must_use]
+    pub fn shortest(&self) -> Period {
+        let [practice, contests, _] = self.periods();
+        practice.min(contests)
+    }
+
     pub(crate) fn periods(&self) -> Periods {
         let practice = match self.keep_seconds {
             0 => u64::from(self.keep_days) * DAY_SECONDS,

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use judging::content::Content;
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::ids::{ContentHash, JudgementId, Timestamp};
 use judging::judgements::{
@@ -88,53 +89,6 @@ pub(crate) fn priority_from(code: u8) -> Result<Priority, CodecError> {
     from_code(&PRIORITIES, "priority", code)
 }
 
-/// Hashes the fields that must match when an idempotency key is reused: everything the client sent,
-/// but not the time or the id.
-#[must_use]
-pub fn content_of(submission: &Submission) -> ContentHash {
-    let mut hasher = blake3::Hasher::new();
-    let mut field = |bytes: &[u8]| {
-        hasher.update(&(bytes.len() as u64).to_le_bytes());
-        hasher.update(bytes);
-    };
-    field(submission.problem.as_str().as_bytes());
-    field(submission.language.as_str().as_bytes());
-    field(submission.entry_point.as_deref().unwrap_or("\0").as_bytes());
-    field(submission.user.as_str().as_bytes());
-    field(
-        submission
-            .contest
-            .as_ref()
-            .map_or("\0", |contest| contest.as_str())
-            .as_bytes(),
-    );
-    field(
-        submission
-            .team
-            .as_ref()
-            .map_or("\0", |team| team.as_str())
-            .as_bytes(),
-    );
-    field(&[priority_code(submission.priority)]);
-    for file in &submission.files {
-        field(file.name.as_bytes());
-        field(&file.content);
-    }
-    if let Some(webhook) = &submission.extras.webhook {
-        field(webhook.url.as_bytes());
-    }
-    if submission.extras.samples_only {
-        field(b"samples only");
-    }
-    if let Some(metadata) = &submission.extras.metadata {
-        field(&metadata.to_json());
-    }
-    if let Some(args) = &submission.extras.args {
-        field(args.as_bytes());
-    }
-    ContentHash(*hasher.finalize().as_bytes())
-}
-
 pub(crate) fn submission_to(
     submission: &Submission,
     seq: u64,
@@ -158,7 +112,7 @@ pub(crate) fn submission_to(
         received_at: submission.received_at.0,
         idempotency_key: submission.idempotency_key.clone(),
         content: if submission.idempotency_key.is_some() {
-            content_of(submission).0
+            Content::of(submission).stored_hash(&submission.files).0
         } else {
             [0; 32]
         },

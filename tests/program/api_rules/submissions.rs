@@ -99,3 +99,25 @@ fn check_invalid_fields(site: &Site, admin: &Caller) {
         "/language"
     );
 }
+
+#[test]
+fn a_retry_with_another_dialect_or_new_metadata_is_a_conflict() {
+    let site = Site::open(&["languages.only=cpp", "pools.judging=false"]);
+    let once = keyed(&Caller::default(), "k");
+    let request = |language: &str, metadata: Value| {
+        let body =
+            json!({"problem": "sum", "language": language, "source": "x", "metadata": metadata});
+        format!("POST submissions {body}")
+    };
+    let first = request("c++17", Value::Null);
+    assert_eq!(
+        ok(&site, &once, &first)["id"],
+        ok(&site, &once, &first)["id"]
+    );
+    for other in [
+        request("c++20", Value::Null),
+        request("c++17", json!({"row": 1})),
+    ] {
+        send(&site, &once, &other).refused(409, "idempotency_conflict");
+    }
+}

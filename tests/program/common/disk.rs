@@ -1,7 +1,8 @@
-//! A small file system that a test can fill.
+//! A small file system that a test can fill or freeze.
 
 use std::fs;
 use std::io::Write;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -16,6 +17,28 @@ impl Disk {
         let mounted = mount.args(["-ttmpfs", &size, "tmpfs"]).arg(at.path());
         assert!(mounted.status().unwrap().success(), "only root may mount");
         Self(at)
+    }
+
+    /// Creates one on a loop device, which can be frozen.
+    pub(crate) fn with_ext4(mib: u64) -> Self {
+        let (at, image) = (
+            tempfile::tempdir().unwrap(),
+            tempfile::NamedTempFile::new().unwrap(),
+        );
+        image.as_file().set_len(mib << 20).unwrap();
+        run(Command::new("mkfs.ext4").arg("-q").arg(image.path()));
+        run(Command::new("mount")
+            .arg("-oloop")
+            .args([image.path(), at.path()]));
+        Self(at)
+    }
+
+    /// Blocks all writes while `work` runs.
+    pub(crate) fn frozen(&self, work: impl FnOnce()) {
+        run(Command::new("fsfreeze").arg("-f").arg(self.path()));
+        let ended = catch_unwind(AssertUnwindSafe(work));
+        run(Command::new("fsfreeze").arg("-u").arg(self.path()));
+        ended.unwrap_or_else(|panic| resume_unwind(panic));
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -51,4 +74,8 @@ impl Drop for Disk {
             .status()
             .ok();
     }
+}
+
+fn run(command: &mut Command) {
+    assert!(command.status().unwrap().success(), "{command:?}");
 }

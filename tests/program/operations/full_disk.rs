@@ -84,6 +84,90 @@ fn a_disk_that_fills_up_loses_nothing() {
     judged(&server, &early);
 }
 
+const SUM: &str = "print(sum(map(int, input().split())))\n";
+
+fn serve_on(disk: &Disk) -> Server {
+    packages::sum(&disk.path().join("problems"));
+    let options = Options {
+        problems: vec![disk.path().join("problems")],
+        data: Some(disk.path().join("data")),
+        ..Options::default()
+    };
+    let server = Server::start(
+        options
+            .with("admission.user_bucket.burst=1000")
+            .with("http.workers=1"),
+    );
+    judged(&server, &submit(&server, SUM));
+    server
+}
+
+#[test]
+fn a_stalled_disk_refuses_writes_with_the_cause_and_leaves_reads_alone() {
+    let disk = Disk::with_ext4(256);
+    let server = serve_on(&disk);
+    let early = submit(&server, &format!("import time\ntime.sleep(0.3)\n{SUM}"));
+    let contest = json!({"name": "C", "startTime": "2047-01-09T09:00:00Z", "duration": "5h"});
+    let url = server.url();
+    let create = || post(url, "/api/v1/contests", &contest, &[]);
+    let names_cause = |response: Response, code| {
+        response.refused(503, code);
+        assert!(
+            response.text.contains("disk does not respond"),
+            "{response:?}"
+        );
+    };
+    disk.frozen(|| {
+        std::thread::scope(|scope| {
+            scope.spawn(|| names_cause(create(), "store_failed"));
+            scope.spawn(|| {
+                names_cause(
+                    post_bytes(
+                        url,
+                        "/api/v1/problems?id=zip",
+                        b"PK",
+                        "application/zip",
+                        &[],
+                    ),
+                    "store_unavailable",
+                )
+            });
+            names_cause(submit(&server, SUM), "store_timeout");
+        });
+        names_cause(submit(&server, SUM), "store_unavailable");
+        names_cause(create(), "store_unavailable");
+        names_cause(
+            post(url, "/api/v1/problems", &problem("p", 1, 1), &[]),
+            "store_unavailable",
+        );
+        for path in [SUBMISSIONS, "/api/v1/system", "/api/v1/contests", "/readyz"] {
+            assert_eq!(get(url, path).status, 200, "{path}");
+        }
+        assert!(
+            get(url, "/metrics")
+                .text
+                .contains("\ngavel_store_stalled 1")
+        );
+    });
+    judged(&server, &early);
+    judged(&server, &submit(&server, SUM));
+}
+
+#[test]
+fn the_compile_cache_gives_its_space_to_a_short_disk() {
+    let disk = Disk::new(96);
+    let entry = disk.path().join("data/compiled/00").join("0".repeat(64));
+    fs::create_dir_all(&entry).unwrap();
+    fs::write(entry.join("0"), vec![1; 8 << 20]).unwrap();
+    let server = serve_on(&disk);
+    assert!(entry.exists());
+    disk.fill(3 << 20);
+    until("the entry is evicted", || !entry.exists());
+    until("submissions are taken", || {
+        submit(&server, SUM).status == 202
+    });
+}
+
 fn problem(id: &str, testcases: usize, bytes: usize) -> Value {
     let testcase = json!({"input": "1".repeat(bytes), "output": "1"});
     json!({"id": id, "timeLimitMs": 1000, "testcases": vec![testcase; testcases]})

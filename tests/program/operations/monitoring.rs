@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::common::http::{get, post};
 use crate::common::server::{GAVEL, Options, Server};
 use crate::common::tasks::panic_after_start;
+use crate::common::waiting::until;
 
 fn scrape(server: &Server) -> String {
     get(server.url(), "/metrics").text
@@ -86,9 +87,14 @@ fn the_canary_fails_while_sandboxes_fail_and_recovers() {
         let response = post(server.url(), "/api/v1/system/faults", &body, &[]);
         assert_eq!(response.json()["hit"], true, "{response:?}");
     };
+    const BREAKER: &str = r#"gavel_pool_breaker_open{pool="container"}"#;
+    assert_eq!(value(&server, BREAKER), Some(0.0));
     fail(1_000_000);
+    wait_for(&server, BREAKER, |it| it == 1.0);
     wait_for(&server, "gavel_canary_failing", |it| it == 1.0);
-    assert!(server.log().contains("the canary was not judged correctly"));
+    until("the failure is logged", || {
+        server.log().contains("the canary was not judged correctly")
+    });
     fail(0);
     wait_for(&server, "gavel_canary_failing", |it| it == 0.0);
 }

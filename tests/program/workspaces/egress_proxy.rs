@@ -5,6 +5,7 @@ use serde_json::json;
 use super::{SHELL, WorkspaceFixture, races};
 use crate::common::http::get;
 use crate::common::receiver::{OK, Receiver};
+use crate::common::waiting::until;
 
 const KEY: &str = "sk-the-real-one";
 
@@ -83,11 +84,9 @@ fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
         ];
         let codes = tries.map(|(how, to)| seat.runs(&format!("curl --noproxy '' -so /dev/null -w '%{{http_connect}}%{{http_code}}' -d {{}} {how}:{}", port(to))));
         assert_eq!(codes.join(" "), expected);
-        assert_eq!(
-            yard.server
-                .log()
-                .contains("an outbound workspace connection closed"),
-            !allow.is_empty()
-        );
+        until("only an allowed connection is logged", || {
+            let log = yard.server.log();
+            log.contains("an outbound workspace connection closed") != allow.is_empty()
+        });
     }
 }

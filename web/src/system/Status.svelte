@@ -10,6 +10,15 @@
   const { status, past }: { status: SystemStatus; past: SystemStatus[] } = $props();
   const { version, uptimeMs, store, draining, admission, cluster, pools, queue, running, actors } = $derived(status);
   const ailing = $derived(actors.filter((one) => !isHealthy(one)).length);
+  const verdictRates = $derived(
+    past.map((one, at) => {
+      const before = past[at - 1] ?? one;
+      const verdicts = one.admission.verdicts - before.admission.verdicts;
+      const seconds = (one.uptimeMs - before.uptimeMs) / 1000;
+      // Both begin again at a restart.
+      return verdicts > 0 && seconds > 0 ? verdicts / seconds : 0;
+    }),
+  );
 </script>
 
 {#snippet table(name: string, heads: string[], rows: unknown[][])}
@@ -36,7 +45,7 @@
 </div>
 <Pair>
   <Chart name="Awaiting a verdict" values={past.map((one) => one.admission.outstanding)} />
-  <Chart name="Verdicts per second" values={past.map((one) => one.admission.drainPerSecond ?? 0)} />
+  <Chart name="Verdicts per second" values={verdictRates} />
   <Chart name="Busy slots" values={past.map((one) => one.pools.reduce((sum, pool) => sum + pool.busy, 0))} />
   <Chart name="Connections" values={past.map((one) => one.sessions)} />
 </Pair>

@@ -47,17 +47,14 @@ impl SlotRuns<'_> {
                 (verdict, message, feedback, scores, fault)
             }
         };
-        attachments.extend(feedback.attachments);
+        let (budget, is_accepted) = (&self.prepared.trace_budget, verdict == Verdict::Ac);
+        attachments.extend(budget.keep_images(feedback.attachments, is_accepted));
         attachments.extend(self.prepared.limits_attachment(testcase));
         if !before.is_empty() {
             attachments.push(counters(&before, &evidence));
         }
         traces.extend(feedback.traces);
-        attachments.extend(
-            self.prepared
-                .trace_budget
-                .keep(traces, verdict == Verdict::Ac),
-        );
+        attachments.extend(budget.keep(traces, is_accepted));
         let mut judged = Judged {
             report: RunReport {
                 ordinal: u32::try_from(index + 1).unwrap_or(u32::MAX),

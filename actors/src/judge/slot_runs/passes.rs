@@ -43,7 +43,7 @@ impl SlotRuns<'_> {
         let package = self.prepared.package;
         let kind = package.kind;
         let most = kind.multi_pass.then_some(package.limits.validation_passes);
-        let files = self.files(index)?;
+        let files = self.files(index).await?;
         let mut turn = Turn::first(&package.testcases[index], &files);
         let (mut before, mut first_measurement) = (Vec::new(), None);
         loop {

@@ -128,7 +128,7 @@ pub(crate) async fn contest(
     let kind = request.content_type();
     let is_archive = kind.contains("zip") || kind.starts_with("multipart/");
     if is_archive || kind == "application/octet-stream" && service.may_upload(&caller).is_ok() {
-        let upload = service.receive_archive(&caller)?;
+        let upload = service.receive_archive(&caller).await?;
         uploads::receive(&system, &request, body, &upload.path()).await?;
         return import(&system, &caller, ImportSource::Upload(upload), options).await;
     }

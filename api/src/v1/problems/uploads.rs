@@ -129,7 +129,7 @@ pub(crate) async fn upload(
         }
         put_in_use(&system, &caller, Source::Json(problem), expected(&request)).await?
     } else {
-        let archive = service.receive_archive(&caller)?;
+        let archive = service.receive_archive(&caller).await?;
         refuse_while_draining(&system)?;
         if let Some(id) = &settings.id {
             service.new_problem_id(&caller, id)?;

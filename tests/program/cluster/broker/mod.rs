@@ -9,4 +9,5 @@ mod producers;
 mod proxy;
 mod queues;
 mod restarts;
+mod sizes;
 mod slow;

@@ -126,7 +126,7 @@ fn a_producer_hears_its_verdict_although_its_job_was_lost() {
     panic_after_start("lost-jobs");
     let fixture = Fixture::new();
     let start = fixture.member("gateway", "g1");
-    let gateway = fixture.start(start.set("debug.sweep_after=2s"));
+    let gateway = fixture.start(start.set("debug.faults=true").set("debug.sweep_after=2s"));
     gateway.ready();
     let producer = Producer::new(&fixture);
     let replies = producer.queue();

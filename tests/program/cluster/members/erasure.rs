@@ -116,3 +116,26 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
             && jury.row(new.url(), "otters")["numSolved"] == 1
     });
 }
+
+#[test]
+fn the_retention_period_of_the_gateways_reaches_the_copies_on_a_judgehost() {
+    const MARK: &str = "only in this source";
+    let fixture = Fixture::new();
+    let gateway = fixture.start(
+        fixture
+            .member("gateway", "g1")
+            .set("retention.keep_seconds=5"),
+    );
+    gateway.ready();
+    let host = fixture.judgehost("j1");
+    fixture.submit(&crate::cluster::fixture::client::Program::right(MARK));
+    let outbox = || std::fs::read(host.start.data.join("outbox")).unwrap();
+    let copies = || {
+        [
+            has_text(&host.start.data.join("compiled"), MARK),
+            String::from_utf8_lossy(&outbox()).contains(MARK),
+        ]
+    };
+    within("both copies exist", WAIT_TIMEOUT, || copies() == [true; 2]);
+    within("both are deleted", WAIT_TIMEOUT, || copies() == [false; 2]);
+}

@@ -49,7 +49,7 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     let mut gateways: Vec<Member> = ["g1", "g2", "g3"]
         .map(|name| {
             let start = fixture.member("gateway", name);
-            let gateway = fixture.start(start.set("debug.sweep_after=2s"));
+            let gateway = fixture.start(start.set("debug.faults=true").set("debug.sweep_after=2s"));
             gateway.ready();
             gateway
         })

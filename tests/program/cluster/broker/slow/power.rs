@@ -110,8 +110,7 @@ impl<'a> Machine<'a> {
             start.log = fixture.dir.join(format!("{name}.log"));
             // Do not wait a minute for a gateway to give up on a stream.
             if role == "gateway" {
-                let key = "debug.reseed_after=5s".to_owned();
-                start.arguments.extend(["--set".to_owned(), key]);
+                start = start.set("debug.faults=true").set("debug.reseed_after=5s");
             }
             let member = fixture.start(start);
             member.ready();

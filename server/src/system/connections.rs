@@ -1,0 +1,73 @@
+//! Limits the connections of all listeners, so that clients cannot take the descriptors that the
+//! store and judging need.
+
+use actors::descriptors::Descriptors;
+use gavel_config::model::Config;
+
+/// A socket, its duplicate for timeouts, and a file that is uploaded or downloaded.
+const PER_CONNECTION: usize = 3;
+/// The runtime of an HTTP worker, and the connection by which its limit is rounded up.
+const PER_WORKER: usize = 8;
+/// Each listener takes this many connections, however low the limit is.
+const MIN_CONNECTIONS: usize = 8;
+
+/// The most connections that each listener has open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ConnectionLimits {
+    /// Those that a listener of the API serves.
+    pub api: usize,
+    /// Those that it accepts in addition, to refuse them. Further ones wait to be accepted.
+    pub refused: usize,
+    /// Those to apps.
+    pub apps: usize,
+    /// Those of cluster members to a gateway, or of probes to a judgehost.
+    pub members: usize,
+}
+
+impl ConnectionLimits {
+    /// Divides what the store and `slots` slots leave of `limit`.
+    pub fn within(limit: Descriptors, config: &Config, slots: usize) -> Self {
+        let others = [
+            config.judge0.listen,
+            config.piston.listen,
+            config.sandboxfusion.listen,
+            config.dify.listen,
+            config.jobe.listen,
+        ];
+        let listeners = 1 + others.iter().flatten().count();
+        let workers = match config.http.workers {
+            0 => std::thread::available_parallelism().map_or(1, usize::from),
+            workers => workers,
+        };
+        let all = limit
+            .for_clients(slots)
+            .saturating_sub(PER_WORKER * workers * listeners)
+            / PER_CONNECTION;
+        let share = |max| (all / 16).clamp(MIN_CONNECTIONS, max);
+        let (apps, members, refused) = (share(2048), share(1024), share(64));
+        let in_use = apps + if config.amqp.is_on() { members } else { 0 };
+        let api = (all.saturating_sub(in_use) / listeners).saturating_sub(refused);
+        Self {
+            api: api.max(MIN_CONNECTIONS).min(config.http.max_connections),
+            refused,
+            apps,
+            members,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_fit_into_what_judging_leaves() {
+        let mut config = Config::default();
+        config.http.workers = 2;
+        for limit in [1024, 4096, 20_000, 65_536, usize::MAX].map(Descriptors) {
+            let it = ConnectionLimits::within(limit, &config, 4);
+            assert!(PER_CONNECTION * (it.api + it.refused + it.apps) <= limit.for_clients(4));
+            assert_eq!(it.api == config.http.max_connections, limit.0 >= 65_536);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Applies retention and the limits of disk space to the copies of submitted programs that judging
+//! leaves in the compile cache and in a judgehost's outbox.
+//!
+//! A cached program can belong to many submissions, and a judgehost has no store. A copy is
+//! therefore deleted when it was not used for the shortest retention period of any tenant.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::compile_cache::{CompileCache, ProgramErasure};
+use cluster::gateway::Members;
+use cluster::judgehost::AmqpJobs;
+use cluster::operating::erasures;
+use gavel_config::model::Config;
+use store::retention::policy::{Period, Policy};
+use store::{Store, Target};
+
+use super::System;
+
+/// Submissions are refused for up to this long while the cache has space that the disk needs.
+const INTERVAL: Duration = Duration::from_secs(3);
+
+/// The copies of this process, and the sources of their retention period.
+#[derive(Clone)]
+pub(super) struct ProgramCopies {
+    cache: Option<CompileCache>,
+    jobs: Option<AmqpJobs>,
+    store: Option<Store>,
+    members: Option<Arc<Members>>,
+    configured: Period,
+    programs: Arc<ProgramErasure>,
+}
+
+impl System {
+    pub(super) fn program_copies(&self, config: &Config) -> ProgramCopies {
+        ProgramCopies {
+            cache: self.environment().map(|it| it.cache.clone()),
+            jobs: self.judging().and_then(|it| it.jobs.clone()),
+            store: self.replica().cloned(),
+            members: self.link.as_ref().map(|it| Arc::clone(&it.members)),
+            configured: config.retention.shortest(),
+            programs: Arc::clone(&self.programs),
+        }
+    }
+}
+
+impl ProgramCopies {
+    /// Runs forever.
+    pub(super) async fn keep_trimming(self) {
+        loop {
+            let own = self.clone();
+            let max_age =
+                supervision::blocking(move || own.max_age().inspect(|it| own.trim_outbox(*it)));
+            let max_age = max_age.await.ok().flatten();
+            if let Some(cache) = &self.cache {
+                cache.trim(max_age).await;
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// The last known period applies while the current one is unknown. Blocks.
+    fn max_age(&self) -> Option<Duration> {
+        if let Some(period) = self.shortest_period() {
+            self.programs.set_max_age(period);
+        }
+        match self.programs.max_age().unwrap_or(self.configured) {
+            Period::Limited(span) => Some(span.0),
+            Period::Forever => None,
+        }
+    }
+
+    fn shortest_period(&self) -> Option<Period> {
+        let Some(store) = &self.store else {
+            return erasures::shortest_period(self.members.as_ref()?);
+        };
+        let policy = Policy::read(store, store.retention_guard()?.periods());
+        Some(policy.ok()?.shortest(Target::Submissions))
+    }
+
+    fn trim_outbox(&self, max_age: Duration) {
+        if let Some(jobs) = &self.jobs
+            && let Err(error) = jobs.forget_confirmed(max_age)
+        {
+            tracing::warn!(%error, "failed to remove old verdicts from the outbox; retrying");
+        }
+    }
+}
