@@ -384,7 +384,7 @@ fork_without_root() {
   mkdir -p "$problem/data/secret"
   echo 'name: Forking' >"$problem/problem.yaml"
   for number in 1 2 3; do echo True | tee "$problem/data/secret/$number".{in,ans} >/dev/null; done
-  printf 'import sys\nprint(input() if "-E" not in sys.orig_argv else "plain")\n' >"$problem.py"
+  printf 'from gc import get_freeze_count\nprint(input() if get_freeze_count() > 2000 else "plain")\n' >"$problem.py"
   chmod -R a+rX "$problem" "$problem.py"
   deploy/vm/run --user --file "$gavel:/bin/gavel" --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" \
     --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env TERM=dumb --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \

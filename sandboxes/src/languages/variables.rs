@@ -1,13 +1,12 @@
 //! The environment variables of compilers and programs.
 
-/// Returns the common variables and a definition's `own`, which replace those of the same name.
+/// Returns the common variables and a definition's `own`. The last of each name counts.
 pub(super) fn with_common_env(own: Vec<String>) -> Vec<String> {
     let mut env = common_env();
-    env.retain(|it| {
-        own.iter()
-            .all(|own| own.split('=').next() != it.split('=').next())
-    });
-    env.extend(own);
+    for variable in own {
+        env.retain(|it| it.split('=').next() != variable.split('=').next());
+        env.push(variable);
+    }
     env
 }
 
@@ -26,4 +25,16 @@ pub(super) fn common_env() -> Vec<String> {
     ]
     .map(str::to_owned)
     .to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_appended_variable_replaces_an_inherited_one() {
+        let mut env = with_common_env(["A=1", "TZ=CET", "A=2"].map(str::to_owned).to_vec());
+        env.retain(|it| it.starts_with("A=") || it.starts_with("TZ="));
+        assert_eq!(env, ["TZ=CET", "A=2"]);
+    }
 }

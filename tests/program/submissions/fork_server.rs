@@ -1,4 +1,4 @@
-//! The Python fork server. Tests recognise the children of one parent by their common hash seed.
+//! The Python fork server. Tests recognise the children of one parent by their memory layout.
 
 mod isolation;
 pub(super) mod results;
@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use crate::common::http::{get, post};
 use crate::common::server::{Options, Server};
 
-/// Prints the hash seed and executes the input, so that each input can do something else.
-const OBEDIENT: &str = "import os, sys\nprint(hash('seed'), flush=True)\nexec(sys.stdin.read())\n";
+/// Prints a random address and executes the input, so that each input can do something else.
+const OBEDIENT: &str = "import os, sys\nprint(id(sys), flush=True)\nexec(sys.stdin.read())\n";
 
 fn server(policy: &str) -> Server {
     Server::start(options(policy))
@@ -35,7 +35,7 @@ pub(super) fn options(policy: &str) -> Options {
 struct Results {
     /// Without the first line of standard output.
     each: Vec<Value>,
-    seeds: BTreeSet<String>,
+    layouts: BTreeSet<String>,
 }
 
 impl Results {
@@ -64,16 +64,16 @@ fn run(server: &Server, head: &str, inputs: &[&str], mut fields: Value) -> Resul
         .unwrap()
         .clone();
     assert_eq!(each.len(), inputs.len());
-    let mut seeds = BTreeSet::new();
+    let mut layouts = BTreeSet::new();
     for result in &mut each {
         let stdout = result["stdout"].as_str().unwrap().to_owned();
-        let (seed, rest) = stdout
+        let (address, rest) = stdout
             .split_once('\n')
             .unwrap_or_else(|| panic!("{result}"));
-        seeds.insert(seed.to_owned());
+        layouts.insert(address.to_owned());
         result["stdout"] = json!(rest);
     }
-    Results { each, seeds }
+    Results { each, layouts }
 }
 
 /// Waits for a run.

@@ -108,7 +108,7 @@ def repair_stack_limit() -> None:
 def restore_startup() -> ImportError | None:
     """Hides this module and imports the real `sitecustomize`. Returns the error if it is absent."""
     directory = os.environ.pop("PYTHONPATH")
-    require(not any(name.startswith("PYTHON") for name in os.environ))
+    require({name for name in os.environ if name.startswith("PYTHON")} <= {"PYTHONHASHSEED"})
     sys.path.remove(directory)
     sys.path_importer_cache.pop(directory, None)
     for name in set(sys.modules) - LOADED_BEFORE | {__name__}:

@@ -53,7 +53,7 @@ fn no_input_reads_or_influences_a_later_one() {
     let mut inputs = vec![STATE];
     inputs.extend(CHANGES.into_iter().flat_map(|change| [change, STATE]));
     let on = run(&server, "import json", &inputs, json!({}));
-    assert_eq!(on.seeds.len(), 1, "the parent has survived: {on:?}");
+    assert_eq!(on.layouts.len(), 1, "the parent has survived: {on:?}");
     assert_eq!(on.outcomes()[..9], ["OK"; 9], "{on:?}");
     assert!(on.stdout(0).ends_with("['0', '1', '2', '3'] 1\n"), "{on:?}");
     for (index, change) in CHANGES.iter().enumerate() {
@@ -71,8 +71,8 @@ fn no_input_reads_or_influences_a_later_one() {
         ("True\n", "False\n"),
         "{other:?}"
     );
-    assert_eq!(other.seeds.len(), 1);
-    assert_ne!(other.seeds, on.seeds, "each program has its own parent");
+    assert_eq!(other.layouts.len(), 1);
+    assert_ne!(other.layouts, on.layouts, "each program has its own parent");
     until("an idle server has no parent", || {
         process(&server, "python").is_none()
     });
@@ -94,7 +94,7 @@ fn a_crashed_or_stuck_parent_is_replaced_by_plain_starts() {
         });
         assert_eq!(on.outcomes(), ["OK", "RTE", "OK", "OK"]);
         assert_eq!((&on.each[1]["exitCode"], on.stdout(3)), (&json!(5), "2\n"));
-        assert_eq!(on.seeds.len(), 3);
+        assert_eq!(on.layouts.len(), 3);
         assert_eq!(process(&server, "python"), None);
     }
 }
@@ -109,6 +109,6 @@ fn an_interpreter_that_ignores_the_script_cannot_run_the_program() {
     let server = Server::start(super::options("runs").with(&directory));
     // Creating the file fails if the parent has already done so.
     let on = run(&server, "open('/tmp/once', 'x')", &[""; 3], json!({}));
-    assert_eq!((on.outcomes(), on.seeds.len()), (vec!["OK"; 3], 3));
+    assert_eq!((on.outcomes(), on.layouts.len()), (vec!["OK"; 3], 3));
     assert_eq!(on.each[0]["stderr"], "");
 }

@@ -10,7 +10,7 @@ use crate::common::server::Server;
 const IMPORTS: &str = "\"\"\"A docstring\nin two lines.\"\"\"\n# A comment\nfrom typing import (\n  \
     List,  # )\n  Optional)\nimport random as r, threading; from collections import*";
 
-const BEHAVIOURS: [&str; 30] = [
+const BEHAVIOURS: [&str; 31] = [
     "import functools\nsys.setrecursionlimit(10**6)\n@functools.cache\n\
      def f(n): return n and 1 + f(n - 1)\nprint(f(20000))",
     "a = []\nfor _ in range(30000): a = [a]\nprint(len(repr(a)))",
@@ -44,6 +44,7 @@ const BEHAVIOURS: [&str; 30] = [
     "print([l for l in open('/proc/self/status') if l[:4] in 'SigB SigI CapE Secc NoNe Umas'])\n\
      print(open('/proc/self/limits').read())",
     "import multiprocessing as m\nwith m.get_context('fork').Pool(2) as pool: print(pool.map(abs, [-1, -2]))",
+    "print(hash('a'), hash(b'b'), set('abcdefghijklmnop'), sys.orig_argv)",
 ];
 
 #[test]
@@ -63,11 +64,11 @@ pub(crate) fn check_behaviours(forking: &Server, plain: &Server) {
                 assert_eq!(on[field], off[field], "{field} of {input}");
             }
         }
-        assert_eq!(off.seeds.len(), inputs.len());
+        assert_eq!(off.layouts.len(), inputs.len());
         on
     };
     let on = compare(IMPORTS, &BEHAVIOURS, json!({"args": ["a b"]}));
-    assert_eq!((on.seeds.len(), on.stdout(14)), (1, "unclosed"));
+    assert_eq!((on.layouts.len(), on.stdout(14)), (1, "unclosed"));
     // A file shadows a library, or a module that a library imports.
     for name in ["random.py", "bisect/__init__.py"] {
         let content = "import sys\nbisect = sys.stderr.write('mine')";
@@ -82,11 +83,11 @@ pub(crate) fn check_behaviours(forking: &Server, plain: &Server) {
     let files = json!({"files": [{"name": "own.py", "content": content}]});
     let on = compare("import math, own, json", &[""; 3], files);
     assert_eq!(
-        (on.seeds.len(), &on.each[2]["stderr"]),
+        (on.layouts.len(), &on.each[2]["stderr"]),
         (1, &json!("False\n"))
     );
     let on = compare("from time import process_time", &[""; 3], json!({}));
-    assert_eq!(on.seeds.len(), 3);
+    assert_eq!(on.layouts.len(), 3);
 }
 
 fn check_random_generators(server: &Server) {
@@ -97,7 +98,7 @@ fn check_random_generators(server: &Server) {
     let on = run(server, "import random, numpy as np", &inputs, json!({}));
     let drawn = (0..3).flat_map(|index| on.stdout(index).split_whitespace());
     assert_eq!(
-        (on.seeds.len(), drawn.collect::<BTreeSet<_>>().len()),
+        (on.layouts.len(), drawn.collect::<BTreeSet<_>>().len()),
         (1, 9),
         "{on:?}"
     );
@@ -116,7 +117,7 @@ fn check_accounting(forking: &Server, plain: &Server) {
     let limits = json!({"memoryLimitBytes": 64 << 20, "timeLimitMs": 1500});
     let on = run(forking, "import numpy", &inputs, limits.clone());
     assert_eq!(on.outcomes(), ["OK", "OK", "OK", "MLE", "TLE"]);
-    assert_eq!(on.seeds.len(), 3, "the MLE is confirmed by a plain start");
+    assert_eq!(on.layouts.len(), 3, "the MLE is confirmed by a plain start");
     let off = run(plain, "import numpy", &inputs[..3], limits);
     let both = |index: usize, field| [&on, &off].map(|it| it.each[index][field].as_f64().unwrap());
     let [forked, fresh] = both(2, "memoryBytes").map(|it| it / f64::from(1 << 20));

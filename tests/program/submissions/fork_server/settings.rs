@@ -13,8 +13,8 @@ use crate::common::server::GAVEL;
 use crate::common::waiting::until;
 use crate::submissions::answers::judged;
 
-/// Prints whether it was forked: only a parent is started without `-E`.
-const IS_FORKED: &str = "import sys\nprint('-E' not in sys.orig_argv)\n";
+/// Prints whether it was forked: only a parent freezes its objects.
+const IS_FORKED: &str = "from gc import get_freeze_count\nprint(get_freeze_count() > 2000)\n";
 
 #[test]
 fn problems_contests_and_repeated_requests_enable_it() {
