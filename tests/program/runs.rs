@@ -11,6 +11,7 @@ mod ordinary;
 mod others;
 mod own;
 mod results;
+mod runtimes;
 mod turns;
 mod unit_tests;
 mod verdicts;
