@@ -79,7 +79,7 @@ pub use self::function::{lacks_templates, starter_code};
 pub use self::jury::{misses_language, misses_testlib, testlib_here};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;
-pub use self::placing::lacks;
+pub use self::placing::{lacks, needed_languages};
 use self::progress::Progress;
 pub(crate) use self::report::attempts_exhausted_report;
 use crate::job_source::Job;

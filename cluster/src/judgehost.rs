@@ -24,5 +24,5 @@ mod shelf;
 pub use connection::run;
 pub use jobs::{AmqpJobs, HostParts};
 pub use log::HostLog;
-pub use shared::{Lacks, SelfTest};
+pub use shared::{Differences, Lacks, SelfTest};
 pub use shelf::{NothingNeeded, Shelf};

@@ -12,4 +12,6 @@ pub use link::ClusterLink;
 pub use link::{broker_config, secret};
 pub use shelf::LocalShelf;
 
-pub(crate) use announcing::{gateway_announcer, host_announcer, lacks, served_kinds};
+pub(crate) use announcing::{
+    differences, gateway_announcer, host_announcer, is_unlisted, lacks, served_kinds,
+};

@@ -155,6 +155,25 @@ pub fn lacks(
     Some(format!("a suitable pool: {}", reasons.join("; ")))
 }
 
+/// Returns the languages that judging a submission needs: its own, and then the package's.
+#[must_use]
+pub fn needed_languages<'a>(
+    pools: &'a Pools,
+    submission: &'a Submission,
+    package: Option<&'a ProblemPackage>,
+) -> Vec<&'a str> {
+    let mut all = Vec::from_iter(language_to_run(submission, package));
+    let of_jury = package
+        .into_iter()
+        .flat_map(|it| jury::languages(pools, it));
+    for language in of_jury.filter_map(|it| it.1) {
+        if !all.contains(&language) {
+            all.push(language);
+        }
+    }
+    all
+}
+
 /// Returns the language of a submission, unless it consists of answers.
 fn language_to_run<'a>(
     submission: &'a Submission,

@@ -82,6 +82,7 @@ impl NoopHost {
             transfer: None,
             shelf: Arc::new(NothingNeeded),
             lacks: Arc::new(|_, _| None),
+            differences: Arc::new(|_, _| Vec::new()),
             has_language: Arc::new(|_, _| true),
             self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
             faults: Faults::off(),

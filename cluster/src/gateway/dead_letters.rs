@@ -220,6 +220,11 @@ async fn find_another(
         match resting.next(who, shared.now()) {
             NextStep::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
             NextStep::HandOver => {
+                // A gateway that has just connected may not have heard the right judgehost yet.
+                if members.are_known() {
+                    let listed = table.listed_versions();
+                    resting.passed.waived = members.waivers(pool, &resting.passed, &listed);
+                }
                 return hand_over(shared, judgement, envelope, resting.passed).await;
             }
             NextStep::End => {

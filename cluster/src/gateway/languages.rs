@@ -17,7 +17,7 @@ use store::records::{RecordError, Records};
 use tokio::sync::watch;
 
 use super::toolchains::{AnnouncedToolchain, MAX_LANGUAGES};
-use super::{Announcement, Members};
+use super::{Announcement, Members, ToolchainMismatch, Versions};
 use crate::rules::Millis;
 use crate::rules::presence::Role;
 
@@ -32,15 +32,26 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 type Toolchains = BTreeMap<String, AnnouncedToolchain>;
 
+/// Decides which toolchain is offered where judgehosts differ. Earlier fields matter more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    has_version: bool,
+    is_in_service: bool,
+    has_recorded_version: bool,
+    is_recorded: bool,
+}
+
 /// The languages of a cluster at one time.
 #[derive(Debug, Default)]
 pub struct LanguageTable {
     recorded: Arc<Toolchains>,
     /// The recorded languages, updated by the announcements.
     offered: Toolchains,
-    /// The ids that live judgehosts announce.
-    live: BTreeSet<String>,
+    /// The ids that live judgehosts announce, each with the rank of its offered toolchain.
+    live: BTreeMap<String, Rank>,
+    mismatches: BTreeSet<ToolchainMismatch>,
     has_hosts: bool,
+    has_heard_all: bool,
     /// Whether a self-test, or a judgehost that has not been heard yet, may add a language.
     may_grow: bool,
 }
@@ -50,35 +61,75 @@ impl LanguageTable {
         let mut table = Self {
             offered: Toolchains::clone(&recorded),
             may_grow: recorded.is_empty() && !members.are_known(),
+            has_heard_all: members.are_known(),
             recorded,
             ..Self::default()
         };
-        members.each(|member| {
-            if member.role == Role::Judgehost && !member.state.serves.is_empty() {
-                table.add(member.state);
-            }
-        });
+        for step in [Self::add, Self::compare] {
+            members.each(|member| {
+                if member.role == Role::Judgehost && !member.state.serves.is_empty() {
+                    step(&mut table, member.state);
+                }
+            });
+        }
         table
     }
 
-    /// Where judgehosts differ, the recorded toolchain stays for as long as one of them has it.
+    /// The recorded toolchain stays for as long as a judgehost in service has it.
     fn add(&mut self, host: &Announcement) {
         self.has_hosts = true;
         self.may_grow |= host.testing;
         let unknown = AnnouncedToolchain::default();
         for id in &host.languages {
             let new = host.toolchains.get(id).unwrap_or(&unknown);
-            let is_first = !self.live.contains(id) && self.live.insert(id.clone());
-            let replaces = match self.offered.get(id) {
-                None => self.offered.len() < MAX_LANGUAGES,
-                Some(old) if old == new => false,
-                Some(old) if is_first || *old == unknown => true,
-                Some(_) => *new != unknown && self.recorded.get(id) == Some(new),
+            let recorded = self.recorded.get(id);
+            let rank = Rank {
+                has_version: new.version.is_some(),
+                is_in_service: host.is_in_service(),
+                has_recorded_version: recorded.is_some_and(|it| it.version == new.version),
+                is_recorded: recorded == Some(new),
             };
-            if replaces {
-                self.offered.insert(id.clone(), new.clone());
+            if self.live.get(id).is_none_or(|best| rank > *best) {
+                self.live.insert(id.clone(), rank);
+                let has_room = self.offered.len() < MAX_LANGUAGES;
+                if self.offered.get(id).map_or(has_room, |old| old != new) {
+                    self.offered.insert(id.clone(), new.clone());
+                }
             }
         }
+    }
+
+    fn compare(&mut self, host: &Announcement) {
+        for (id, offered) in &self.offered {
+            if let (Some(version), Some(listed)) = (host.version_of(id), &offered.version)
+                && version != listed
+            {
+                self.mismatches.insert(ToolchainMismatch {
+                    judgehost: host.name.clone(),
+                    language: id.clone(),
+                    version: version.clone(),
+                    listed: listed.clone(),
+                });
+            }
+        }
+    }
+
+    /// Returns the toolchains of live judgehosts that are not the offered ones.
+    #[must_use]
+    pub fn mismatches(&self) -> &BTreeSet<ToolchainMismatch> {
+        &self.mismatches
+    }
+
+    /// Returns the versions to judge with: the offered ones, or the recorded ones until this
+    /// gateway has heard all judgehosts.
+    #[must_use]
+    pub fn listed_versions(&self) -> Versions {
+        let all = match self.has_heard_all {
+            true => self.offered.iter(),
+            false => self.recorded.iter(),
+        };
+        all.filter_map(|(id, it)| Some((id.clone(), it.version.clone()?)))
+            .collect()
     }
 
     /// Returns the toolchains that judgehosts have or recently had, by language id.
@@ -92,13 +143,13 @@ impl LanguageTable {
     #[must_use]
     pub fn lacks(&self, language: &LanguageId) -> bool {
         let id = language.as_str();
-        let is_known = self.offered.contains_key(id) || self.live.contains(id);
+        let is_known = self.offered.contains_key(id) || self.live.contains_key(id);
         self.has_hosts && !self.may_grow && !is_known
     }
 
     /// Whether only judgehosts that are away have the language.
     pub(super) fn is_away(&self, id: &str) -> bool {
-        self.recorded.contains_key(id) && !self.live.contains(id)
+        self.recorded.contains_key(id) && !self.live.contains_key(id)
     }
 
     /// Returns the languages that only judgehosts that are away have.
@@ -170,19 +221,39 @@ impl ClusterLanguages {
         cache.table
     }
 
-    /// Keeps the records up to date. Runs forever. Every gateway does this, because the leader may
-    /// have an older version.
+    /// Keeps the records up to date and reports mismatches. Runs forever. Every gateway does this,
+    /// because the leader may have an older version.
     pub async fn record(self: Arc<Self>, records: Records) {
         let mut away_since = BTreeMap::new();
+        let mut reported = BTreeSet::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             if !self.members.are_known() {
                 away_since.clear();
-            } else if let Err(error) = self.update(&records, &mut away_since).await {
+                continue;
+            }
+            self.report_mismatches(&mut reported);
+            if let Err(error) = self.update(&records, &mut away_since).await {
                 tracing::warn!(%error, "failed to store the cluster's languages; retrying");
                 tokio::time::sleep(CHECK_INTERVAL * 10).await;
             }
         }
+    }
+
+    /// Counts the mismatches, and logs those that are new.
+    fn report_mismatches(&self, reported: &mut BTreeSet<ToolchainMismatch>) {
+        let table = self.table();
+        for new in table.mismatches.difference(reported) {
+            tracing::warn!(
+                judgehost = new.judgehost,
+                language = new.language,
+                version = new.version,
+                listed = new.listed,
+                "the toolchain of a judgehost differs from the one that the API lists"
+            );
+        }
+        metrics::gauge!("gavel_toolchains_differing").set(table.mismatches.len() as f64);
+        reported.clone_from(&table.mismatches);
     }
 
     async fn update(
@@ -222,20 +293,13 @@ impl ClusterLanguages {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use supervision::clock::SystemClock;
 
     use super::*;
+    use crate::gateway::listed::tests::members;
 
     /// Returns the table for these judgehosts, if version 1 of `c` and of `d` are recorded.
     fn table(hosts: &[Value]) -> LanguageTable {
-        let members = Members::new(SystemClock::shared(), Vec::new());
-        for (number, host) in hosts.iter().enumerate() {
-            let mut all = json!({"role": "judgehost", "name": format!("j{number}"), "version": "",
-                "serves": ["container"]});
-            let more = host.as_object().unwrap().clone();
-            all.as_object_mut().unwrap().extend(more);
-            members.heard(serde_json::from_value(all).unwrap());
-        }
+        let members = members(hosts);
         let recorded = json!({"c": {"version": "1"}, "d": {"version": "1"}});
         LanguageTable::new(
             Arc::new(serde_json::from_value(recorded).unwrap()),
@@ -278,6 +342,21 @@ mod tests {
         assert_eq!(version(&[with_c("2"), with_c("1"), with_c("3")]), "1");
         let older = || json!({"languages": ["c"]});
         assert_eq!(version(&[older(), with_c("2"), older()]), "2");
+        let (mut drained, mut dynamic) = (with_c("1"), with_c("1"));
+        drained["status"] = json!({"drained": true});
+        assert_eq!(version(&[drained, with_c("2")]), "2");
+        dynamic["toolchains"]["c"]["variant"] = json!("dynamic");
+        assert_eq!(version(&[with_c("2"), dynamic]), "1");
+    }
+
+    #[test]
+    fn only_other_known_versions_are_mismatches() {
+        let table = table(&[with_c("2"), with_c("1"), json!({"languages": ["c"]})]);
+        assert_eq!(
+            Vec::from_iter(table.mismatches.iter().map(ToString::to_string)),
+            [r#"judgehost j0: its toolchain for c differs: it has "2", but the API lists "1""#]
+        );
+        assert_eq!(json!(table.listed_versions()), json!({"c": "1", "d": "1"}));
     }
 
     #[test]

@@ -64,6 +64,11 @@ impl Announcement {
         self.languages.retain(|id| is_id(id));
         self.languages.truncate(MAX_LANGUAGES);
         self.toolchains.retain(|id, _| self.languages.contains(id));
+        if let Some(status) = &mut self.status {
+            status.listed_versions.take_if(|all| {
+                all.len() > MAX_LANGUAGES || !all.iter().all(|it| is_id(it.0) && is_text(it.1))
+            });
+        }
         let mut total_left = MAX_TOTAL_LIBRARY_BYTES;
         for toolchain in self.toolchains.values_mut() {
             toolchain.version.iter_mut().for_each(shorten);
@@ -108,7 +113,7 @@ fn is_text(text: &str) -> bool {
     text.len() <= MAX_TEXT_BYTES && !text.contains(char::is_control)
 }
 
-fn shorten(text: &mut String) {
+pub(super) fn shorten(text: &mut String) {
     let start = text
         .char_indices()
         .take_while(|(at, it)| at + it.len_utf8() <= MAX_TEXT_BYTES);

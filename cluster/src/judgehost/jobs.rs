@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use super::link::PULLS;
 use super::outbox::Outbox;
 use super::pull::fetch;
-use super::shared::{HasLanguage, Lacks, SelfTest, Shared};
+use super::shared::{Differences, HasLanguage, Lacks, SelfTest, Shared};
 use super::shelf::Shelf;
 use crate::broker::Broker;
 use crate::publisher::Publisher;
@@ -50,6 +50,8 @@ pub struct HostParts {
     pub shelf: Arc<dyn Shelf>,
     /// Reports what this host lacks to judge a submission.
     pub lacks: Lacks,
+    /// Compares the toolchains that a submission needs with the listed ones.
+    pub differences: Differences,
     /// Tells from the notice of a job whether to pull it at once.
     pub has_language: HasLanguage,
     /// Tests whether this host can judge.
@@ -91,6 +93,7 @@ impl AmqpJobs {
             transfer: parts.transfer,
             shelf: parts.shelf,
             lacks: parts.lacks,
+            differences: parts.differences,
             has_language: parts.has_language,
             self_test: parts.self_test,
             faults: parts.faults,

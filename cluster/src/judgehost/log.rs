@@ -85,6 +85,10 @@ impl Shared {
             return Err(LogError::Failed(reason));
         };
         held.leaving = true;
+        // The version may have been unknown at the start, because its self-test had not run yet.
+        if let Some(passed) = self.yielding(&held.envelope, held.package.as_deref(), &held.passed) {
+            return Ok(self.hand_on_late(self.passed(judgement, &held.envelope, &passed)));
+        }
         let of = held.envelope.as_ref().clone();
         // A judge error counts against this host's health, unless the host merely lacks something
         // that the job needs.

@@ -66,6 +66,25 @@ impl Shared {
         (self.lacks)(envelope.head(), package)
     }
 
+    /// Returns the history to pass a job on with, if this host should leave it to one with the
+    /// listed toolchains.
+    pub(super) fn yielding(
+        &self,
+        envelope: &Envelope,
+        package: Option<&ProblemPackage>,
+        passed: &Passed,
+    ) -> Option<Passed> {
+        let needed = (self.differences)(envelope.head(), package);
+        let (language, _) = needed
+            .iter()
+            .find(|(id, differs)| *differs && !passed.waived.contains(id))?;
+        let submission = envelope.id();
+        tracing::info!(%submission, language, "the API lists another toolchain; passing a job on");
+        let mut passed = passed.clone();
+        passed.yielded(needed.into_iter().map(|it| it.0).collect());
+        Some(passed)
+    }
+
     /// Passes a delivery on, and acknowledges it once the broker has confirmed the dead letter.
     pub(super) fn pass_on(
         &self,
@@ -115,7 +134,11 @@ impl Shared {
         tracing::info!(%judgement, why, "a started job needs another judgehost; passing it on");
         let mut passed = held.passed.clone();
         passed.lacked(&self.name, Lack::Ability, why);
-        let message = self.passed(judgement, &held.envelope, &passed);
+        self.hand_on_late(self.passed(judgement, &held.envelope, &passed))
+    }
+
+    /// Publishes a job that is passed on in place of its verdict.
+    pub(super) fn hand_on_late(&self, message: Message) -> Receipt {
         let (sender, receipt) = oneshot::channel();
         let publisher = self.publisher.clone();
         self.settle_later(async move {

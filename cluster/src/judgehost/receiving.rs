@@ -126,6 +126,11 @@ impl Arrived {
         };
         match prepared {
             Ok((submission, package)) => {
+                let yielding = shared.yielding(&self.envelope, package.as_deref(), &self.passed);
+                if let Some(passed) = yielding {
+                    let message = shared.passed(judgement, &self.envelope, &passed);
+                    return shared.hand_on(self.guard, message, self.acker);
+                }
                 let job = Job {
                     judgement,
                     submission: Arc::new(submission),

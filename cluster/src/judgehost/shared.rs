@@ -40,6 +40,11 @@ use crate::transfer::Transfer;
 /// Without a package, it checks only what does not depend on one.
 pub type Lacks = Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
 
+/// Returns the languages that judging a submission needs, its own first. Each comes with whether
+/// the API lists another toolchain than this host's. It may be empty if none of them differs.
+pub type Differences =
+    Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Vec<(String, bool)> + Send + Sync>;
+
 /// Whether this host may have a language for the jobs of a pool.
 pub(super) type HasLanguage = Arc<dyn Fn(PoolKind, &str) -> bool + Send + Sync>;
 
@@ -106,6 +111,7 @@ pub(super) struct Shared {
     pub(super) transfer: Option<Transfer>,
     pub(super) shelf: Arc<dyn Shelf>,
     pub(super) lacks: Lacks,
+    pub(super) differences: Differences,
     pub(super) has_language: HasLanguage,
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,

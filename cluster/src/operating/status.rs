@@ -1,5 +1,7 @@
 //! What a process knows about its own state, and how it announces that.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -26,6 +28,9 @@ pub struct MemberStatus {
     /// Gateways only: the drained members. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain_list: Option<DrainList>,
+    /// Gateways only: the toolchain versions that the API lists, by language.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub listed_versions: Option<BTreeMap<String, String>>,
     /// Gateways only: whether `cluster.gateway_secret_file` is set.
     pub has_gateway_secret: bool,
     /// Which gateways accept its secrets.

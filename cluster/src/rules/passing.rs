@@ -69,6 +69,13 @@ pub struct Passed {
     pub missed: u32,
     /// The number of deliveries that ended without any result.
     pub deliveries: u32,
+    /// The languages that the job needs, the submission's first. They are set when a judgehost has
+    /// another toolchain than the listed one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub languages: Vec<String>,
+    /// Those of them for which any toolchain is accepted.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub waived: BTreeSet<String>,
 }
 
 impl Passed {
@@ -84,6 +91,15 @@ impl Passed {
         if self.unable.len() < UNABLE_MAX {
             self.unable.insert(host.to_owned());
         }
+    }
+
+    /// Records that a judgehost left the job to those with the listed toolchains of `languages`.
+    /// It does not become unable, because it judges the job if they cannot.
+    pub fn yielded(&mut self, languages: Vec<String>) {
+        self.lack = Lack::Ability;
+        self.why = "a judgehost has another toolchain than the listed one".to_owned();
+        self.refused = self.refused.saturating_add(1);
+        self.languages = languages;
     }
 
     /// Returns the kind of queue that the job goes to next. Call it once each time the job is

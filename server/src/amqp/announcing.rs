@@ -10,10 +10,10 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_SHAPES, RECORD_BUCKETS,
-    TESTCASE_SELECTION,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_SHAPES, Members,
+    RECORD_BUCKETS, TESTCASE_SELECTION,
 };
-use cluster::judgehost::{AmqpJobs, Lacks};
+use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::rules::presence::Role;
 use cluster::transfer::builds::{BuildQueue, TRIALS};
 use judging::records;
@@ -160,6 +160,26 @@ pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> Lacks {
             Some(format!("a header: {reason}"))
         })
     })
+}
+
+/// Returns a function that compares the toolchains that a job needs with the listed ones.
+pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> Differences {
+    let (pools, members) = (pools.clone(), Arc::clone(members));
+    Arc::new(move |submission, package| {
+        let differs = |id: &str| is_unlisted(&pools, &members, id);
+        // Finding the languages of a package reads its programs.
+        if !pools.catalogue().languages().any(|it| differs(&it.id)) {
+            return Vec::new();
+        }
+        let needed = judge::needed_languages(&pools, submission, package).into_iter();
+        needed.map(|id| (id.to_owned(), differs(id))).collect()
+    })
+}
+
+/// Whether the API lists another toolchain for a language than this host's.
+pub(crate) fn is_unlisted(pools: &Pools, members: &Members, id: &str) -> bool {
+    matches!(pools.language(id), Some(ToolchainState::On { toolchain, .. })
+        if members.lists_other_version(id, toolchain.version()))
 }
 
 /// Whether any language self-test is still running.

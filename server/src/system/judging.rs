@@ -180,7 +180,7 @@ impl SubsystemBuilder<'_> {
     ) -> anyhow::Result<Judging> {
         let transfer = link.transfer(self.config)?;
         let shelf = LocalShelf::new(self.problems.clone(), store);
-        let own = pools.clone();
+        let (own, members) = (pools.clone(), Arc::clone(&link.members));
         let parts = HostParts {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
@@ -193,7 +193,11 @@ impl SubsystemBuilder<'_> {
             transfer,
             shelf: Arc::new(shelf),
             lacks: amqp::lacks(&pools, testlib(self.config)),
-            has_language: Arc::new(move |kind, id| own.serving(kind).any(|it| it.may_have(id))),
+            differences: amqp::differences(&pools, &link.members),
+            has_language: Arc::new(move |kind, id| {
+                own.serving(kind).any(|it| it.may_have(id))
+                    && !amqp::is_unlisted(&own, &members, id)
+            }),
             self_test: self_test(&pools),
             faults: self.supervision.faults().clone(),
         };

@@ -70,6 +70,7 @@ impl Readiness {
             status.drained = list
                 .as_ref()
                 .is_some_and(|it| it.contains(role, &link.name));
+            status.listed_versions = Some(gateway.languages.table().listed_versions());
             status.drain_list = list.filter(|_| why_behind(gateway).is_none());
         } else {
             // These fields keep gateways of any version from counting on the judgehost.

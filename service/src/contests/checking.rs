@@ -7,6 +7,7 @@ mod people;
 mod problems;
 mod results;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use contests::{Contest, Phase};
@@ -251,6 +252,12 @@ impl Check<'_> {
         let off = Vec::from_iter(off.cloned());
         let what = "these allowed languages cannot be judged";
         self.add_list(Severity::Error, "language_unavailable", what, &off);
+        // A language that teams may not use can still be that of a checker.
+        let mismatches = service.toolchain_mismatches().into_iter();
+        let differing = Vec::from_iter(BTreeSet::from_iter(mismatches.map(|it| it.language)));
+        let what =
+            "judgehosts have different toolchains for these languages, so only some of them judge";
+        self.add_list(Severity::Warning, "toolchains_differ", what, &differing);
         if allowed.is_empty() && !service.all_offered().any(|it| !it.language.internal) {
             self.add(
                 Severity::Error,

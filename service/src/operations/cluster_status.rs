@@ -86,6 +86,9 @@ impl Service {
         }
         status.check_members();
         status.check_secrets();
+        for mismatch in self.toolchain_mismatches() {
+            status.warn(mismatch.to_string());
+        }
         if let Err(error) = status.add_roster(records, &drained, members.are_known()) {
             status.warn(format!("the known gateways cannot be listed: {error}"));
         }

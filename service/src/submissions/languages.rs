@@ -6,7 +6,7 @@ use std::time::Duration;
 use actors::judge::ANSWERS;
 use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
-use cluster::gateway::{ClusterLanguages, Members};
+use cluster::gateway::{ClusterLanguages, Members, ToolchainMismatch};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::LanguageId;
@@ -149,6 +149,14 @@ impl Service {
         &self.submissions.catalogue
     }
 
+    /// Returns the toolchains of judgehosts that are not the listed ones.
+    pub(crate) fn toolchain_mismatches(&self) -> Vec<ToolchainMismatch> {
+        let cluster = self.submissions.availability.languages.iter();
+        cluster
+            .flat_map(|it| it.table().mismatches().clone())
+            .collect()
+    }
+
     /// Returns a language if it is available or still being tested.
     pub fn offered(&self, name: &str) -> Option<Offered> {
         let language = Arc::clone(self.submissions.catalogue.get(name)?);
@@ -164,8 +172,8 @@ impl Service {
             .availability
             .announced_version(&language.id);
         let version = match state {
-            Some(ToolchainState::On { toolchain, .. }) => number_in(toolchain.version()),
             _ if announced.is_some() => announced,
+            Some(ToolchainState::On { toolchain, .. }) => number_in(toolchain.version()),
             _ => language
                 .environment
                 .as_ref()

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use actix_web::web;
 use actors::pool::Pools;
 use actors::toolchains::ToolchainState;
-use cluster::gateway::{AnnouncedEnvironment, AnnouncedToolchain};
+use cluster::gateway::{AnnouncedEnvironment, AnnouncedToolchain, is_same_version};
 use gavel_server::system::System;
 use gavel_service::paging::PageQuery;
 use sandboxes::languages::Language;
@@ -140,7 +140,7 @@ pub(crate) async fn list(
                     let announced = table.as_ref().and_then(|it| it.offered().get(&language.id));
                     let here = system.judging().map(|it| view(&it.pools, language));
                     match here {
-                        Some(here) if here.state == "on" || announced.is_none() => here,
+                        Some(here) if announced.is_none_or(|it| is_listed(&here, it)) => here,
                         Some(here) => LanguageView {
                             pools: here.pools,
                             ..elsewhere(announced, language)
@@ -155,6 +155,12 @@ pub(crate) async fn list(
         test_frameworks,
         next_cursor: page.next_cursor,
     }))
+}
+
+/// Whether this process has the toolchain that the cluster judges with.
+fn is_listed(here: &LanguageView, announced: &AnnouncedToolchain) -> bool {
+    let versions = here.version.as_ref().zip(announced.version.as_ref());
+    here.state == "on" && versions.is_none_or(|(own, listed)| is_same_version(own, listed))
 }
 
 /// Describes a language by what the judgehosts have announced.

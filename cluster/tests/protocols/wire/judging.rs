@@ -56,6 +56,7 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
         transfer: None,
         shelf: Arc::new(NothingNeeded),
         lacks: Arc::new(|_, _| None),
+        differences: Arc::new(|_, _| Vec::new()),
         has_language: Arc::new(|_, _| true),
         self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
         faults: Faults::off(),

@@ -20,7 +20,7 @@ const PRINT: &str = "import answer; print(answer.VALUE)";
 const ABSENCE: Duration = Duration::from_secs(63);
 
 /// Returns an entry of `/api/v1/languages` without its pools, or null.
-fn listed(member: &Member, id: &str) -> Value {
+pub(super) fn listed(member: &Member, id: &str) -> Value {
     let all = get(member, "/api/v1/languages").json();
     let mut all = all["languages"].as_array().unwrap().iter();
     let mut found = all.find(|it| it["id"] == id).cloned().unwrap_or_default();

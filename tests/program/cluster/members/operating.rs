@@ -13,7 +13,7 @@ use crate::common::waiting::within;
 
 /// Runs `gavel cluster`, and checks its exit code and that it prints `expected`.
 #[track_caller]
-fn run(gateway: &Member, line: &str, code: i32, expected: &str) -> String {
+pub(super) fn run(gateway: &Member, line: &str, code: i32, expected: &str) -> String {
     let output = gavel(&format!("cluster {line} --url {}", gateway.url()))
         .output()
         .unwrap();

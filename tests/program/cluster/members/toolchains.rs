@@ -1,0 +1,106 @@
+//! Judgehosts whose toolchains differ are reported, and jobs go to those with the listed one.
+
+use serde_json::json;
+
+use super::languages::listed;
+use super::looks::{get, judged_by};
+use super::operating::run;
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::environments::{env, module_folder};
+use crate::common::packages::Package;
+use crate::common::people::Caller;
+use crate::common::waiting::within;
+
+/// Writes the contest `open`, and problems whose answer is 42. The checker of `checked` needs the
+/// environment, and `roomy` needs much memory.
+fn write_problems(fixture: &Fixture) {
+    let problems = fixture.dir.join("problems");
+    for (id, memory_mib) in [("plain", 64), ("checked", 64), ("roomy", 600)] {
+        Package::new(&problems, id, memory_mib).testcase("secret/01", "\n", "42\n");
+    }
+    let root = problems.join("checked");
+    let yaml = std::fs::read_to_string(root.join("problem.yaml")).unwrap();
+    std::fs::write(root.join("problem.yaml"), yaml + "validation: custom\n").unwrap();
+    std::fs::create_dir(root.join("output_validators")).unwrap();
+    let checker = "#!/usr/bin/python3\nimport answer\nexit(42 + (int(input()) != answer.VALUE))\n";
+    std::fs::write(root.join("output_validators/check.py"), checker).unwrap();
+    let contest = "{id: open, name: Open, start_time: 2020-01-01T00:00:00Z, duration: '1:00:00', \
+        problems: [{id: sum, label: A}], teams: [{id: otters, name: Otters}]}";
+    std::fs::write(fixture.dir.join("none/open.yaml"), contest).unwrap();
+}
+
+/// Submits a program `count` times at once. `host` must accept them all.
+#[track_caller]
+fn check(gateway: &Member, count: usize, [problem, language, source]: [&str; 3], host: &str) {
+    let body = json!({"problem": problem, "language": language, "source": source});
+    let ids = Vec::from_iter((0..count).map(|_| Caller::default().submit(gateway.url(), &body)));
+    for id in &ids {
+        assert_eq!(verdict(gateway, id, WAIT_TIMEOUT), "AC");
+        assert_eq!(judged_by(gateway, id), host);
+    }
+}
+
+fn lists_environment(gateway: &Member) -> bool {
+    let version = listed(gateway, "python3")["version"].to_string();
+    version.contains("environment lib")
+}
+
+#[test]
+fn jobs_go_to_the_judgehost_with_the_listed_toolchain_while_it_can_judge_them() {
+    let (fixture, dir) = (Fixture::new(), module_folder(42));
+    write_problems(&fixture);
+    let gateway = fixture.gateway("g1");
+    let member = |role, name| {
+        fixture
+            .member(role, name)
+            .set("languages.only=bash,python3")
+    };
+    let small = member("judgehost", "small").set("pools.container.run_memory=256MiB");
+    let mut small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
+    let line = "add lib -l python3 --path modules --default";
+    env(dir.path(), &small.start.data, line).unwrap();
+    within("the environment is listed", WAIT_TIMEOUT, || {
+        lists_environment(&gateway)
+    });
+    let slow = "import answer, time; time.sleep(0.6); print(answer.VALUE)";
+    let importing = ["plain", "python3", slow];
+    check(&gateway, 1, importing, "small");
+
+    let bare = fixture.start(member("serve", "bare"));
+    bare.ready();
+    check(&bare, 6, importing, "small");
+    check(
+        &gateway,
+        4,
+        ["checked", "bash", "sleep 0.6; echo 42"],
+        "small",
+    );
+    assert!(bare.metric("gavel_jobs_passed_on_total") > 0.0);
+    check(&gateway, 1, ["roomy", "python3", "print(42)"], "bare");
+    for one in [&gateway, &bare] {
+        one.logs("the toolchain of a judgehost differs", WAIT_TIMEOUT);
+        within("it is counted", WAIT_TIMEOUT, || {
+            one.metric("gavel_toolchains_differing") == 1.0
+        });
+        assert!(lists_environment(one));
+        run(
+            one,
+            "status",
+            0,
+            "judgehost bare: its toolchain for python3 differs",
+        );
+        let findings = get(one, "/api/v1/contests/open/check").text;
+        assert!(findings.contains("toolchains_differ"), "{findings}");
+    }
+
+    small.terminate(WAIT_TIMEOUT);
+    small.start_again();
+    check(&gateway, 2, importing, "small");
+
+    small.kill();
+    check(&gateway, 1, ["plain", "python3", "print(42)"], "bare");
+    within("the remaining toolchain is listed", WAIT_TIMEOUT, || {
+        !lists_environment(&gateway) && gateway.metric("gavel_toolchains_differing") == 0.0
+    });
+}
