@@ -197,7 +197,9 @@ impl System {
         let since = Instant::now();
         let given_up = Arc::new(Notify::new());
         let supervision = supervision(config, &given_up);
-        let clock: Arc<dyn Clock> = SystemClock::shared();
+        let clock: Arc<dyn Clock> = substitutes
+            .as_ref()
+            .map_or_else(SystemClock::shared, |it| Arc::clone(&it.clock));
         let role = launch.role;
         role.check_broker(config)?;
         settings::data(config)?;

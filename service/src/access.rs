@@ -97,6 +97,11 @@ pub struct Access {
 }
 
 impl Access {
+    /// Returns the time of the server's clock.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.records.store().clock().now()
+    }
+
     pub fn new(
         config: &Config,
         records: Records,
@@ -173,7 +178,7 @@ impl Access {
 }
 
 /// Returns the time `wait` from now.
-fn after(wait: Duration) -> Timestamp {
+fn after(wait: Duration, now: Timestamp) -> Timestamp {
     let wait = i64::try_from(wait.as_millis()).unwrap_or(i64::MAX);
-    Timestamp(super::views::times::now().0.saturating_add(wait))
+    Timestamp(now.0.saturating_add(wait))
 }

@@ -8,6 +8,7 @@ use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
 use actors::sessions::Hub;
 use judging::drafts::Bounds;
+use judging::ids::Timestamp;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
@@ -97,6 +98,11 @@ impl Service {
     /// Returns the authentication and account service.
     pub fn access(&self) -> &Arc<Access> {
         &self.access
+    }
+
+    /// Returns the time of the server's clock.
+    pub fn now(&self) -> Timestamp {
+        self.access.now()
     }
 
     /// Whether this process is a gateway in a cluster.

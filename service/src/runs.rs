@@ -18,7 +18,6 @@ use uuid::Uuid;
 
 pub use self::files::RunFile;
 pub use self::reading::RunState;
-use super::views::times;
 use super::webhooks::WebhookRequest;
 use super::{Caller, Refusal, Scope, Service};
 use crate::submissions::views::shapes::Status;
@@ -219,7 +218,7 @@ impl Service {
             contest: None,
             team: None,
             priority,
-            received_at: times::now(),
+            received_at: self.now(),
             idempotency_key: draft.idempotency_key,
         };
         self.place(caller, &mut submission)?;

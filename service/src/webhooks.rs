@@ -190,7 +190,7 @@ impl Service {
         let one = TenantWebhook {
             id: uuid::Uuid::now_v7().to_string(),
             webhook: self.validate_webhook(caller, asked)?,
-            since: (self.webhooks.log.last_seq(), times::now()),
+            since: (self.webhooks.log.last_seq(), self.now()),
         };
         self.check_events(&one.webhook).await?;
         self.begin_delivering().await?;

@@ -121,7 +121,7 @@ impl Service {
 
     pub fn job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
         caller.needs(Scope::Read)?;
-        JobView::of(self.contenders(caller, id)).ok_or(Refusal::NoSuch("job"))
+        JobView::of(self.contenders(caller, id), self.now()).ok_or(Refusal::NoSuch("job"))
     }
 
     pub async fn cancel_job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
@@ -131,7 +131,7 @@ impl Service {
                 .map(|it| self.cancel_workspace(caller, it.head.id)),
         )
         .await?;
-        JobView::of(self.contenders(caller, id)).ok_or(Refusal::NoSuch("job"))
+        JobView::of(self.contenders(caller, id), self.now()).ok_or(Refusal::NoSuch("job"))
     }
 
     /// Cancels a workspace and returns once all of its processes have stopped.

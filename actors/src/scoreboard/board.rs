@@ -53,7 +53,7 @@ impl Board {
     pub(super) fn new(mut scoreboard: Scoreboard, at: Instant) -> Self {
         let phase = scoreboard.contest().phase(at.now);
         let mut side = |view| Side {
-            table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq)),
+            table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq, at.now)),
             watchers: [Traffic::Light, Traffic::Heavy].map(Watchers::new),
         };
         Self {
@@ -181,7 +181,13 @@ impl Board {
     fn start_epoch(&mut self, at: Instant) {
         self.phase = self.scoreboard.contest().phase(at.now);
         for view in VIEWS {
-            let table = Table::first(&mut self.scoreboard, view, self.phase, self.public_seq);
+            let table = Table::first(
+                &mut self.scoreboard,
+                view,
+                self.phase,
+                self.public_seq,
+                at.now,
+            );
             let side = self.side(view);
             side.table = Arc::new(table);
             for watchers in &mut side.watchers {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use contests::scoreboards::{Row, Scoreboard, Standings, View};
 use contests::{Contest, Phase, SharedMap};
+use judging::ids::Timestamp;
 use uuid::Uuid;
 
 /// An earlier version is kept for this many changes of lines. Each holds on to about 2 kB.
@@ -17,6 +18,8 @@ pub struct Table {
     pub contest: Arc<Contest>,
     /// The phase of the contest during this epoch.
     pub phase: Phase,
+    /// When this epoch began. The freeze and the thaw each begin one.
+    pub began: Timestamp,
     /// The sequence number of the last event that changed the public view. Unlike the position in
     /// the log, it tells nothing about frozen verdicts.
     pub public_seq: u64,
@@ -35,9 +38,16 @@ pub struct Table {
 
 impl Table {
     /// Starts an epoch with the current rows.
-    pub fn first(scoreboard: &mut Scoreboard, view: View, phase: Phase, public_seq: u64) -> Self {
+    pub fn first(
+        scoreboard: &mut Scoreboard,
+        view: View,
+        phase: Phase,
+        public_seq: u64,
+        began: Timestamp,
+    ) -> Self {
         Self {
             contest: Arc::clone(scoreboard.contest()),
+            began,
             phase,
             public_seq,
             view,

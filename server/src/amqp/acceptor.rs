@@ -135,7 +135,7 @@ impl Orders {
             Work::Submission(body) => {
                 let draft = Draft {
                     id,
-                    received_at: order.received_at,
+                    received_at: Some(order.received_at),
                     webhook,
                     ..Draft::new(Body { priority, ..body })
                 };

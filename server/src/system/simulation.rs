@@ -1,16 +1,20 @@
 //! A server for tests that run many of them in one process. It is wired like any other, but has
 //! no workspaces, watchdog or disk reserve, and leaves the panic hook alone.
 
+use std::sync::Arc;
+
 use actors::janitor::{Clean, Erase};
 use anyhow::Context;
 use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
+use supervision::clock::Clock;
 
 use super::pools::StartedBackend;
 use super::{Launch, System};
 
-/// What a test puts in place of the machine's languages and sandboxes.
+/// What a test puts in place of the machine's clock, languages and sandboxes.
 pub struct Substitutes {
+    pub clock: Arc<dyn Clock>,
     pub catalogue: Catalogue,
     /// The backend of the only pool.
     pub backend: StartedBackend,

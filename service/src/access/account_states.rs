@@ -17,7 +17,6 @@ use super::sessions::account_of;
 use super::{Access, Grant, Secret};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role};
 
 /// Basic credentials come with every request, so most sign-ins are not recorded.
@@ -188,7 +187,7 @@ impl Access {
             if disabled && !account.disabled {
                 self.check_may_disable(caller, &account)?;
                 tx.claim(validity_of(&account))?;
-                tx.set(&key, &times::now());
+                tx.set(&key, &self.now());
                 audit::add(&mut tx, caller, subject, "user.disable", &account.name);
             } else if !disabled && account.disabled {
                 tx.claim(sessions_of(&account.key()))?;
@@ -272,7 +271,10 @@ impl Access {
         due.insert(id.clone(), now + RETRY_INTERVAL);
         let (records, due) = (self.records.clone(), self.sign_ins_due.clone());
         tokio::spawn(async move {
-            match records.set(&SIGNED_IN_AT.key([&id]), &times::now()).await {
+            match records
+                .set(&SIGNED_IN_AT.key([&id]), &records.store().clock().now())
+                .await
+            {
                 Ok(()) => drop(due.lock().insert(id, now + RECORD_INTERVAL)),
                 Err(error) => tracing::debug!(%error, "a sign-in was not recorded"),
             }

@@ -176,7 +176,7 @@ impl Access {
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
         check_password(password.as_ref())?;
-        let mut account = blank(OPERATOR.to_owned(), name, Role::Operator.into())?;
+        let mut account = blank(OPERATOR.to_owned(), name, Role::Operator.into(), self.now())?;
         let (hash, generated) = self.hash_or_generate(password).await?;
         account.password = hash;
         let caller = &Caller::command("admin");
@@ -195,7 +195,7 @@ impl Access {
             self.write_tenant(&mut tx, OPERATOR, false)?;
             tx.set(&ACCOUNTS.stored_key(account.key()), &account);
             let site = Site {
-                since: times::now(),
+                since: self.now(),
                 heir: None,
             };
             tx.set(&SITE_STATE.key([]), &site);
@@ -311,7 +311,7 @@ impl Access {
         let tenant = self.managed(caller, tenant, rights.role)?;
         self.check_runner(&rights, &[])?;
         check_password(new.password.as_ref())?;
-        let account = blank(tenant, name.to_owned(), rights)?;
+        let account = blank(tenant, name.to_owned(), rights, self.now())?;
         match self.account(&account.key())? {
             Some(Account { tenant, name, .. }) => Err(Refusal::Conflict(format!(
                 "there is an account {tenant}/{name} already"
@@ -447,7 +447,12 @@ pub(super) fn generated_password() -> Secret {
     Secret([4; 4].map(random).join("-"))
 }
 
-pub(super) fn blank(tenant: String, name: String, rights: Rights) -> Result<Account, Refusal> {
+pub(super) fn blank(
+    tenant: String,
+    name: String,
+    rights: Rights,
+    now: Timestamp,
+) -> Result<Account, Refusal> {
     check_user_name(&name).map_err(|rule| Refusal::invalid(format!("a name {rule}")))?;
     Ok(Account {
         id: random(16),
@@ -455,7 +460,7 @@ pub(super) fn blank(tenant: String, name: String, rights: Rights) -> Result<Acco
         name,
         rights,
         password: String::new(),
-        created_at: times::now(),
+        created_at: now,
         disabled: false,
     })
 }

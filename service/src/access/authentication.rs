@@ -13,7 +13,6 @@ use super::participation::HeldTeams;
 use super::records::{API_KEYS, PRODUCERS};
 use super::secrets::{Hash, Secret};
 use super::tokens::Bearer;
-use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role};
 
 const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
@@ -152,9 +151,7 @@ impl Access {
             {
                 return;
             }
-            let left = caller
-                .expires_at
-                .map_or(i64::MAX, |at| at.0 - times::now().0);
+            let left = caller.expires_at.map_or(i64::MAX, |at| at.0 - self.now().0);
             let left = Duration::from_millis(u64::try_from(left).unwrap_or(0));
             let _ = tokio::time::timeout(left, changes.changed()).await;
             tokio::time::sleep(RECHECK_INTERVAL).await;
@@ -191,7 +188,7 @@ impl Access {
         if token.matches('.').count() != 2 || self.of_key(hash)?.is_some() {
             return Ok(Grant::Key(hash));
         }
-        let bearer = Box::pin(self.issuers.verify(token)).await?;
+        let bearer = Box::pin(self.issuers.verify(token, self.now())).await?;
         if !self.has_tenant(&bearer.tenant)? {
             return Err(Refusal::InvalidToken(format!(
                 "the issuer of this token is configured for the tenant {}, which does not exist",
@@ -222,7 +219,7 @@ impl Access {
                 self.records.consistently(|| self.of_session(key, *hash))?
             }
         };
-        let caller = caller.filter(|it| it.expires_at.is_none_or(|at| times::now() < at));
+        let caller = caller.filter(|it| it.expires_at.is_none_or(|at| self.now() < at));
         Ok(caller.map(|caller| Caller { address, ..caller }))
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use contests::imports::{AccountKind, ListedAccount, Notes};
 use contests::{Contest, Teams, check_id};
-use judging::ids::{ContestId, TeamId};
+use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
@@ -113,6 +113,7 @@ struct Existing<'a> {
     by_name: HashMap<&'a str, &'a Account>,
     /// False while an older gateway would overlook members. Teams are then tenant-wide.
     has_members: bool,
+    now: Timestamp,
 }
 
 impl Existing<'_> {
@@ -164,7 +165,7 @@ impl Existing<'_> {
         };
         let Some(&known) = self.by_name.get(name) else {
             return Ok(PlannedAccount {
-                account: blank(self.tenant.to_owned(), name.to_owned(), rights)?,
+                account: blank(self.tenant.to_owned(), name.to_owned(), rights, self.now)?,
                 before: None,
                 state: AccountState::Created,
                 password: None,
@@ -219,6 +220,7 @@ impl Access {
         self.managed(caller, Some(tenant), Role::Admin)?;
         let all = self.accounts_of(|it| it == tenant)?;
         let existing = Existing {
+            now: self.now(),
             tenant,
             contest,
             by_name: all.iter().map(|it| (&*it.name, it)).collect(),

@@ -4,20 +4,19 @@
 //! spectators therefore know as little as a team that has not started.
 
 use contests::{ClockState, Contest, Phase, ScoreboardVisibility, Team};
+use judging::ids::Timestamp;
 
 use crate::Caller;
-use crate::views::times;
 
 impl Caller {
     /// Whether the caller may know the problems of a contest.
-    pub(crate) fn sees_problems(&self, contest: &Contest) -> bool {
+    pub(crate) fn sees_problems(&self, contest: &Contest, now: Timestamp) -> bool {
         self.is_staff_of(contest)
-            || contest.phase(times::now()) != Phase::Before && !self.awaits_start(contest)
+            || contest.phase(now) != Phase::Before && !self.awaits_start(contest, now)
     }
 
     /// Whether a contest with a window is not over, and the caller has started no clock in it.
-    pub(crate) fn awaits_start(&self, contest: &Contest) -> bool {
-        let now = times::now();
+    pub(crate) fn awaits_start(&self, contest: &Contest, now: Timestamp) -> bool {
         contest.schedule.window.is_some()
             && contest.phase(now) != Phase::Over
             && !self.is_staff_of(contest)
@@ -27,7 +26,7 @@ impl Caller {
     }
 
     /// Whether the caller may see the scoreboard, or anything else about other teams.
-    pub(crate) fn sees_scoreboard(&self, contest: &Contest) -> bool {
+    pub(crate) fn sees_scoreboard(&self, contest: &Contest, now: Timestamp) -> bool {
         let is_allowed = match contest.settings.scoreboard_visibility {
             ScoreboardVisibility::Everyone => true,
             ScoreboardVisibility::Teams => self
@@ -35,11 +34,16 @@ impl Caller {
                 .is_some_and(|it| contest.teams.get(&it).is_some()),
             ScoreboardVisibility::Staff => false,
         };
-        self.is_staff_of(contest) || is_allowed && !self.awaits_start(contest)
+        self.is_staff_of(contest) || is_allowed && !self.awaits_start(contest, now)
     }
 
     /// Returns what the caller may know of a team.
-    pub(crate) fn view_of_team(&self, contest: &Contest, team: &Team) -> Option<Team> {
+    pub(crate) fn view_of_team(
+        &self,
+        contest: &Contest,
+        team: &Team,
+        now: Timestamp,
+    ) -> Option<Team> {
         if self.is_staff_of(contest) {
             return Some(team.clone());
         }
@@ -49,7 +53,7 @@ impl Caller {
                 ..team.clone()
             });
         }
-        (team.status.is_public() && self.sees_scoreboard(contest))
+        (team.status.is_public() && self.sees_scoreboard(contest, now))
             .then(|| team.without_private_fields())
     }
 }

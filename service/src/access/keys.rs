@@ -263,8 +263,12 @@ impl Access {
             role,
             scopes: new.scopes.unwrap_or_else(|| role.scopes().to_vec()),
             limits: new.limits,
-            created_at: times::now(),
-            expires_at: new.expires.as_deref().map(end).transpose()?,
+            created_at: self.now(),
+            expires_at: new
+                .expires
+                .as_deref()
+                .map(|it| end(it, self.now()))
+                .transpose()?,
         };
         tx.set(&API_KEYS.key([&hash]), &key);
         audit::add(
@@ -316,10 +320,10 @@ impl Access {
     }
 }
 
-fn end(text: &str) -> Result<Timestamp, Refusal> {
-    let at = parse_time(text).or_else(|| Some(after(parse_span(text).ok()?.0)));
+fn end(text: &str, now: Timestamp) -> Result<Timestamp, Refusal> {
+    let at = parse_time(text).or_else(|| Some(after(parse_span(text).ok()?.0, now)));
     let sentence =
         "expires must be a future time or a duration, such as 2027-06-01T00:00:00Z or 90d";
-    at.filter(|at| *at > times::now())
+    at.filter(|at| *at > now)
         .ok_or_else(|| Refusal::invalid(sentence).at("/expires"))
 }

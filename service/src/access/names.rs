@@ -10,7 +10,6 @@ use super::accounts::Account;
 use super::records::CHANGED_RIGHTS;
 use crate::Refusal;
 use crate::identities::are_bound;
-use crate::views::times;
 
 impl Access {
     /// Makes a new account a new user if a removed account had its name. Otherwise it is the user
@@ -28,7 +27,7 @@ impl Access {
         if was_used && are_bound(&self.records)? {
             let key = USER_HOLDERS.key([&account.tenant, &account.name]);
             let previous = self.records.get(&key)?.unwrap_or_default();
-            tx.set(&key, &previous.successor(times::now()));
+            tx.set(&key, &previous.successor(self.now()));
         }
         Ok(())
     }

@@ -20,7 +20,6 @@ use super::Access;
 use super::accounts::Account;
 use crate::contests::Part;
 use crate::identities::are_bound;
-use crate::views::times;
 use crate::{Caller, Refusal, Rights, Role};
 
 /// An account plays for this team in this contest.
@@ -114,7 +113,7 @@ impl Access {
     /// Lists those of an account: running contests, then upcoming ones, and then past ones, each
     /// with the nearest start first.
     pub(crate) fn participations(&self, account: &str) -> Vec<Participation> {
-        let (contests, now) = (self.registry.current(), times::now());
+        let (contests, now) = (self.registry.current(), self.now());
         let all = contests.with_member(account);
         let mut all =
             Vec::from_iter(all.filter_map(|it| Some((it, it.teams.members.get(account)?))));

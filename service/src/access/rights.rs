@@ -70,12 +70,12 @@ impl Caller {
     }
 
     /// Whether the caller may see the balloons of the contest.
-    pub(crate) fn delivers_balloons(&self, contest: &Contest) -> bool {
+    pub(crate) fn delivers_balloons(&self, contest: &Contest, now: Timestamp) -> bool {
         let is_runner = self.rights.role == Role::Balloon && self.is_of(&contest.tenant);
         // Balloons name the problems and who has solved them.
         let is_secret = contest.settings.scoreboard_visibility
             == contests::ScoreboardVisibility::Staff
-            || self.awaits_start(contest);
+            || self.awaits_start(contest, now);
         is_runner && !is_secret || self.is_staff_of(contest)
     }
 
@@ -172,7 +172,7 @@ impl Caller {
         let audience = self.audience(submission, contest)?;
         let is_public = audience == Audience::Public;
         let is_shown =
-            |it: &Contest| self.sees_scoreboard(it) && is_on_scoreboard(submission, it, now);
+            |it: &Contest| self.sees_scoreboard(it, now) && is_on_scoreboard(submission, it, now);
         if is_public && !contest.is_some_and(is_shown) {
             return None;
         }

@@ -16,7 +16,6 @@ use super::records::SESSIONS;
 use super::secrets::{Hash, Secret, random};
 use super::{Access, Grant, after};
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Caller, Refusal};
 
 /// The maximum number of sessions per account. A further one replaces the oldest. Record keys are
@@ -57,7 +56,7 @@ impl Access {
         let session = Session {
             hash: Hash::of(&secret).to_string(),
             stamp: account.stamp(),
-            expires_at: after(self.session_lifetime),
+            expires_at: after(self.session_lifetime, self.now()),
         };
         retrying(|| async {
             let mut tx = self.records.begin([sessions_of(&account.key())]).await?;
@@ -148,7 +147,7 @@ impl Access {
             let session = taken.iter().find(|(place, _)| place == key);
             session
                 .map(|(_, it)| it.expires_at)
-                .filter(|at| *at > times::now())
+                .filter(|at| *at > self.now())
         };
         let places = (0..PLACES).map(|place| SESSIONS.key([&account, &place]).text);
         Ok(places

@@ -13,7 +13,6 @@ use super::{Access, Site};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::paging::{Page, PageQuery};
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope};
 
 #[derive(Serialize, Deserialize)]
@@ -263,7 +262,7 @@ impl Access {
     ) -> Result<(), Refusal> {
         let key = TENANTS.key([&name]);
         let known = self.records.get(&key)?;
-        let created_at = known.map_or_else(times::now, |known| known.created_at);
+        let created_at = known.map_or_else(|| self.now(), |known| known.created_at);
         tx.set(
             &key,
             &Tenant {

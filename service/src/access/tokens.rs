@@ -22,7 +22,6 @@ use serde_json::Value;
 use self::key_sets::{ALGORITHMS, Key};
 use self::remote_keys::{RETRY_INTERVAL, RemoteKeys};
 use crate::renewed::{ReloadError, Reloadable};
-use crate::views::times;
 use crate::{Refusal, Rights};
 
 /// The maximum length of a token. One with 200 group ids has about 11 KiB.
@@ -89,7 +88,7 @@ impl Issuers {
 
     /// Verifies a token and returns its identity. Errors depend on the configuration only if the
     /// signature is valid.
-    pub(super) async fn verify(&self, token: &str) -> Result<Bearer, Refusal> {
+    pub(super) async fn verify(&self, token: &str, now: Timestamp) -> Result<Bearer, Refusal> {
         let token = Token::parse(token).ok_or_else(|| refused("malformed", FORGED))?;
         if !ALGORITHMS.split(", ").any(|it| token.header["alg"] == it) {
             let reason = format!("the token's algorithm must be one of {ALGORITHMS}");
@@ -106,8 +105,7 @@ impl Issuers {
             let reason = format!("this token is for another audience: check its `{place}` claim");
             return Err(refused("audience", &reason));
         };
-        let expires_at =
-            claims::expiry(&token.claims, times::now()).map_err(|it| refused("time", it))?;
+        let expires_at = claims::expiry(&token.claims, now).map_err(|it| refused("time", it))?;
         let (user, rights) = claims::check(&token.claims, &issuer.config.require)
             .and_then(|()| claims::identity(&token.claims, &issuer.config.claims))
             .map_err(|it| refused("claims", &it))?;

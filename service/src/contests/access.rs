@@ -24,7 +24,7 @@ impl Service {
         view: View,
     ) -> Result<Arc<Contest>, Refusal> {
         let contest = self.watched(caller, id, view)?;
-        match caller.sees_scoreboard(&contest) {
+        match caller.sees_scoreboard(&contest, self.now()) {
             true => Ok(contest),
             false => Err(caller.may_not("see the scoreboard of this contest")),
         }

@@ -29,7 +29,7 @@ impl Service {
             if !matches!(action, Action::Thaw | Action::Reopen) {
                 check_provisional(&edit.old)?;
             }
-            edit.new.schedule.act(action, times::now())?;
+            edit.new.schedule.act(action, self.now())?;
             let mut warnings = Vec::new();
             if action == Action::End
                 && edit.new.schedule.cutoff.is_none()

@@ -20,7 +20,6 @@ use super::records::DELIVERED_BALLOONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::paging::PageQuery;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -136,7 +135,7 @@ impl Service {
                 return Ok(tx.commit().await?);
             }
             let delivery = Delivery {
-                at: times::now(),
+                at: self.now(),
                 by: caller.user.to_string(),
             };
             audit::add(
@@ -154,7 +153,7 @@ impl Service {
 
     fn may_deliver(&self, caller: &Caller, id: &ContestId, scope: Scope) -> Result<(), Refusal> {
         let contest = self.visible_contest(caller, id)?;
-        if !caller.delivers_balloons(&contest) {
+        if !caller.delivers_balloons(&contest, self.now()) {
             return Err(caller.may_not("see or deliver the balloons of this contest"));
         }
         caller.needs(scope)

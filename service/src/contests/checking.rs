@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 
 use crate::paging::PageQuery;
 use crate::problems::blocking;
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The most names in one finding.
@@ -116,7 +116,7 @@ impl Service {
                 service: &service,
                 caller: &caller,
                 contest: &contest,
-                phase: contest.phase(times::now()),
+                phase: contest.phase(service.now()),
                 findings: Vec::new(),
             };
             check.file();

@@ -26,7 +26,7 @@ use super::editing::check_provisional;
 use super::records::{ANSWERS, MESSAGES};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject, ordered_id};
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Scope, Service};
 
 const MAX_TEXT_CHARS: usize = 4000;
@@ -150,7 +150,7 @@ impl Service {
         caller.needs(Scope::Submit)?;
         let checked = || {
             let contest = self.visible_contest(caller, id)?;
-            new_question(caller, &contest, &body).map(|question| (contest, question))
+            new_question(caller, &contest, &body, self.now()).map(|question| (contest, question))
         };
         // A request that is refused anyway must not make others wait.
         checked()?;
@@ -177,9 +177,9 @@ impl Service {
                 .try_for_each(|team| known_team(&contest, team))?;
             let announcement = Message {
                 is_public: team.is_none(),
-                problem: problem(caller, &contest, body.problem.clone())?,
+                problem: problem(caller, &contest, body.problem.clone(), self.now())?,
                 team,
-                ..message(caller, &body.text)?
+                ..message(caller, &body.text, self.now())?
             };
             let index = self.clarification_index(id).await?;
             if index.ids(&Tag::Announcements).len() >= MAX_ANNOUNCEMENTS {
@@ -235,7 +235,7 @@ impl Service {
         which: &str,
     ) -> Option<Option<ClarificationView>> {
         let found = self.clarification(&contest.id, which).ok()??;
-        Some(found.view(caller, contest))
+        Some(found.view(caller, contest, self.now()))
     }
 
     pub(super) async fn unanswered_questions(&self, id: &ContestId) -> Result<usize, Refusal> {
@@ -281,7 +281,7 @@ impl Service {
 }
 
 impl Clarification {
-    fn view(self, caller: &Caller, contest: &Contest) -> Option<ClarificationView> {
+    fn view(self, caller: &Caller, contest: &Contest, now: Timestamp) -> Option<ClarificationView> {
         let Self { id, first, answer } = self;
         let is_staff = caller.is_staff_of(contest);
         let is_own = is_staff || first.team.is_some() && first.team == caller.team_in(contest);
@@ -299,8 +299,8 @@ impl Clarification {
             && answer
                 .as_ref()
                 .is_some_and(|it| contest.phase(it.at) != Phase::Before);
-        let is_early = first.problem.is_some() && !caller.sees_problems(contest)
-            || is_for_started && caller.awaits_start(contest);
+        let is_early = first.problem.is_some() && !caller.sees_problems(contest, now)
+            || is_for_started && caller.awaits_start(contest, now);
         (is_staff || (is_own || public) && !is_early).then(|| ClarificationView {
             id,
             contest_id: contest.id.to_string(),
@@ -336,7 +336,7 @@ async fn commit_new(
         first,
         answer: None,
     };
-    let view = new.view(caller, contest);
+    let view = new.view(caller, contest, tx.now());
     tx.set_response(|| view.as_ref());
     tx.commit().await?;
     view.ok_or(Refusal::NoSuch("clarification"))
@@ -346,6 +346,7 @@ fn new_question(
     caller: &Caller,
     contest: &Contest,
     body: &QuestionBody,
+    now: Timestamp,
 ) -> Result<Message, Refusal> {
     let team = body
         .team
@@ -365,10 +366,10 @@ fn new_question(
     )?;
     Ok(Message {
         is_question: true,
-        problem: problem(caller, contest, body.problem.clone())?,
+        problem: problem(caller, contest, body.problem.clone(), now)?,
         category: Some(category).filter(|it| !it.is_empty()),
         team: Some(team),
-        ..message(caller, &body.text)?
+        ..message(caller, &body.text, now)?
     })
 }
 
@@ -386,13 +387,13 @@ fn check_question_limits(index: &Index, question: &Message) -> Result<(), Refusa
     Ok(())
 }
 
-fn message(caller: &Caller, text: &str) -> Result<Message, Refusal> {
+fn message(caller: &Caller, text: &str, now: Timestamp) -> Result<Message, Refusal> {
     let text = check_text("text", text, MAX_TEXT_CHARS)?;
     if text.is_empty() {
         return Err(Refusal::invalid("text must not be empty"));
     }
     Ok(Message {
-        at: times::now(),
+        at: now,
         by: caller.user.to_string(),
         text,
         is_question: false,
@@ -409,12 +410,13 @@ fn problem(
     caller: &Caller,
     contest: &Contest,
     named: Option<String>,
+    now: Timestamp,
 ) -> Result<Option<String>, Refusal> {
     use contests::EntryError::{NotStarted, UnknownProblem};
     let Some(named) = named.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
-    if !caller.sees_problems(contest) {
+    if !caller.sees_problems(contest, now) {
         return Err(drafts::DraftError::from(NotStarted).into());
     }
     let by_label = || contest.problems.iter().find(|it| it.label == named);

@@ -22,7 +22,7 @@ use crate::access::random;
 use crate::commands::retrying;
 use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The rules for single participants, and what they mean for the caller.
@@ -104,8 +104,8 @@ impl OwnView {
             max_tries: settings.max_tries,
             virtual_participation: settings.virtual_participation,
             last_end_time: is_shown.then(|| iso(schedule.close())),
-            sees_scoreboard: caller.sees_scoreboard(contest),
-            sees_problems: caller.sees_problems(contest),
+            sees_scoreboard: caller.sees_scoreboard(contest, now),
+            sees_problems: caller.sees_problems(contest, now),
             may_start_clock: (own.is_some() || settings.virtual_participation) && may_start(),
             clock: own.map(|it| ClockView::new(contest, &it, now)),
         }
@@ -148,8 +148,8 @@ impl Service {
         // A request that changes nothing must not make others wait.
         let contest = self.visible_contest(caller, id)?;
         let mut aggregates = vec![Part::Teams.of(id)];
-        match plan(caller, &contest, &body, times::now())? {
-            Start::Known(team) => return Ok(ClockView::new(&contest, &team, times::now())),
+        match plan(caller, &contest, &body, self.now())? {
+            Start::Known(team) => return Ok(ClockView::new(&contest, &team, self.now())),
             Start::New(team) if team.is_virtual => {
                 aggregates.push(Aggregate::accounts_of(&contest.tenant))
             }
@@ -160,7 +160,7 @@ impl Service {
         retrying(|| async {
             let mut tx = self.contests.records.begin(aggregates.clone()).await?;
             tx.rely_on(Aggregate::contest(id))?;
-            let (contest, now) = (self.visible_contest(caller, id)?, times::now());
+            let (contest, now) = (self.visible_contest(caller, id)?, self.now());
             let team = match plan(caller, &contest, &body, now)? {
                 Start::Known(team) => return Ok(ClockView::new(&contest, &team, now)),
                 Start::New(team) => team,

@@ -1,21 +1,22 @@
 //! Warns the author of a contest whose problems other contests show earlier.
 
 use contests::{Contest, Phase};
-use judging::ids::ProblemId;
+use judging::ids::{ProblemId, Timestamp};
 
-use crate::views::times;
 use crate::{Caller, Service};
 
 impl Service {
     /// Returns a warning for each problem that this contest cannot hide, or that it reveals before
     /// the start of another contest.
     pub(super) fn conflict_warnings(&self, caller: &Caller, contest: &Contest) -> Vec<String> {
-        let (now, mut all) = (times::now(), Vec::new());
+        let (now, mut all) = (self.now(), Vec::new());
         for listed in &contest.problems {
             let id = self.listed_problem(contest, &listed.id);
             let mut later = self.contests_with(&id);
             later.retain(|it| {
-                caller.is_staff_of(it) && it.hides_problems(now) && is_earlier(contest, it)
+                caller.is_staff_of(it)
+                    && it.hides_problems(now)
+                    && is_earlier(contest, it, self.now())
             });
             let reveals = later.first().map(|it| {
                 format!(
@@ -36,12 +37,12 @@ impl Service {
         contest: &Contest,
         id: &ProblemId,
     ) -> Option<String> {
-        if !contest.hides_problems(times::now()) {
+        if !contest.hides_problems(self.now()) {
             return None;
         }
         // Only the owner learns that other tenants use a problem.
         let earlier = self.contests_listing(id).into_iter().find(|it| {
-            is_earlier(it, contest)
+            is_earlier(it, contest, self.now())
                 && self.is_guaranteed(it, id)
                 && (caller.is_staff_of(it) || caller.is_of(self.owner_of(id)))
         })?;
@@ -57,10 +58,10 @@ impl Service {
 }
 
 /// Whether a contest is not over, and starts before some team of another one does.
-fn is_earlier(one: &Contest, other: &Contest) -> bool {
+fn is_earlier(one: &Contest, other: &Contest, now: Timestamp) -> bool {
     let last_start = match other.schedule.window {
         Some(_) => other.schedule.close(),
         None => other.schedule.start,
     };
-    one.id != other.id && one.phase(times::now()) != Phase::Over && one.schedule.start < last_start
+    one.id != other.id && one.phase(now) != Phase::Over && one.schedule.start < last_start
 }

@@ -24,7 +24,7 @@ use crate::access::random;
 use crate::commands::retrying;
 use crate::identities::Requested;
 use crate::operations::audit::{self, Subject};
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
 
 /// The most contests of one tenant.
@@ -211,7 +211,7 @@ impl Service {
         let requested = body.id.clone();
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
         let problems = Requested::by(&body, &contest.tenant);
-        body.apply(&mut contest, times::now())?;
+        body.apply(&mut contest, self.now())?;
         self.check_gateways_know(&contest)?;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;

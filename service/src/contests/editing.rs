@@ -20,7 +20,6 @@ use super::{changes, logos};
 use crate::commands::retrying;
 use crate::identities::{Requested, are_bound};
 use crate::operations::audit::{self, Subject};
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// One attempt to change a contest.
@@ -78,7 +77,7 @@ impl Service {
         let parts = body.teams.as_ref().map(|_| Part::Teams);
         retrying(|| async {
             let mut edit = self.begin_edit(caller, id, form, parts.as_slice()).await?;
-            let (old, now) = (Arc::clone(&edit.old), times::now());
+            let (old, now) = (Arc::clone(&edit.old), self.now());
             let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
             if body.id.as_ref().is_some_and(is_other_id)
                 || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
@@ -199,8 +198,9 @@ impl Service {
             let mut edit = self.begin_edit(caller, id, form, &[Part::Teams]).await?;
             change(&mut edit)?;
             let changes = edit.new.teams.changes_since(&edit.old.teams).into_iter();
-            let changed =
-                Vec::from_iter(changes.filter_map(|[_, it]| caller.view_of_team(&edit.new, it?)));
+            let changed = Vec::from_iter(
+                changes.filter_map(|[_, it]| caller.view_of_team(&edit.new, it?, self.now())),
+            );
             edit.shown_teams = form.summary.then_some(changed);
             self.finish_edit(caller, edit, action).await
         })

@@ -13,7 +13,6 @@ use super::check_provisional;
 use crate::commands::retrying;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
 impl Service {
@@ -65,7 +64,7 @@ impl Service {
         {
             return Ok(());
         }
-        let (all, now) = (self.contests.registry.current(), times::now());
+        let (all, now) = (self.contests.registry.current(), self.now());
         let running = all
             .naming(&shared)
             .filter(|it| it.tenant == owner && it.is_open(now) && it.lists(&shared));
@@ -92,8 +91,8 @@ impl Service {
             .as_ref()
             .and_then(|id| self.find_contest(id));
         let is_telling = |it: &Contest| {
-            let is_early =
-                it.phase(submission.received_at) == Phase::Before || caller.awaits_start(it);
+            let is_early = it.phase(submission.received_at) == Phase::Before
+                || caller.awaits_start(it, self.now());
             caller.watches(it)
                 && !caller.is_staff_of(it)
                 && (is_early || it.lists(&submission.problem))

@@ -170,8 +170,8 @@ impl Service {
     }
 
     async fn exported_results(&self, id: &ContestId, is_frozen: bool) -> Result<Results, Refusal> {
+        let at = self.now();
         self.with_history(id, move |contest, history| {
-            let at = times::now();
             let freeze_notice = contest.schedule.freeze_notice(at).filter(|_| is_frozen);
             Results {
                 supplement: history.supplement(),

@@ -32,7 +32,6 @@ use crate::problems::{
     Bundle, ConvertedProblem, Expected, HeldVersion, PendingVersion, ReceivedArchive,
     StartedImport, Turn, UploadedView, blocking,
 };
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// How long an import waits for tests to be built. Its response has the only copy of new passwords,
@@ -117,7 +116,7 @@ impl Service {
         mut options: ImportOptions,
     ) -> Result<PreparedImport, Refusal> {
         self.may_organise(caller)?;
-        options.overrides.now = times::now();
+        options.overrides.now = self.now();
         let (service, by, how) = (self.clone(), caller.clone(), options.clone());
         let target = match &source {
             ImportSource::Sheet(id, ..) => Some(self.organised(caller, id)?),

@@ -11,7 +11,6 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::views::{BrokenContest, ContestForm, ContestList};
 use crate::paging::PageQuery;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The most teams that one request names.
@@ -81,7 +80,7 @@ impl Service {
     ) -> Result<ContestList, Refusal> {
         caller.needs(Scope::Read)?;
         let (search, phases) = (Search::new(query.search.as_deref())?, query.phases()?);
-        let (contests, now) = (self.contests.registry.current(), times::now());
+        let (contests, now) = (self.contests.registry.current(), self.now());
         let is_listed = |it: &&Arc<Contest>| {
             caller.watches(it)
                 && (phases.is_empty() || phases.contains(&it.phase(now)))
@@ -138,7 +137,7 @@ impl Service {
         let view = contest
             .teams
             .get(team)
-            .and_then(|it| caller.view_of_team(&contest, it));
+            .and_then(|it| caller.view_of_team(&contest, it, self.now()));
         view.ok_or(Refusal::NoSuch("team"))
     }
 
@@ -162,7 +161,7 @@ impl Service {
                 Refusal::invalid(format!("ids may have at most {MAX_IDS} entries")).at("ids"),
             );
         }
-        if !caller.sees_scoreboard(&contest) {
+        if !caller.sees_scoreboard(&contest, self.now()) {
             ids.get_or_insert_with(|| BTreeSet::from_iter(caller.team_in(&contest)));
         }
         let view = |it: &Arc<Team>| {
@@ -174,7 +173,7 @@ impl Service {
                 && (query.organization.is_none() || query.organization == it.organization)
                 && search.finds_team(it);
             is_listed
-                .then(|| caller.view_of_team(&contest, it))
+                .then(|| caller.view_of_team(&contest, it, self.now()))
                 .flatten()
         };
         let (all, key) = (&contest.teams, |it: &Team| it.id.clone());

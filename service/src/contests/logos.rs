@@ -27,7 +27,7 @@ impl Service {
         let team = contest
             .teams
             .get(team)
-            .filter(|it| caller.view_of_team(&contest, it).is_some());
+            .filter(|it| caller.view_of_team(&contest, it, self.now()).is_some());
         let hash = team.and_then(|it| it.logo.as_ref());
         let key = LOGOS.key([id, hash.ok_or(Refusal::NoSuch("logo"))?]);
         let logo = self.contests.records.get(&key)?;

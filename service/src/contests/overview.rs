@@ -68,8 +68,8 @@ impl Service {
             .ok_or_else(|| self.no_board(id))?
             .table;
         let contest = &table.contest;
-        let is_shown = caller.sees_problems(contest);
-        let has_totals = caller.sees_scoreboard(contest);
+        let is_shown = caller.sees_problems(contest, self.now());
+        let has_totals = caller.sees_scoreboard(contest, self.now());
         self.check_arrived(contest)?;
         let full = FullScores::of(self, contest, view);
         let summary = |(index, listed): (usize, &ContestProblem)| {

@@ -6,7 +6,7 @@ use judging::ids::ContestId;
 use judging::times::parse_local_time;
 
 use super::editing::check_provisional;
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{AcceptedSubmission, Caller, Draft, Refusal, Scope, Service};
 
 impl Service {
@@ -21,7 +21,7 @@ impl Service {
         let contest = self.visible_contest(caller, id)?;
         check_provisional(&contest)?;
         let at = parse_local_time(at, None).map_err(|why| Refusal::invalid(format!("at {why}")))?;
-        if at > times::now() || !matches!(contest.phase(at), Phase::Running | Phase::Frozen) {
+        if at > self.now() || !matches!(contest.phase(at), Phase::Running | Phase::Frozen) {
             return Err(Refusal::invalid(
                 "at must be a past time during the contest",
             ));
@@ -38,7 +38,7 @@ impl Service {
             iso(at)
         );
         self.audit(caller, id, "submit.past", &detail).await?;
-        draft.received_at = at;
+        draft.received_at = Some(at);
         self.submit(caller, draft).await
     }
 }

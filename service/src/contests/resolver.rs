@@ -8,7 +8,6 @@ use judging::ids::ContestId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// Everything that a resolver needs.
@@ -38,12 +37,13 @@ impl Service {
     /// Returns the steps of the resolver and the awards.
     pub async fn resolver(&self, caller: &Caller, id: &ContestId) -> Result<ResolverView, Refusal> {
         self.staffed(caller, id, Scope::Read)?;
-        self.with_history(id, |contest, history| {
+        let now = self.now();
+        self.with_history(id, move |contest, history| {
             let resolution = history.resolve();
             ResolverView {
                 scoring: contest.settings.scoring,
                 problems: contest.problems.clone(),
-                has_ended: contest.phase(times::now()) == Phase::Over,
+                has_ended: contest.phase(now) == Phase::Over,
                 awards: awards(&contest, &resolution.final_rows),
                 resolution,
             }

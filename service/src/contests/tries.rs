@@ -17,7 +17,6 @@ use store::records::Transaction;
 
 use super::records::RESERVED_TRIES;
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// After this time, the gateway that reserved a try is taken to have failed.
@@ -105,7 +104,7 @@ impl Service {
         others.push(Reservation {
             submission: submission.id,
             problem: submission.problem.clone(),
-            at: times::now(),
+            at: self.now(),
         });
         tx.set(&RESERVED_TRIES.key([&entrant.0, &entrant.1]), &others);
         tx.commit().await?;
@@ -130,7 +129,7 @@ impl Service {
         let mut others = Vec::new();
         for one in records.get(&key)?.unwrap_or_default() {
             if one.submission != own
-                && times::now().0 - one.at.0 < RESERVATION_MS
+                && self.now().0 - one.at.0 < RESERVATION_MS
                 && !self.contests.store.has_submission(one.submission)?
             {
                 others.push(one);

@@ -6,7 +6,7 @@ use judging::ids::ContestId;
 
 use super::clocks::OwnView;
 use super::views::{ContestForm, ContestRole, ContestView, ContestWarning};
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
 
 /// Returns the hash that identifies a view in `ETag` and `If-Match`.
@@ -74,8 +74,10 @@ impl Service {
     ) -> ContestView {
         let (mut view, all) = (self.view_without_teams(caller, contest), &contest.teams);
         let own = caller.team_in(contest).and_then(|id| all.get(&id));
-        let (is_staff, sees_others) =
-            (caller.is_staff_of(contest), caller.sees_scoreboard(contest));
+        let (is_staff, sees_others) = (
+            caller.is_staff_of(contest),
+            caller.sees_scoreboard(contest, self.now()),
+        );
         let listed = match sees_others && !form.summary {
             true => all.in_order(),
             false => Vec::from_iter(own),
@@ -83,7 +85,7 @@ impl Service {
         view.teams.extend(
             listed
                 .into_iter()
-                .filter_map(|it| caller.view_of_team(contest, it)),
+                .filter_map(|it| caller.view_of_team(contest, it, self.now())),
         );
         let is_own = |has: &dyn Fn(&Team) -> bool| own.is_some_and(|it| has(it));
         let sees = |is_public: bool| is_staff || sees_others && is_public;
@@ -101,9 +103,9 @@ impl Service {
     }
 
     fn view_without_teams(&self, caller: &Caller, contest: &Contest) -> ContestView {
-        let (settings, schedule, now) = (&contest.settings, &contest.schedule, times::now());
+        let (settings, schedule, now) = (&contest.settings, &contest.schedule, self.now());
         let (is_staff, own) = (caller.is_staff_of(contest), caller.team_in(contest));
-        let problems = match caller.sees_problems(contest) {
+        let problems = match caller.sees_problems(contest, self.now()) {
             true => contest.problems.clone(),
             false => Vec::new(),
         };
@@ -163,7 +165,7 @@ impl Service {
             (true, _) if self.may_organise(caller).is_ok() => ContestRole::Organiser,
             (true, _) => ContestRole::Jury,
             (false, Some(_)) => ContestRole::Team,
-            (false, None) if caller.delivers_balloons(contest) => ContestRole::Balloon,
+            (false, None) if caller.delivers_balloons(contest, self.now()) => ContestRole::Balloon,
             (false, None) => ContestRole::Spectator,
         }
     }

@@ -17,7 +17,6 @@ use store::records::Transaction;
 use store::{Store, StoreError};
 
 use super::are_bound;
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
 /// What a request says about the problems of a contest, beyond their names.
@@ -112,7 +111,7 @@ impl Service {
 
     /// Ends the loans that a finished contest could no longer get, if an edit lets it run again.
     pub(crate) fn renew_loans(&self, old: &Contest, new: &mut Contest) {
-        let now = times::now();
+        let now = self.now();
         if old.phase(now) == Phase::Over && new.phase(now) != Phase::Over {
             for binding in new.bindings.values_mut() {
                 // A contest that the owner has planned meanwhile must not prevent an extension.
@@ -164,7 +163,7 @@ impl Service {
             Some(current) => exact.filter(|it| *it != current),
             // Clients repeat the whole list to change a label. After the start, that must not
             // publish the next problem with a deleted one's id.
-            None if requested.has_list && old.phase(times::now()) == Phase::Before => {
+            None if requested.has_list && old.phase(self.now()) == Phase::Before => {
                 exact.or(library.in_use(&usual).map(|_| usual))
             }
             None => exact,

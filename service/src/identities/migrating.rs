@@ -23,7 +23,6 @@ use super::listing::{Attempt, last_attempts};
 use super::report::{DIFFERENCES, IdentityDifference};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// The interval of checks whether a cluster is ready, and the delay after a failure.
@@ -116,7 +115,7 @@ impl Service {
         }
         let mut holder = Holder::default();
         if parts.library.in_use(id).is_none() {
-            holder = holder.successor(times::now());
+            holder = holder.successor(self.now());
         } else if let Some(at) = deleted_at.filter(|_| !parts.library.has_directory(id))
             && !self.was_uploaded_again(id, at).await?
         {
@@ -262,7 +261,7 @@ impl Service {
 
     /// Prefers what the submissions were judged against, unless that would stop a contest.
     fn choose(&self, contest: &Contest, today: &Binding, judged: Option<&Binding>) -> Binding {
-        let is_over = contest.phase(times::now()) == Phase::Over;
+        let is_over = contest.phase(self.now()) == Phase::Over;
         match judged {
             Some(judged) if is_over || !self.is_deleted(judged) => judged.clone(),
             None if is_over && today.incarnation.is_none() => {

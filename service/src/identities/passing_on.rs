@@ -14,7 +14,6 @@ use store::records::Transaction;
 
 use super::are_bound;
 use super::listing::last_attempts;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 impl Service {
@@ -25,7 +24,7 @@ impl Service {
         id: &ProblemId,
         asked: Option<Visibility>,
     ) -> Result<Vec<String>, Refusal> {
-        let (parts, now) = (&self.identities, times::now());
+        let (parts, now) = (&self.identities, self.now());
         if !are_bound(&parts.records)? {
             return Ok(Vec::new());
         }
@@ -74,7 +73,7 @@ impl Service {
             ProblemId::from(id.name_for(&contest.tenant)),
             &self.identities.store,
         );
-        let would_leak = asked == Some(Visibility::Private) && contest.is_open(times::now());
+        let would_leak = asked == Some(Visibility::Private) && contest.is_open(self.now());
         let effect = if contest.file.is_none()
             || binding.problem == *id
             || would_leak
@@ -93,7 +92,7 @@ impl Service {
         if are_bound(&self.identities.records)? {
             self.bind_references(tx, id)?;
             let holder = self.identities.store.problem_holder(id)?;
-            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(times::now()));
+            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(self.now()));
         }
         Ok(())
     }
@@ -108,7 +107,7 @@ impl Service {
         if !are_bound(&self.identities.records)? {
             return Ok(Vec::new());
         }
-        let (mut running, mut upcoming, now) = (0, 0, times::now());
+        let (mut running, mut upcoming, now) = (0, 0, self.now());
         for (contest, binding) in self.bind_references(tx, id)? {
             let name = ProblemId::from(id.name_for(&contest.tenant));
             let is_borrowed = contest.listing(id).is_some_and(|it| !it.is_granted)
@@ -133,7 +132,7 @@ impl Service {
     /// Lends a problem that becomes public to the unfinished contests that list it, unless a
     /// contest hides it. Otherwise the owner's next contest would take it from them while they run.
     pub(crate) fn resume_loans(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
-        let now = times::now();
+        let now = self.now();
         let is_unfinished = |it: &Arc<Contest>| it.phase(now) != Phase::Over;
         if !are_bound(&self.identities.records)?
             || self.is_hidden_by_mistake(id, now)

@@ -18,7 +18,6 @@ use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decision
 use crate::commands::retrying;
 use crate::operations::audit::ordered_id;
 use crate::paging::PageQuery;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service, submission_id};
 
 /// The length of a list of decisions.
@@ -34,7 +33,7 @@ impl Service {
     ) -> Result<DecisionView, Refusal> {
         self.may_amend(caller, Scope::Judge)?;
         check_fields(&body)?;
-        let made = signed(caller, &body.reason)?;
+        let made = signed(caller, &body.reason, self.now())?;
         let token = idempotency_key.map_or_else(ordered_id, |key| {
             let whose = format!("{} {} {key}", caller.tenant, caller.user);
             format!("{:.24}", ContentHash::of(whose.as_bytes()).to_string())
@@ -57,7 +56,7 @@ impl Service {
         body: UndoBody,
     ) -> Result<DecisionView, Refusal> {
         self.may_amend(caller, Scope::Judge)?;
-        let undone = signed(caller, &body.reason)?;
+        let undone = signed(caller, &body.reason, self.now())?;
         let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
         match first.parse::<SubmissionId>() {
             Ok(submission) => {
@@ -121,10 +120,10 @@ impl Service {
     }
 }
 
-fn signed(caller: &Caller, reason: &str) -> Result<Signature, Refusal> {
+fn signed(caller: &Caller, reason: &str, now: Timestamp) -> Result<Signature, Refusal> {
     Ok(Signature {
         by: caller.user.clone(),
-        at: times::now(),
+        at: now,
         reason: checked_reason(reason)?,
     })
 }

@@ -14,7 +14,6 @@ use judging::submissions::Submission;
 use store::retention::policy::Policy;
 use store::{Head, Store, StoreError, Target};
 
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// Tells which stored submissions count as deleted.
@@ -31,7 +30,7 @@ impl Deletions {
             return Ok(false);
         };
         let has_expired = self.retention.as_ref().is_some_and(|(usage, policy)| {
-            usage.has_expired(policy, Target::Submissions, head, times::now())
+            usage.has_expired(policy, Target::Submissions, head, self.store.clock().now())
         });
         Ok(has_expired
             || self

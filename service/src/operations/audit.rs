@@ -111,7 +111,7 @@ pub(crate) fn add(
 ) {
     let tenant = caller.tenant.name().map(|name| format!("{name}/"));
     let entry = Entry {
-        at: times::now(),
+        at: transaction.now(),
         user: format!("{}{}", tenant.unwrap_or_default(), caller.user),
         action: action.to_owned(),
         detail: format!("{detail:.MAX_DETAIL_CHARS$}"),

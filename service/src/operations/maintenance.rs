@@ -11,7 +11,6 @@ use judging::records::{Aggregate, Property};
 use store::{Store, StoreError};
 
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// The first pass is at most this long after the start, for servers that restart often.
@@ -57,13 +56,15 @@ impl Service {
                 metrics::counter!("gavel_records_purged_total").increment(count);
             }
         }
-        store.purge_commits(ago(KEEP_COMMITS)).await?;
-        Ok(store.purge_repetitions(ago(KEEP_REPETITIONS)).await?)
+        store.purge_commits(ago(KEEP_COMMITS, self.now())).await?;
+        Ok(store
+            .purge_repetitions(ago(KEEP_REPETITIONS, self.now()))
+            .await?)
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
         let inventory = self.operations.library.marks(Clone::clone);
-        let replaced_before = ago(settings.keep_versions.0);
+        let replaced_before = ago(settings.keep_versions.0, self.now());
         for problem in inventory.problems() {
             for pair in inventory
                 .versions(problem)
@@ -116,7 +117,7 @@ fn compact_if_worthwhile(store: &Store) -> Result<(), StoreError> {
     Ok(())
 }
 
-fn ago(span: Duration) -> Timestamp {
+fn ago(span: Duration, now: Timestamp) -> Timestamp {
     let millis = i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-    Timestamp(times::now().0.saturating_sub(millis))
+    Timestamp(now.0.saturating_sub(millis))
 }

@@ -19,7 +19,6 @@ use super::quota::disk_bytes;
 use super::{PendingVersion, ProblemError, UploadedView, blocking};
 use crate::commands::retrying;
 use crate::requests::RequestStep;
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// The parts of a package that JSON problems and plain folders may lack without a warning.
@@ -222,7 +221,7 @@ impl Service {
         fate: VersionState,
     ) -> Result<Entry, Refusal> {
         let library = &self.problems.library;
-        let mut entry = library.next_entry((id.clone(), hash), fate, times::now());
+        let mut entry = library.next_entry((id.clone(), hash), fate, self.now());
         if commits_started(&self.problems.records)? {
             entry.mark.number = Mark::COMMITTED;
         }

@@ -8,7 +8,6 @@ use actors::problems::VersionRecord;
 use judging::records::Aggregate;
 
 use super::blocking;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// The interval of checks for files that are no longer used, and the delay after a failure.
@@ -49,8 +48,7 @@ impl Service {
     }
 
     async fn reconcile_versions(&self) -> Result<(), Refusal> {
-        let (library, records, now) =
-            (&self.problems.library, &self.problems.records, times::now());
+        let (library, records, now) = (&self.problems.library, &self.problems.records, self.now());
         if !library.has_expired_holds(now) && library.unrecorded(1).is_empty() {
             return Ok(());
         }

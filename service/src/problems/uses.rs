@@ -6,13 +6,12 @@ use std::sync::Arc;
 
 use actors::usage::{Object, Usage, Uses};
 use contests::{Contest, Phase};
-use judging::ids::{ContentHash, ProblemId};
+use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::Aggregate;
 use serde::Serialize;
 use store::records::Transaction;
 use utoipa::ToSchema;
 
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The most contests that a response lists.
@@ -54,8 +53,8 @@ impl Service {
         name: &ProblemId,
     ) -> Result<ProblemUses, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
-        let (uses, now) = (self.uses(Object::Problem(id)).await?, times::now());
-        let (shown, others) = split(caller, &uses, LISTED);
+        let (uses, now) = (self.uses(Object::Problem(id)).await?, self.now());
+        let (shown, others) = split(caller, &uses, LISTED, self.now());
         let view = |contest: &Arc<Contest>| UsingContest {
             id: contest.id.to_string(),
             name: contest.settings.name.clone(),
@@ -100,7 +99,7 @@ impl Service {
 
     /// Lists the uses that prevent a deletion, as the end of a sentence.
     pub(crate) fn describe_uses(&self, caller: &Caller, uses: &Uses) -> String {
-        let (shown, others) = split(caller, uses, NAMED);
+        let (shown, others) = split(caller, uses, NAMED, self.now());
         let mut parts = Vec::from_iter(shown.iter().map(|it| format!("the contest {}", it.id)));
         let seen = uses
             .rejudgings
@@ -121,9 +120,14 @@ impl Service {
 }
 
 /// Returns up to `limit` contests that the caller may be told of, and the others.
-fn split(caller: &Caller, uses: &Uses, limit: usize) -> (Vec<Arc<Contest>>, Vec<Arc<Contest>>) {
+fn split(
+    caller: &Caller,
+    uses: &Uses,
+    limit: usize,
+    now: Timestamp,
+) -> (Vec<Arc<Contest>>, Vec<Arc<Contest>>) {
     // The problems of a contest are secret until it starts, even if the contest is public.
-    let is_known = |it: &Arc<Contest>| caller.watches(it) && caller.sees_problems(it);
+    let is_known = |it: &Arc<Contest>| caller.watches(it) && caller.sees_problems(it, now);
     let (mut shown, mut others): (Vec<_>, Vec<_>) =
         uses.contests.iter().cloned().partition(is_known);
     shown.sort_by_key(|it| std::cmp::Reverse(it.schedule.end));

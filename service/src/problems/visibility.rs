@@ -13,7 +13,6 @@ use judging::tenants::OPERATOR;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The visibility that was decided for each problem.
@@ -233,9 +232,9 @@ impl Service {
     /// Whether the caller may read a problem and submit to it.
     pub(crate) fn shows(&self, caller: &Caller, id: &ProblemId) -> bool {
         let needs_it = |it: &Arc<Contest>| {
-            it.is_open(times::now())
+            it.is_open(self.now())
                 && (caller.team_in(it).is_some() || caller.is_staff_of(it))
-                && caller.sees_problems(it)
+                && caller.sees_problems(it, self.now())
                 && self.is_guaranteed(it, id)
         };
         self.is_released(caller, id) || self.contests_listing(id).iter().any(needs_it)
@@ -246,7 +245,7 @@ impl Service {
         if caller.is_operator() || self.is_problem_staff(caller, id) {
             return true;
         }
-        let (owner, now) = (self.owner_of(id), times::now());
+        let (owner, now) = (self.owner_of(id), self.now());
         let decided = self.decided_visibility(id);
         let is_undecided = decided.is_none() && owner == OPERATOR;
         if is_undecided && caller.is_stray() {
@@ -262,7 +261,10 @@ impl Service {
             return false;
         }
         let contests = self.contests_with(id);
-        if contests.iter().any(|it| !caller.sees_problems(it)) {
+        if contests
+            .iter()
+            .any(|it| !caller.sees_problems(it, self.now()))
+        {
             return false;
         }
         let running = || contests.iter().filter(|it| it.is_open(now));
@@ -304,7 +306,7 @@ impl Service {
         if is_staff_of_owner(caller, self.owner_of(id)) {
             return true;
         }
-        let (mut contests, now) = (self.contests_with(id), times::now());
+        let (mut contests, now) = (self.contests_with(id), self.now());
         // The judges of an earlier contest may be contestants in this one.
         if contests.iter().any(|it| it.phase(now) != Phase::Over) {
             contests.retain(|it| it.phase(now) != Phase::Over);
@@ -325,7 +327,7 @@ impl Service {
 
     /// Returns the audience of a caller who is staff of a submission.
     pub(crate) fn staff_audience(&self, caller: &Caller, submission: &Submission) -> Audience {
-        let (id, now) = (&submission.problem, times::now());
+        let (id, now) = (&submission.problem, self.now());
         let is_in_no_contest = || {
             self.contests_with(id)
                 .iter()

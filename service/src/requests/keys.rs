@@ -17,7 +17,6 @@ use store::records::{RecordError, Transaction};
 
 use super::quota::DAY_MS;
 use crate::access::{Credentials, Grant, random};
-use crate::views::times;
 use crate::webhooks::SealingKey;
 use crate::{Caller, Refusal, Service};
 
@@ -93,7 +92,7 @@ impl IdempotencyKey {
     /// Returns the claim of an earlier request with this key, for 24 hours.
     pub fn earlier(&self) -> Result<Option<Claim>, RecordError> {
         let claim = self.service.requests.records.get(&CLAIMS.key([&self.id]))?;
-        Ok(claim.filter(|it| times::now().0 - it.at.0 < DAY_MS))
+        Ok(claim.filter(|it| self.service.now().0 - it.at.0 < DAY_MS))
     }
 
     /// Returns what a retry must match.
@@ -111,7 +110,7 @@ impl IdempotencyKey {
             .service
             .requests
             .quota
-            .take_key(&self.caller, times::now());
+            .take_key(&self.caller, self.service.now());
         taken.map_err(|wait| {
             refusal(
                 Code::QuotaDay,
@@ -130,7 +129,7 @@ impl IdempotencyKey {
         let fingerprint =
             serde_json::to_string(&(self.fingerprint)()).map_err(RecordError::Value)?;
         let claim = Claim {
-            at: times::now(),
+            at: self.service.now(),
             attempt: self.attempt.clone(),
             fingerprint: self.seal(&fingerprint),
         };

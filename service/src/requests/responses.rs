@@ -13,7 +13,6 @@ use store::records::{RecordError, ScanOrder, Transaction};
 use tokio::time::Instant;
 
 use super::keys::{Claim, IdempotencyKey, already_executed, refusal};
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// The parts of an encrypted response, numbered from 0, and its provisional body. A deleted part 0
@@ -56,7 +55,7 @@ impl IdempotencyKey {
             self.part(&claim.attempt, "0"),
         );
         let is_running = || -> Result<bool, Refusal> {
-            Ok(times::now().0 - claim.at.0 < RUNNING_MS
+            Ok(self.service.now().0 - claim.at.0 < RUNNING_MS
                 && records.store().record(REQUEST, &first.text)?.is_none())
         };
         let (deadline, mut runs) = (Instant::now() + WAIT, is_running()?);
@@ -123,7 +122,7 @@ impl IdempotencyKey {
         let quota = &self.service.requests.quota;
         let fits = text.len() <= max_bytes
             && self.service.has_room()
-            && quota.take_bytes(&self.caller, times::now(), text.len());
+            && quota.take_bytes(&self.caller, self.service.now(), text.len());
         fits.then(|| self.seal(text))?
     }
 

@@ -12,7 +12,6 @@ use store::records::{Records, Transaction};
 use super::keys::{aggregate_of, refusal};
 use super::quota::DAY_MS;
 use crate::Refusal;
-use crate::views::times;
 
 const STEPS: RecordType<Done, 1> = RecordType::new(REQUEST, "step/{hash of key and name}");
 
@@ -50,7 +49,7 @@ impl RequestStep {
         let earlier = records.get(&STEPS.key([&id]))?;
         Ok(Self {
             id: Some(id),
-            earlier: earlier.filter(|it| times::now().0 - it.at.0 < DAY_MS),
+            earlier: earlier.filter(|it| tx.now().0 - it.at.0 < DAY_MS),
         })
     }
 
@@ -72,7 +71,7 @@ impl RequestStep {
     pub(crate) fn finish(self, tx: &mut Transaction, input: &str, result: &str) {
         if let Some(id) = self.id {
             let done = Done {
-                at: times::now(),
+                at: tx.now(),
                 input: input.to_owned(),
                 result: result.to_owned(),
             };

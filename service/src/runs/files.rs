@@ -17,7 +17,6 @@ use judging::snippets::MOST_FILE_BYTES;
 use serde::{Deserialize, Serialize};
 
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The uploaded files.
@@ -70,7 +69,7 @@ impl Service {
         let file = RunFile {
             bytes: content.len(),
             hash: hash_for(caller, content),
-            day: times::now().0 / DAY_MS,
+            day: self.now().0 / DAY_MS,
         };
         // Clients upload all files of a run if one of them is missing.
         if records.get(&key)?.as_ref() == Some(&file) && self.read_run_file(&file).await?.is_some()
@@ -115,7 +114,7 @@ impl Service {
         let before: u64 = self.runs.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
-            let until_midnight = (DAY_MS - times::now().0 % DAY_MS).unsigned_abs();
+            let until_midnight = (DAY_MS - self.now().0 % DAY_MS).unsigned_abs();
             return Err(Refusal::NotNow(admission::AdmissionError {
                 code: Code::QuotaDay,
                 message: format!("at most {most} bytes of files can be uploaded in a day"),

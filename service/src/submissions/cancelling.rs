@@ -14,7 +14,7 @@ use store::State;
 use super::views::shapes::SubmissionView;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
-use crate::views::{Seen, times};
+use crate::views::Seen;
 use crate::{Caller, Refusal, Service};
 
 /// Stops the work on a cancelled judgement, wherever it runs.
@@ -67,7 +67,7 @@ impl Service {
         };
         let cancellation = Cancellation {
             by: caller.user.clone(),
-            at: times::now(),
+            at: self.now(),
         };
         let verdict = Event::Judged(Box::new(cancellation.verdict(judgement)));
         let (appended, stop) = (

@@ -11,7 +11,6 @@ use judging::submissions::{Extras, SourceFile, Submission};
 use uuid::Uuid;
 
 use super::languages::ResolvedLanguage;
-use crate::views::times;
 use crate::webhooks::WebhookRequest;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -23,7 +22,8 @@ pub struct Draft {
     /// The source, the problem and the other request fields.
     pub body: Body,
     /// The submission time, which is used for contest scoring.
-    pub received_at: Timestamp,
+    /// Defaults to the time at which the service gets the draft.
+    pub received_at: Option<Timestamp>,
     /// Makes it safe to repeat the request.
     pub idempotency_key: Option<String>,
     /// The webhook to notify about this submission.
@@ -47,7 +47,7 @@ impl Service {
         self.select_environment(caller, &draft, package, &mut language.id);
         self.check_function_language(package, &language.id)?;
         let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
-        let mut submission = draft.into_submission(caller, language);
+        let mut submission = draft.into_submission(caller, language, self.now());
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission)?;
         submission.extras.incarnations.problem = self
@@ -138,18 +138,23 @@ impl Service {
 }
 
 impl Draft {
-    /// Creates a draft with a new id and the current time.
+    /// Creates a draft with a new id.
     pub fn new(body: Body) -> Self {
         Self {
             id: SubmissionId(Uuid::now_v7()),
             body,
-            received_at: times::now(),
+            received_at: None,
             idempotency_key: None,
             webhook: None,
         }
     }
 
-    pub(crate) fn into_submission(self, caller: &Caller, language: ResolvedLanguage) -> Submission {
+    pub(crate) fn into_submission(
+        self,
+        caller: &Caller,
+        language: ResolvedLanguage,
+        now: Timestamp,
+    ) -> Submission {
         let body = self.body;
         let priority = caller.priority(body.priority, body.entry.is_some());
         let (contest, team) = body.entry.unzip();
@@ -164,7 +169,7 @@ impl Draft {
             contest,
             team,
             priority,
-            received_at: self.received_at,
+            received_at: self.received_at.unwrap_or(now),
             idempotency_key: self.idempotency_key,
             extras: Extras {
                 dialect: language.dialect,

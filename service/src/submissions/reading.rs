@@ -170,7 +170,7 @@ impl Service {
         caller.needs(Scope::Read)?;
         caller.narrow(&mut filter)?;
         let contest = self.named_contest(caller, filter.contest.as_ref());
-        if let Some(contest) = contest.filter(|it| !caller.sees_scoreboard(it)) {
+        if let Some(contest) = contest.filter(|it| !caller.sees_scoreboard(it, self.now())) {
             // A search through hidden submissions would be slow, and its limit would count them.
             match caller.team_in(&contest) {
                 Some(own) if filter.team.as_ref().is_none_or(|it| *it == own) => {
@@ -311,7 +311,7 @@ impl Service {
             .contest
             .as_ref()
             .and_then(|id| self.find_contest(id));
-        let mut visibility = caller.visibility(submission, contest.as_deref(), times::now())?;
+        let mut visibility = caller.visibility(submission, contest.as_deref(), self.now())?;
         if visibility.audience == Audience::Staff {
             visibility.audience = self.staff_audience(caller, submission);
         }

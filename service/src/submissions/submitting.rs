@@ -46,6 +46,7 @@ impl Service {
         caller: &Caller,
         mut draft: Draft,
     ) -> Result<AcceptedSubmission, Refusal> {
+        draft.received_at.get_or_insert(self.now());
         self.resolve_draft(caller, &mut draft);
         let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
@@ -77,6 +78,7 @@ impl Service {
         caller: &Caller,
         mut draft: Draft,
     ) -> Result<Receipt, Refusal> {
+        draft.received_at.get_or_insert(self.now());
         self.resolve_draft(caller, &mut draft);
         let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
@@ -115,7 +117,7 @@ impl Service {
             // This id lets the judge distinguish answers from a jury program that prints them.
             language.id = ANSWERS.into();
         }
-        let mut submission = draft.into_submission(caller, language);
+        let mut submission = draft.into_submission(caller, language, self.now());
         submission.extras.incarnations.problem = self
             .submissions
             .library

@@ -4,6 +4,8 @@
 use std::time::Duration;
 
 pub use judging::times::format_time as iso;
+/// The machine's time, for ids and for the stamps of outgoing messages. Rules and stored times use
+/// [`crate::Service::now`], which tests can move.
 pub use supervision::clock::wall_now as now;
 
 /// Milliseconds with three decimals.

@@ -106,7 +106,7 @@ impl Service {
             id,
             letter: letter.clone(),
             reason: format!("{reason:.200}"),
-            at: times::iso(times::now()),
+            at: times::iso(self.now()),
         };
         Ok(self.webhooks.records.set(&key(tenant, id), &dead).await?)
     }

@@ -6,7 +6,6 @@ use super::records::{TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use super::{WebhookView, managed_tenant};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 impl Service {
@@ -47,7 +46,7 @@ impl Service {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             let exists = records.get(&TENANT_WEBHOOKS.key([&tenant, &id]))?.is_some();
             if exists && self.webhook_disabled_at(id)?.is_none() {
-                tx.set(&WEBHOOK_DISABLED_AT.key([&id]), &times::now());
+                tx.set(&WEBHOOK_DISABLED_AT.key([&id]), &self.now());
                 tx.commit().await?;
                 metrics::counter!("gavel_webhooks_disabled_total").increment(1);
                 tracing::warn!(webhook = id, "disabled a webhook after status 410");

@@ -15,7 +15,6 @@ use workspaces::state::{Head, contender, printable};
 use super::MOST_CONTENDERS;
 use super::views::WorkspaceView;
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The maximum number of files in a request.
@@ -90,7 +89,7 @@ impl Service {
         profiles: &[String],
         asked: &WorkspaceRequest,
     ) -> Result<Vec<Head>, Refusal> {
-        let (wish, job, now) = (&asked.wish, asked.is_race.then(Uuid::new_v4), times::now());
+        let (wish, job, now) = (&asked.wish, asked.is_race.then(Uuid::new_v4), self.now());
         let title = wish
             .repository
             .clone()
@@ -184,7 +183,7 @@ impl Service {
                     .into_iter()
                     .flatten()
                     .min()
-                    .map_or(0, |it| it.0.abs_diff(times::now().0));
+                    .map_or(0, |it| it.0.abs_diff(self.now().0));
                 let message =
                     format!("A {who} can have at most {most} active workspaces; end one first.");
                 return Err(admission::AdmissionError {

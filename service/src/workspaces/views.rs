@@ -1,5 +1,6 @@
 //! JSON representations of workspaces and races.
 
+use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use workspaces::apps::Addresses;
@@ -153,7 +154,7 @@ fn notices(status: &Status) -> Vec<String> {
 
 impl JobView {
     /// Returns `None` if there are no contenders.
-    pub(crate) fn of(all: Vec<Workspace>) -> Option<Self> {
+    pub(crate) fn of(all: Vec<Workspace>, now: Timestamp) -> Option<Self> {
         let any = |reason| all.iter().any(|it| it.status.reason == reason);
         let status = match () {
             () if all.iter().all(|it| it.status.state == State::Queued) => "queued",
@@ -162,7 +163,7 @@ impl JobView {
             () if any(Some(Reason::Completed)) => "completed",
             () => "failed",
         };
-        let mut tied = workspaces::race::leaders(&all, times::now());
+        let mut tied = workspaces::race::leaders(&all, now);
         let winner = if tied.len() == 1 { tied.pop() } else { None };
         let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
         let first = results.first()?.clone();

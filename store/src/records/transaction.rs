@@ -68,6 +68,12 @@ impl Records {
 }
 
 impl Transaction {
+    /// Returns the time of the store's clock.
+    #[must_use]
+    pub fn now(&self) -> judging::ids::Timestamp {
+        self.records.store().clock().now()
+    }
+
     /// Adds an aggregate that the transaction changes, without waiting for a turn.
     ///
     /// # Errors

@@ -17,7 +17,6 @@ use crate::access::aggregates::{credentials, erasures};
 use crate::commands::retrying;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// How long a request waits for the deletions.
@@ -77,7 +76,7 @@ impl Service {
             let mut tx = records.begin(all).await?;
             audit::add(&mut tx, caller, Subject::Tenant(tenant), "user.erase", user);
             let follow_up = FollowUp {
-                at: times::now(),
+                at: self.now(),
                 account: self.access().account_id(tenant, user)?,
                 unnamed: person.owner.unnamed.clone(),
             };
@@ -124,7 +123,9 @@ impl Service {
             return Ok(());
         };
         let until = match account {
-            Some(_) => times::now().clamp(at, Timestamp(at.0.saturating_add(COMMIT_MS))),
+            Some(_) => self
+                .now()
+                .clamp(at, Timestamp(at.0.saturating_add(COMMIT_MS))),
             None => at,
         };
         let person = Person {

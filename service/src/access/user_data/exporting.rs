@@ -86,7 +86,7 @@ impl Service {
         let about = json!({
             "tenant": tenant,
             "user": user,
-            "exportedAt": times::iso(times::now()),
+            "exportedAt": times::iso(self.now()),
             "account": self.access().account_view(&tenant, user)?,
         });
         let holder = person

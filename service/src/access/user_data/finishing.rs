@@ -15,7 +15,6 @@ use store::{Cleanup, ErasureStage};
 
 use super::erasing::{COMMIT_MS, FOLLOW_UPS};
 use crate::commands::retrying;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -58,7 +57,7 @@ impl Service {
         for key in &unfinished {
             // In a cluster, the gateway that has the request goes first.
             if let Some(due) = records.get(&FOLLOW_UPS.key([key]))?
-                && (!self.is_replica() || times::now().0 - due.at.0 > COMMIT_MS)
+                && (!self.is_replica() || self.now().0 - due.at.0 > COMMIT_MS)
             {
                 retrying(|| self.follow_up_erasure(key)).await?;
             }
@@ -101,7 +100,7 @@ impl Service {
         let highest = members
             .flat_map(|it| rounds(it, Role::Gateway))
             .fold(programs.round(), i64::max);
-        let next = times::now().0.max(highest.saturating_add(1));
+        let next = self.now().0.max(highest.saturating_add(1));
         let mut all = Rounds::new();
         for (key, erasure) in ready.iter().filter_map(|key| erasures.remove_entry(key)) {
             let known = begun.get(&key).filter(|it| it.0 == erasure);

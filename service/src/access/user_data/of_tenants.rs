@@ -17,7 +17,6 @@ use crate::access::aggregates::{credentials, erasures};
 use crate::access::records::TENANT_DELETIONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -135,7 +134,7 @@ impl Service {
             let mut tx = self.users.records.begin([erasures()]).await?;
             for user in users {
                 let (owner, user) = (owner.clone(), user.clone());
-                self.write_erasures(&mut tx, &Person { owner, user }, times::now())?;
+                self.write_erasures(&mut tx, &Person { owner, user }, self.now())?;
             }
             Ok(tx.commit().await?)
         })

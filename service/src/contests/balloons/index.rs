@@ -243,7 +243,7 @@ mod tests {
         let mut board = Scoreboard::new(Arc::new(Contest::parse(text, Timestamp(0)).unwrap()));
         solve(&mut board, "b", 2);
         let submission = solve(&mut board, "a", 3);
-        let table = Table::first(&mut board, View::Public, Phase::Running, 0);
+        let table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
         let mut index = Index::empty(&table);
         index.follow(&table);
         assert_eq!(teams(&index), "ba");

@@ -10,7 +10,6 @@ use judging::packages::ProblemPackage;
 
 use super::Severity::{Error, Warning};
 use super::{Check, Finding, Severity};
-use crate::views::times;
 use crate::{Caller, Rights, Role};
 
 /// The severity, code and the rest of a sentence that starts with a problem.
@@ -132,7 +131,7 @@ impl Check<'_> {
     }
 
     fn secrecy(&self, id: &ProblemId) -> Vec<Fault> {
-        let (service, contest, now) = (self.service, self.contest, times::now());
+        let (service, contest, now) = (self.service, self.contest, self.service.now());
         let (own, others): (Vec<_>, Vec<_>) = service
             .contests_with(id)
             .into_iter()
@@ -191,7 +190,7 @@ impl Check<'_> {
 
     /// Says why teams could have seen a problem before the start.
     fn how_known(&self, id: &ProblemId, others: &[Arc<Contest>]) -> Option<String> {
-        let (service, now) = (self.service, times::now());
+        let (service, now) = (self.service, self.service.now());
         let was_used = || {
             others
                 .iter()

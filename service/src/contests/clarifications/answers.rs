@@ -91,7 +91,7 @@ impl Service {
             let mut answer = Message {
                 is_public: body.public,
                 earlier: in_order(found.answer.clone()),
-                ..message(caller, &body.text)?
+                ..message(caller, &body.text, self.now())?
             };
             let is_same = |it: &Message| it.text == answer.text && it.is_public == body.public;
             let mut warnings = Vec::new();
@@ -110,7 +110,7 @@ impl Service {
                 tx.commit().await?;
                 found.answer = Some(answer);
             }
-            let view = found.view(caller, &contest);
+            let view = found.view(caller, &contest, self.now());
             let view = view.ok_or(Refusal::NoSuch("question"))?;
             Ok(ClarificationView { warnings, ..view })
         })

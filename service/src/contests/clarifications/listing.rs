@@ -92,7 +92,7 @@ impl Service {
         {
             let view = self
                 .clarification(id, which)?
-                .and_then(|it| it.view(caller, &contest));
+                .and_then(|it| it.view(caller, &contest, self.now()));
             found.extend(view.filter(is_listed));
             tokio::task::coop::consume_budget().await;
         }

@@ -11,7 +11,6 @@ use sandboxes::languages::Language;
 use serde_json::{Value, json};
 
 use super::PackedDraft;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The form with which the client submits.
@@ -29,7 +28,7 @@ impl Service {
     /// client needs no option if there is only one.
     pub fn domjudge_contests(&self, caller: &Caller) -> Result<Value, Refusal> {
         caller.needs(Scope::Read)?;
-        let (contests, now) = (self.contests.registry.current(), times::now());
+        let (contests, now) = (self.contests.registry.current(), self.now());
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         let (active, others): (Vec<_>, Vec<_>) = visible.partition(|it| {
             matches!(it.phase(now), Phase::Running | Phase::Frozen) && caller.team_in(it).is_some()

@@ -44,7 +44,7 @@ impl Service {
         token: Option<&str>,
     ) -> Result<EventFeed, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let viewer = Viewer::new(caller, version, &contest);
+        let viewer = Viewer::new(caller, version, &contest, self.now());
         let cursor = Cursor::new(id, viewer, token).ok_or_else(unusable_token)?;
         let projection = Projection::of(self, contest).await?;
         let mut updates = projection.updates.subscribe();
@@ -109,7 +109,8 @@ impl EventFeed {
     fn read(&mut self) -> Option<String> {
         let (id, viewer) = (&self.projection.id, self.cursor.viewer());
         let contest = self.service.watched(&self.caller, id, View::Public).ok()?;
-        let is_same = Viewer::new(&self.caller, viewer.version, &contest) == *viewer;
+        let is_same =
+            Viewer::new(&self.caller, viewer.version, &contest, self.service.now()) == *viewer;
         is_same.then(|| self.cursor.read(&self.projection.content.read()))
     }
 }

@@ -7,7 +7,7 @@ use bytestring::ByteString;
 use contests::Contest;
 use contests::contest_api::Version;
 use judging::audiences::Audience;
-use judging::ids::TeamId;
+use judging::ids::{TeamId, Timestamp};
 
 use crate::Caller;
 
@@ -103,13 +103,18 @@ impl Kind {
 }
 
 impl Viewer {
-    pub(super) fn new(caller: &Caller, version: Version, contest: &Contest) -> Self {
+    pub(super) fn new(
+        caller: &Caller,
+        version: Version,
+        contest: &Contest,
+        now: Timestamp,
+    ) -> Self {
         let is_staff = caller.is_staff_of(contest);
         Self {
             version,
             is_staff,
-            sees_scoreboard: caller.sees_scoreboard(contest),
-            awaits_start: caller.awaits_start(contest),
+            sees_scoreboard: caller.sees_scoreboard(contest, now),
+            awaits_start: caller.awaits_start(contest, now),
             team: caller.team_in(contest).filter(|_| !is_staff),
         }
     }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use actors::scoreboard::{Table, View};
 use contests::contest_api::{Version, contest_time, scoreboard_rows, state};
 use contests::{Contest, Phase, contest_api};
-use judging::ids::ContestId;
+use judging::ids::{ContestId, Timestamp};
 use serde_json::Value;
 
 use super::access::{access, account, properties};
 use super::objects::{Kind, Object, Viewer};
 use super::projection::Projection;
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// More filters than any endpoint has properties to filter by.
@@ -47,11 +47,11 @@ impl Service {
         query: Vec<(String, String)>,
     ) -> Result<String, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let viewer = Viewer::new(caller, version, &contest);
+        let viewer = Viewer::new(caller, version, &contest, self.now());
         match name {
             "access" => Ok(access(self, caller, &contest, &viewer).to_string()),
             "account" => Ok(account(self, caller, &contest)?.to_string()),
-            "state" => Ok(state(&contest.schedule, times::now()).to_string()),
+            "state" => Ok(state(&contest.schedule, self.now()).to_string()),
             "scoreboard" => {
                 self.board_for(caller, id, View::Public)?;
                 let group = query.into_iter().find(|(name, _)| name == "group_id");
@@ -78,7 +78,7 @@ impl Service {
         (name, object): (&str, &str),
     ) -> Result<String, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let viewer = Viewer::new(caller, version, &contest);
+        let viewer = Viewer::new(caller, version, &contest, self.now());
         let model = Object::new(collection(name)?, object, Value::Null);
         let wanted = move |it: &Object| it.kind == model.kind && it.key() == model.key();
         let found = self.select_objects(contest, viewer, wanted).await?;
@@ -113,6 +113,7 @@ impl Service {
         viewer: Viewer,
         group: Option<String>,
     ) -> Result<String, Refusal> {
+        let now = self.now();
         let service = Arc::clone(self);
         self.build_response(move || {
             let group = group
@@ -128,7 +129,7 @@ impl Service {
                 .boards
                 .snapshot(&contest.id, view)
                 .ok_or_else(|| service.no_board(&contest.id))?;
-            Ok(scoreboard(&snapshot.table, &viewer, group))
+            Ok(scoreboard(&snapshot.table, &viewer, group, now))
         })
         .await
     }
@@ -198,7 +199,7 @@ fn group_name<'a>(contest: &'a Contest, viewer: &Viewer, id: &str) -> Result<&'a
     found.ok_or_else(|| Refusal::invalid("group_id: there is no such group"))
 }
 
-fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>) -> String {
+fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>, now: Timestamp) -> String {
     let ranked = table.rows().filter(|it| it.status.is_ranked());
     // A tree of values for all rows at once would take many times the memory of their text.
     let rows = ranked.filter_map(|line| {
@@ -213,7 +214,7 @@ fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>) -> String 
         }
         Some(row.to_string())
     });
-    let (schedule, now) = (&table.contest.schedule, times::now());
+    let schedule = &table.contest.schedule;
     format!(
         r#"{{"time":"{}","contest_time":"{}","state":{},"rows":[{}]}}"#,
         iso(now),

@@ -10,7 +10,6 @@ use serde_json::Value;
 use super::submitting::check_absent;
 use crate::commands::retrying;
 use crate::contests::views::ContestForm;
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// A start that is closer than this can neither be set nor changed.
@@ -46,7 +45,7 @@ impl Service {
             if patch.start_time != Some(None) {
                 check_absent("countdown_pause_time", &patch.countdown_pause_time)?;
             }
-            let (schedule, now, mut has_body) = (&mut edit.new.schedule, times::now(), true);
+            let (schedule, now, mut has_body) = (&mut edit.new.schedule, self.now(), true);
             match (&patch.start_time, &patch.scoreboard_thaw_time) {
                 (Some(Some(start)), None) => set_start(schedule, time("start_time", start)?, now)?,
                 (Some(None), None) => hold(schedule, patch.countdown_pause_time.as_deref(), now)?,

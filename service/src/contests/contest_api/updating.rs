@@ -23,7 +23,6 @@ use super::results::Rules;
 use super::sections::{SECTIONS, TEAMS};
 use super::{clarifications, setup};
 use crate::contests::ClarificationView;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// How often to look for changes that are not in the log: the time, problems and languages.
@@ -90,7 +89,7 @@ impl Updater {
         let since = last.map_or(0, |it| it.journal_count);
         let (journal_count, records) = service.contests.store.journal_since(since);
         let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
-        let (now, rules) = (times::now(), Rules::of(&contest));
+        let (now, rules) = (service.now(), Rules::of(&contest));
         let is_new_contest = last.is_none_or(|it| {
             !Arc::ptr_eq(&it.contest, &contest)
                 || state(&contest.schedule, it.now) != state(&contest.schedule, now)

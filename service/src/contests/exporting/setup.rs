@@ -4,13 +4,14 @@
 use std::collections::HashSet;
 
 use contests::{Contest, Directory, Scoring};
+use judging::ids::Timestamp;
 use judging::reserve::CheckedFile;
 use judging::times::format_reltime;
 use serde_json::{Value, json};
 
 use super::archive::Archive;
 use crate::contests::records::LOGOS;
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Scope, Service};
 
 impl Service {
@@ -26,7 +27,7 @@ impl Service {
             "api.json",
             json!({"version": "2023-06", "version_url": url}),
         )?;
-        zip.add_json("contest.json", settings(contest))?;
+        zip.add_json("contest.json", settings(contest, self.now()))?;
         add_teams(zip, contest)?;
         for team in contest.teams.iter() {
             let Some(hash) = &team.logo else { continue };
@@ -90,14 +91,14 @@ impl Service {
     }
 }
 
-fn settings(contest: &Contest) -> Value {
+fn settings(contest: &Contest, now: Timestamp) -> Value {
     let (settings, schedule) = (&contest.settings, &contest.schedule);
     let duration = schedule.elapsed(schedule.end);
     let frozen = schedule
         .freeze
         .map(|at| duration.saturating_sub(schedule.elapsed(at)));
     // A past thaw may have been manual, and a copy of the contest must not repeat it by itself.
-    let thaw = schedule.thaw.filter(|at| *at > times::now());
+    let thaw = schedule.thaw.filter(|at| *at > now);
     json!({
         "id": contest.external_id.as_ref().unwrap_or(&contest.id.0),
         "name": settings.name,

@@ -2,14 +2,13 @@
 
 use contests::imports::{AccountKind, Import, ListedProblem, Notes};
 use contests::{Contest, ContestBody, Phase};
-use judging::ids::ProblemId;
+use judging::ids::{ProblemId, Timestamp};
 use judging::tenants::OPERATOR;
 
 use super::report::State;
 use super::{PreparedImport, people};
 use crate::contests::logos;
 use crate::problems::{Bundle, BundledProblem, Turn};
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// The place of errors in the settings, times and list of problems.
@@ -76,12 +75,12 @@ impl Service {
     ) {
         let entries = Vec::from_iter(import.problems.iter().map(|it| it.entry.clone()));
         let mut body = import.contest.clone();
-        if !is_new && to.phase(times::now()) != Phase::Before {
-            keep_times(&mut body, to, notes);
+        if !is_new && to.phase(self.now()) != Phase::Before {
+            keep_times(&mut body, to, notes, self.now());
         }
         body.problems = Some(entries).filter(|it| !it.is_empty());
         let mut known = to.clone();
-        if let Err(error) = body.apply(to, times::now()) {
+        if let Err(error) = body.apply(to, self.now()) {
             notes.error(CONTEST, error);
         }
         for listed in to.problems.iter_mut().filter(|it| !known.lists(&it.id)) {
@@ -177,9 +176,9 @@ impl Service {
 }
 
 /// Importing a late team must not undo an extension, a pause or an early start.
-fn keep_times(body: &mut ContestBody, old: &Contest, notes: &mut Notes) {
+fn keep_times(body: &mut ContestBody, old: &Contest, notes: &mut Notes, now: Timestamp) {
     let mut changed = old.clone();
-    let applied = body.clone().apply(&mut changed, times::now());
+    let applied = body.clone().apply(&mut changed, now);
     if applied.is_err() || changed.schedule != old.schedule {
         notes.warn("the contest has started, so it keeps its times");
     }

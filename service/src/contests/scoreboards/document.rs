@@ -10,7 +10,7 @@ use judging::times::parse_local_time;
 use super::cursor::Cursor;
 use super::selection::{Range, Selection};
 use crate::contests::standings::StandingsView;
-use crate::views::times::{self, iso};
+use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
 
 /// More rows are encoded on a thread that may block.
@@ -85,10 +85,11 @@ impl Service {
             .inspect(&current.contest.id, |it| it.history().clone());
         let history = history.ok_or_else(|| self.no_board(&current.contest.id))?;
         let (view, phase, seq) = (current.view, current.phase, current.public_seq);
+        let began = current.began;
         let table = move || {
             // The work goes on if the client disconnects.
             let _turn = turn;
-            Table::first(&mut history.until(at), view, phase, seq)
+            Table::first(&mut history.until(at), view, phase, seq, began)
         };
         self.blocking(move |_| Ok(Arc::new(table()))).await
     }
@@ -124,7 +125,7 @@ impl BoardDocument {
 /// Returns the view of a scoreboard without its range and rows.
 pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsView {
     let (contest, schedule) = (&table.contest, &table.contest.schedule);
-    let freeze_notice = schedule.freeze_notice(times::now());
+    let freeze_notice = schedule.freeze_notice(table.began);
     StandingsView {
         contest_id: contest.id.to_string(),
         view: table.view,

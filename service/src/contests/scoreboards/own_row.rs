@@ -31,7 +31,7 @@ impl Service {
         self.contests.boards.prepare(id).await;
         let row = self.contests.boards.inspect(id, |it| it.own_row(&team));
         let mut row = row.ok_or_else(|| self.no_board(id))?;
-        if !caller.sees_problems(&contest) {
+        if !caller.sees_problems(&contest, self.now()) {
             row.tries_left.clear();
             row.problems.clear();
         }

@@ -175,7 +175,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
         BoardFeed::new(options, &Caller::command("test"), &contest, View::Public).unwrap()
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
-    let mut table = Table::first(&mut board, View::Public, Phase::Running, 0);
+    let mut table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     let (mut feed, mut rows) = (subscribe(&options), BTreeMap::new());
     let mut client = compact::Client::default();
     for (n, step) in steps.into_iter().chain([Step::Deliver]).enumerate() {
@@ -185,12 +185,14 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
                 submission: submission(n),
             }),
             Step::Reconnect => feed = subscribe(&options),
-            Step::NewEpoch => table = Table::first(&mut board, View::Public, Phase::Running, 0),
+            Step::NewEpoch => {
+                table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0))
+            }
             Step::PutTeam(team, like) => {
                 let mut edited = Contest::clone(board.contest());
                 put_team(&mut edited, team, like);
                 if board.edit(Arc::new(edited), Timestamp(0)) {
-                    table = Table::first(&mut board, View::Public, Phase::Running, 0);
+                    table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
                 }
             }
             Step::Deliver if options.compact => {

@@ -98,7 +98,7 @@ impl Service {
             contest: None,
             team: None,
             priority: Priority::Normal,
-            received_at: times::now(),
+            received_at: self.now(),
             idempotency_key: Some(key),
             extras: Extras {
                 dialect: original.extras.dialect.clone(),

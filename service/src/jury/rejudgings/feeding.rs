@@ -22,7 +22,6 @@ use tokio::time::{Instant, sleep};
 use super::stored::{APPLIED_MARKS, Head, OPEN_MARKS, Reader};
 use crate::commands::retrying;
 use crate::jury::views::rejudgings::RejudgingStatus;
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// The interval of checks for which there is no event, and the delay after an error.
@@ -230,14 +229,14 @@ impl Service {
             // The copy of damaged sources ends as a judge error, so that it blocks nothing.
             Err(error) if error.is_of_a_record() => {
                 let reason = format!("the stored submission is damaged: {error}");
-                let report = VerdictReport::unjudged(JudgementId::first(id), reason, times::now());
+                let report = VerdictReport::unjudged(JudgementId::first(id), reason, self.now());
                 failure = Some(Event::Judged(Box::new(report)));
                 store.view(submission)?.map(|it| it.submission)
             }
             found => found?,
         };
         // The time is read first, so that a later erasure covers the copy.
-        let received_at = times::now();
+        let received_at = self.now();
         let Some(found) = found else {
             return Ok(None);
         };

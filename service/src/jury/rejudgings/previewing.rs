@@ -230,7 +230,7 @@ fn rejudged(
         id: id.to_owned(),
         submission,
         action: Action::Rejudging,
-        at: Amendment::time_after(&known, times::now()),
+        at: Amendment::time_after(&known, store.clock().now()),
         by: by.clone(),
         reason: None,
     };

@@ -20,7 +20,6 @@ use crate::contests::check_provisional;
 use crate::jury::amending::{checked_reason, parse_verdict};
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingView};
 use crate::problems::ProblemError;
-use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service, submission_id};
 
 /// The amendments of this many submissions fit into one message of the broker.
@@ -109,7 +108,7 @@ impl Service {
             skipped: selected.skipped + selected.deleted.len(),
             without_source: selected.deleted.len(),
             deleted: selected.deleted.iter().take(MAX_NAMED).copied().collect(),
-            at: times::now(),
+            at: self.now(),
             by: caller.user.clone(),
         };
         let id = self.store_rejudging(caller, &head, selected).await?;

@@ -1,6 +1,6 @@
 //! Reads, pauses, resumes, applies and discards rejudgings.
 
-use judging::ids::ContestId;
+use judging::ids::{ContestId, Timestamp};
 use store::records::{ScanOrder, Transaction};
 
 use super::previewing::Fate;
@@ -12,7 +12,6 @@ use crate::contests::check_provisional;
 use crate::jury::views::rejudgings::RejudgingStatus::{Applied, Discarded, Ready};
 use crate::jury::views::rejudgings::{RejudgingStatus, RejudgingView, Rejudgings};
 use crate::paging::PageQuery;
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The length of the list of rejudgings.
@@ -129,7 +128,10 @@ impl Service {
             if !amendments.is_empty() {
                 tx.amend(amendments);
             }
-            tx.set(&APPLIED_MARKS.key([&id]), &ended(caller, &found));
+            tx.set(
+                &APPLIED_MARKS.key([&id]),
+                &ended(caller, &found, self.now()),
+            );
             tx.delete(&OPEN_MARKS.key([&id]));
             tx.commit().await?;
             let found = self.reloaded(found).await?;
@@ -152,7 +154,10 @@ impl Service {
             let (mut tx, mut found) = self.begin_steering(caller, id).await?;
             if found.status.is_open() {
                 found.head.audit(&mut tx, caller, "discard", id);
-                tx.set(&DISCARD_MARKS.key([&id]), &ended(caller, &found));
+                tx.set(
+                    &DISCARD_MARKS.key([&id]),
+                    &ended(caller, &found, self.now()),
+                );
                 tx.delete(&OPEN_MARKS.key([&id]));
                 tx.commit().await?;
                 // Beside an older gateway, amendments may have come first in the log.
@@ -273,9 +278,9 @@ impl Service {
     }
 }
 
-fn ended(caller: &Caller, rejudging: &Rejudging) -> End {
+fn ended(caller: &Caller, rejudging: &Rejudging, now: Timestamp) -> End {
     End {
-        at: times::now(),
+        at: now,
         by: caller.user.clone(),
         done: rejudging.done,
         lost: rejudging.lost,

@@ -45,7 +45,11 @@ impl Source {
         progress: &dyn Progress,
     ) -> Result<Summary, BackupError> {
         let _no_removals = self.keep_packages();
-        let (data, now) = (&self.paths.data, times::now());
+        let data = &self.paths.data;
+        let now = match &self.store {
+            SourceStore::Running(store, _) => store.clock().now(),
+            SourceStore::Stopped(_) => times::now(),
+        };
         let configured = |dirs: &[PathBuf]| {
             // The built-in problems are part of the program.
             let is_wanted =

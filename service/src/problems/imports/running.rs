@@ -22,7 +22,6 @@ use crate::problems::sources::broken;
 use crate::problems::{
     ConvertedProblem, Expected, HeldVersion, ProblemError, Source, UploadedView, blocking, trial,
 };
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
 /// How often a job records its progress and looks for a cancellation.
@@ -267,7 +266,7 @@ impl ImportRunner {
         // Jobs are read first, because a job ends its record before it goes.
         let jobs = imports.jobs();
         for mut record in self.service.job_records(None).await? {
-            let age = Duration::from_millis(times::now().0.abs_diff(record.created_at.0));
+            let age = Duration::from_millis(self.service.now().0.abs_diff(record.created_at.0));
             let is_own = record.is_open() && record.gateway == imports.gateway;
             if is_own && age > SWEEP_INTERVAL && jobs.iter().all(|it| it.id() != record.id) {
                 record.fail(&ProblemError::ImportLost("its files are gone".to_owned()).into());

@@ -20,7 +20,6 @@ use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
 use crate::problems::{ConvertedProblem, Expected, ProblemError, Turn, blocking};
 use crate::requests::RequestStep;
-use crate::views::times;
 use crate::{Caller, Refusal, Service};
 
 /// The open jobs of one owner at a gateway. This is enough for the problems of a contest.
@@ -256,7 +255,7 @@ impl Service {
                 source_format: problem.source_format.clone(),
                 fingerprint,
                 request: ContentHash::of(request.to_string().as_bytes()).to_string(),
-                created_at: times::now(),
+                created_at: self.now(),
                 status: Status::Queued,
                 progress: Progress {
                     total: problem.plan.tests.len(),

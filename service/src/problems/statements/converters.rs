@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use cluster::rules::presence::Role as MemberRole;
-use judging::ids::{ProblemId, SubmissionId, TenantId};
+use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::outputs::{Kept, STDERR, STDOUT};
 use judging::snippets::{File, Input, Limits, MOST_OUTPUT_BYTES, Snippet};
@@ -19,7 +19,6 @@ use judging::verdicts::Verdict;
 use statements::{Converted, Converter, ConverterError, Job};
 use uuid::Uuid;
 
-use crate::views::times;
 use crate::{Caller, Refusal, Role, Service};
 
 /// The end of an internal tenant's name. Real names contain no `~`.
@@ -155,7 +154,7 @@ impl Service {
     ) -> Result<Option<VerdictReport>, Refusal> {
         let tenant = TenantId::named(&format!("{}{INTERNAL}", owner_of(problem)));
         let caller = Caller::new(tenant, "converter".into(), Role::Service.into());
-        let mut submission = submission_of(&caller, job);
+        let mut submission = submission_of(&caller, job, self.now());
         loop {
             let receipt = self.take(&caller, Box::new(submission.clone())).await?;
             let ran = self.ran(&caller, receipt.submission, QUEUE_TIMEOUT).await?;
@@ -168,7 +167,7 @@ impl Service {
     }
 }
 
-fn submission_of(caller: &Caller, job: Job) -> Submission {
+fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
     let snippet = Snippet {
         files: vec![File::source("run", job.converter.script())],
         inputs: vec![Input {
@@ -186,7 +185,7 @@ fn submission_of(caller: &Caller, job: Job) -> Submission {
         },
         ..Snippet::default()
     };
-    let (now, head) = (times::now(), snippet.head(false));
+    let head = snippet.head(false);
     let files = snippet.pack();
     // The key covers the limits too, because other versions of Gavel may have other ones.
     let hash = judging::ids::ContentHash::of(&files[0].content);

@@ -11,7 +11,6 @@ use super::Watch;
 use crate::Refusal;
 use crate::contests::views::ContestChanged;
 use crate::submissions::views::feed;
-use crate::views::times;
 
 impl Watch {
     pub(super) fn board_messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
@@ -47,14 +46,15 @@ impl Watch {
                     .team_for(self.caller.account.as_deref(), &contest);
                 let is_own = self.caller.is_of(&contest.tenant)
                     && own.is_some_and(|it| ids.contains(&TeamId::from(it)));
-                let is_shown = *is_public && self.caller.sees_scoreboard(&contest);
+                let is_shown =
+                    *is_public && self.caller.sees_scoreboard(&contest, self.service.now());
                 Vec::from_iter(
                     (self.caller.is_staff_of(&contest) || is_own || is_shown).then_some("contest"),
                 )
             }
             Notice::Problem(problem) => {
                 let shown = self.service.listed_package(&self.caller, &contest, problem);
-                let is_listed = self.caller.sees_problems(&contest);
+                let is_listed = self.caller.sees_problems(&contest, self.service.now());
                 Vec::from_iter(shown.filter(|_| is_listed).map(|_| "problems"))
             }
             Notice::Balloons => vec!["balloons"],
@@ -65,20 +65,24 @@ impl Watch {
                     .clarification_for(&self.caller, &contest, which)
                 {
                     Some(Some(view)) => {
-                        return vec![feed::envelope("clarification", 0, times::now(), view).into()];
+                        return vec![
+                            feed::envelope("clarification", 0, self.service.now(), view).into(),
+                        ];
                     }
                     Some(None) => Vec::new(),
                     None => vec!["clarifications"],
                 }
             }
         };
-        parts.retain(|part| self.caller.delivers_balloons(&contest) || *part != "balloons");
+        parts.retain(|part| {
+            self.caller.delivers_balloons(&contest, self.service.now()) || *part != "balloons"
+        });
         if parts.is_empty() {
             return Vec::new();
         }
         let contest_id = id.as_str();
         let payload = ContestChanged { contest_id, parts };
-        vec![feed::envelope("contest_changed", 0, times::now(), payload).into()]
+        vec![feed::envelope("contest_changed", 0, self.service.now(), payload).into()]
     }
 
     /// Ends all subscriptions to a contest that the caller can no longer see.
@@ -105,6 +109,6 @@ impl Watch {
             "message": why.to_string(),
             "subscription": subscription,
         });
-        vec![feed::envelope("error", 0, times::now(), error).into()]
+        vec![feed::envelope("error", 0, self.service.now(), error).into()]
     }
 }

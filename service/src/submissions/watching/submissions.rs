@@ -16,7 +16,6 @@ use store::{Fetch, SubmissionView as Stored, block_start, progress_number};
 use super::Watch;
 use crate::access::rights::Visibility;
 use crate::submissions::views::{achieved, feed, lists};
-use crate::views::times;
 use crate::{Refusal, Service};
 
 /// A subscription to one submission.
@@ -162,7 +161,7 @@ impl Watch {
                 found.submission.extras.metadata = None;
             }
             let line = lists::line_for(&parts.store, &parts.library, visibility, found).ok()?;
-            Some(feed::envelope("submission_changed", frame.seq, times::now(), line).into())
+            Some(feed::envelope("submission_changed", frame.seq, self.service.now(), line).into())
         })
     }
 }

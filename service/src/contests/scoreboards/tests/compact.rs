@@ -131,7 +131,7 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
     contest.teams.retain(|_| false);
     (0..5000).for_each(|team| put_team(&mut contest, team, team));
     let mut board = Scoreboard::new(Arc::new(contest.clone()));
-    let first = Table::first(&mut board, View::Public, Phase::Running, 0);
+    let first = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     submit(&mut board, 0, 4997, 0, true);
     let second = first.next(&mut board, 0);
     let shared = frame(&second);
