@@ -2,7 +2,10 @@
 //!
 //! **Invariant**: an error never quotes the file, which may contain passwords.
 
+mod appearance;
 mod stray_rows;
+#[cfg(test)]
+mod tests;
 mod workbook;
 
 use std::borrow::Cow;
@@ -24,6 +27,11 @@ const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 /// A spreadsheet program evaluates a cell that starts with one of these.
 const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
+
+/// What spreadsheet programs write into a CSV file for a formula that has failed.
+const ERROR_VALUES: &str = "#N/A #REF! #VALUE! #NAME? #DIV/0! #NUM! #NULL! #SPILL! #CALC! #ERROR! \
+    #NV #BEZUG! #WERT! #ZAHL! #N/D #N/B #VALEUR! #NOM? #Н/Д";
+const FAILED_FORMULA: &str = "has the error of a formula";
 
 /// The table in a file.
 #[derive(Debug)]
@@ -58,6 +66,10 @@ pub struct Row {
     pub cells: Vec<String>,
     /// The number of cells, including empty ones at the end.
     width: usize,
+    /// The columns whose cells have no usable value, each with the reason.
+    faults: Vec<(usize, &'static str)>,
+    /// The number of the first row with which it shares a merged cell, or else its own.
+    merged_from: usize,
 }
 
 /// Why a file is not a usable table.
@@ -84,6 +96,9 @@ pub enum SheetError {
     /// A known column name is repeated.
     #[error("the column name {0:?} appears twice")]
     Twice(String),
+    /// Cells that are needed have no usable value.
+    #[error("{0}")]
+    Unusable(String),
 }
 
 impl Sheet {
@@ -145,7 +160,30 @@ impl Sheet {
     /// Whether a column has a cell below the header.
     #[must_use]
     pub fn is_filled(&self, column: usize) -> bool {
-        self.rows.iter().any(|row| row.cell(column).is_some())
+        self.rows
+            .iter()
+            .any(|row| row.cell(column).is_some() || row.faults.iter().any(|it| it.0 == column))
+    }
+
+    /// Checks the cells of the columns that are read.
+    ///
+    /// # Errors
+    /// Names the first cells without a usable value.
+    pub fn check_cells(&self, is_read: impl Fn(usize) -> bool) -> Result<(), SheetError> {
+        const NAMED: usize = 10;
+        let all = self
+            .rows
+            .iter()
+            .flat_map(|row| row.faults.iter().map(move |it| (row, it)));
+        let mut all = all
+            .filter(|(_, it)| is_read(it.0))
+            .map(|(row, it)| format!("cell {} {}", row.address(it.0), it.1));
+        let mut named = Vec::from_iter(all.by_ref().take(NAMED));
+        named.extend(all.next().map(|_| "and more".to_owned()));
+        match named.is_empty() {
+            true => Ok(()),
+            false => Err(SheetError::Unusable(named.join("; "))),
+        }
     }
 
     /// Returns the index of the column with this heading.
@@ -157,7 +195,7 @@ impl Sheet {
     fn below(
         header: Row,
         mut all: impl Iterator<Item = Result<Row, SheetError>>,
-        warning: Option<String>,
+        warning: impl IntoIterator<Item = String>,
     ) -> Result<Self, SheetError> {
         let (mut rows, mut warnings) = (Vec::new(), Vec::from_iter(warning));
         while let Some(row) = all.next().transpose()? {
@@ -165,7 +203,12 @@ impl Sheet {
             if row.number <= header.number || row.cells.len() > 1 && row.cells == header.cells {
                 continue;
             }
-            if !stray_rows::is_fence(&row) {
+            if row.merged_from <= header.number {
+                warnings.push(format!(
+                    "row {} is merged with the header, and is left out",
+                    row.number
+                ));
+            } else if !stray_rows::is_fence(&row) {
                 rows.push(row);
             } else if !rows.is_empty() {
                 let warning = format!("the table ends at row {}; the rest is left out", row.number);
@@ -228,6 +271,8 @@ impl Row {
             number,
             cells: Vec::new(),
             width: 0,
+            faults: Vec::new(),
+            merged_from: number,
         }
     }
 
@@ -237,11 +282,20 @@ impl Row {
             if self.width >= MAX_COLUMNS {
                 return Err(SheetError::TooMuch(MAX_COLUMNS, "columns"));
             }
+            if cell.starts_with('#') && ERROR_VALUES.split(' ').any(|it| it == cell) {
+                self.faults.push((self.width, FAILED_FORMULA));
+            }
             self.cells.resize(self.width, String::new());
             self.cells.push(cell.to_owned());
         }
         self.width += 1;
         Ok(())
+    }
+
+    /// Returns the name of a cell, such as `B3`.
+    #[must_use]
+    pub fn address(&self, column: usize) -> String {
+        format!("{}{}", crate::contest::letters(column), self.number)
     }
 
     /// Returns a cell, unless it is empty.
@@ -372,95 +426,4 @@ fn unguarded(cell: &str) -> &str {
     let marked = cell.strip_prefix('\'');
     let marked = marked.filter(|it| it.starts_with(FORMULA_STARTS));
     formula.or(marked).unwrap_or(cell)
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    fn read(bytes: &[u8]) -> Result<Sheet, SheetError> {
-        Sheet::read(bytes, |it| ["team", "room"].contains(&it).into())
-    }
-
-    fn check(file: impl AsRef<[u8]>, expected: Result<&str, SheetError>) {
-        let rows = read(file.as_ref()).map(|sheet| {
-            let rows = sheet.rows.iter().map(|row| row.cells.join("|"));
-            Vec::from_iter(rows).join(" / ")
-        });
-        let shown = String::from_utf8_lossy(file.as_ref());
-        assert_eq!(rows, expected.map(str::to_owned), "{shown:?}");
-    }
-
-    #[test]
-    fn a_table_is_found_however_it_was_saved() {
-        for file in [
-            "Team,Room\n\"Bär, €\",1\n",
-            "\u{feff}Cup 2027, final list;\r\n;\r\nTEAM (required);Room:\r\nBär, €;1\r\n;\r\n",
-            "sep=|\nTeam|Room\nBär, €|1",
-            "\r\rTeam\tRoom\t\r Bär, € \t=\"1\"\t\rTeam\tRoom\r",
-            "Team, Room\n \"Bär, €\" , 1\n",
-        ] {
-            check(file, Ok("Bär, €|1"));
-            let units = file.trim_start_matches('\u{feff}').encode_utf16();
-            let utf16 = Vec::from_iter(units.flat_map(u16::to_le_bytes));
-            check([b"\xff\xfe", &utf16[..]].concat(), Ok("Bär, €|1"));
-            check(utf16, Ok("Bär, €|1"));
-        }
-        check(b"Team;Room\nB\xe4r, \x80;1\n", Ok("Bär, €|1"));
-        assert_eq!(read(b"Team\nB\xe4r\n").unwrap().warnings.len(), 1);
-        check("Team\nOne, Two\nteam\n", Ok("One, Two / team"));
-        check(
-            "Team\tRoom\n\"A\" Team\t1\n\"B\t2\n",
-            Ok("\"A\" Team|1 / \"B|2"),
-        );
-    }
-
-    #[test]
-    fn a_stray_line_is_no_row() {
-        for end in [
-            "```",
-            "~~~\nWell, I hope, \"this helps",
-            "-----\n(1 rows)",
-            "Total,1\n\nRegistration office",
-            "Tell me if you need more.",
-            "# the end",
-        ] {
-            check(format!("```csv\nTeam,Room\nOwls,1\n{end}\n"), Ok("Owls|1"));
-        }
-        check("| Team |\n|:---|\n| Owls |\n", Ok("|Owls"));
-        check("Team,Room\n---,1\n#1\n:-)\n", Ok("---|1 / #1 / :-)"));
-        check(
-            "Team\nA\n\nB\nWhy is it not AC?\n",
-            Ok("A / B / Why is it not AC?"),
-        );
-    }
-
-    #[test]
-    fn a_damaged_table_is_refused() {
-        check("Team,Room\na,\"1\nb,2\n", Err(SheetError::OpenQuote(2)));
-        check("Team,Room\n\na,b,1\n", Err(SheetError::TooWide(3)));
-        check("Team,team\na,b\n", Err(SheetError::Twice("team".into())));
-        check("Otters\nNewts\n", Err(SheetError::NoHeader));
-        check("", Err(SheetError::NoHeader));
-        check(b"PK\x03\x04\x14\0\xff", Err(SheetError::NotText));
-        let long = format!("Team\n{}", "a\n".repeat(MAX_ROWS + 1));
-        check(long, Err(SheetError::TooMuch(MAX_ROWS, "rows")));
-    }
-
-    proptest! {
-        #[test]
-        fn a_written_cell_comes_back(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
-            let file = format!("Team,Room\n\"{}\",1\n", as_text(&cell).replace('"', "\"\""));
-            let sheet = read(file.as_bytes()).unwrap();
-            prop_assert_eq!(&sheet.rows[0].cells, &[cell, "1".to_owned()]);
-        }
-
-        #[test]
-        fn no_file_causes_a_panic(start in "(Team)?[a\",;\t\n\r ä='\u{0}]{0,30}", rest: Vec<u8>) {
-            let _ = read(start.as_bytes());
-            let _ = read(&[start.as_bytes(), &rest].concat());
-        }
-    }
 }

@@ -86,6 +86,14 @@ impl AccountList {
             Row::from_iter(sheet.headings.iter().cloned().zip(cells))
         }));
         let ignored = ignored_columns(&rows);
+        let is_read = |at: usize| {
+            sheet.headings.get(at).is_some_and(|it: &String| {
+                is_among(it, &STANDARD) || is_among(it, &[LOGIN, PASSWORD]) && !ignored.contains(it)
+            })
+        };
+        sheet
+            .check_cells(is_read)
+            .map_err(AccountListError::Sheet)?;
         for (number, row) in (1..).zip(&rows) {
             let mut cells = row.iter();
             if cells.any(|(name, cell)| cell.contains('\n') && !ignored.contains(name)) {

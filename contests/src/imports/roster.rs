@@ -9,6 +9,8 @@ mod tests;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use judging::times::format_reltime;
+
 use self::columns::{ADVICE, Field, Layout, Roster};
 use self::matching::{Known, Matcher};
 use super::accounts::role_name;
@@ -107,6 +109,7 @@ impl Import {
         if !roster.sheet.rows.is_empty() && !naming.iter().any(|it| roster.has(*it)) {
             return Err(format!("it has no column with the teams' names; {ADVICE}"));
         }
+        roster.check_cells()?;
         for warning in roster.warnings() {
             self.notes.warn(warning);
         }
@@ -227,6 +230,14 @@ impl Import {
         if to.organization.is_none() {
             (first.organization, to.organization) = (more.organization, from.organization);
         }
+        if to.extra_time.is_some() && from.extra_time.is_some() && to.extra_time != from.extra_time
+        {
+            self.notes.error(
+                &place,
+                format!("row {row} gives the same team another extra time"),
+            );
+        }
+        to.extra_time = to.extra_time.take().or(from.extra_time);
         to.status = to.status.or(from.status);
         to.groups = to.groups.take().or(from.groups);
         to.location = to.location.take().or(from.location);
@@ -318,7 +329,12 @@ impl Import {
         });
         let groups = Vec::from_iter(groups);
         let location = Vec::from_iter(roster.cells(row, Field::Location).map(|it| one_line(it.1)));
+        let extra_time = roster.extra_time(row).unwrap_or_else(|reason| {
+            self.notes.error(&format!("row {}", row.number), reason);
+            None
+        });
         TeamBody {
+            extra_time: extra_time.map(format_reltime),
             id: roster.cell(row, Field::Id).map(str::to_owned),
             name: name(roster, row),
             organization: roster.cell(row, Field::Organization).map(one_line),

@@ -1,7 +1,9 @@
 //! Decides what each column of a spreadsheet of teams means: by its heading, or as assigned.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
+use judging::times::parse_length;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -50,12 +52,14 @@ pub enum Field {
     Hidden,
     /// Whether the row is a contestant or a judge.
     Role,
+    /// How much longer the team's clock runs.
+    ExtraTime,
     /// The column is not read.
     Ignore,
 }
 
 /// The headings of each field, separated by spaces. Earlier ones are preferred.
-const HEADINGS: [(Field, &str); 16] = [
+const HEADINGS: [(Field, &str); 17] = [
     (
         Field::Team,
         "teamname team teams teamnames nameofteam nameoftheteam mannschaft équipe equipe equipo \
@@ -100,6 +104,10 @@ const HEADINGS: [(Field, &str); 16] = [
     (Field::Status, "status"),
     (Field::Hidden, "hidden"),
     (Field::Role, ROLE),
+    (
+        Field::ExtraTime,
+        "extratime extraminutes extratimeminutes additionaltime timeextension zeitzuschlag",
+    ),
 ];
 
 /// What the organiser says about a sheet.
@@ -237,6 +245,43 @@ impl Layout {
 impl Roster {
     pub(super) fn has(&self, field: Field) -> bool {
         self.columns.get(&field).is_some_and(|it| !it.is_empty())
+    }
+
+    /// Fails if a cell that is read has no usable value.
+    pub(super) fn check_cells(&self) -> Result<(), String> {
+        let is_read = |at| match self.field(at) {
+            Some(Field::Name | Field::FirstName | Field::LastName) => !self.has(Field::Team),
+            field => field.is_some_and(|it| it != Field::Ignore),
+        };
+        self.sheet
+            .check_cells(is_read)
+            .map_err(|it| format!("{it}; correct each value, or enter it as plain text"))
+    }
+
+    /// Returns the extra time of a row. A whole number means minutes, unless the heading has another
+    /// unit in brackets.
+    pub(super) fn extra_time(&self, row: &Row) -> Result<Option<Duration>, String> {
+        let column = self
+            .columns
+            .get(&Field::ExtraTime)
+            .and_then(|it| it.first());
+        let Some((at, text)) = column.and_then(|at| Some((*at, row.cell(*at)?))) else {
+            return Ok(None);
+        };
+        let heading = self
+            .sheet
+            .header
+            .cell(at)
+            .unwrap_or_default()
+            .to_lowercase();
+        let is_minutes = heading.contains("min") || !heading.contains(['(', '[', '%']);
+        let minutes = text.parse::<u32>().ok().filter(|it| is_minutes || *it == 0);
+        let length = minutes
+            .map(|it| Duration::from_secs(60) * it)
+            .or_else(|| parse_length(text));
+        length
+            .map(Some)
+            .ok_or_else(|| format!("cell {} must be like 30m or 0:30:00", row.address(at)))
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {

@@ -165,3 +165,31 @@ fn columns_can_be_assigned() {
         assert!(Layout::new(Some(wrong), None).is_err());
     }
 }
+
+#[test]
+fn a_sheet_gives_extra_time_and_a_cell_without_a_value_is_named() {
+    let known = after("Team,Extra time,Notes\na,30,#N/A\nb,1h\nc,0:15:00\nd,\ne,0\n");
+    let minutes = known
+        .teams
+        .iter()
+        .map(|it| Some(it.extra_time?.as_secs() / 60));
+    assert_eq!(
+        Vec::from_iter(minutes),
+        [Some(30), Some(60), Some(15), None, None]
+    );
+    for (text, expected) in [
+        ("Team,Extra time\na,25%\n", "cell B2"),
+        ("Team,Extra time (hours)\na,1\n", "cell B2"),
+        (
+            "Team,Login,Extra time\na,x,5\na,y,6\n",
+            "another extra time",
+        ),
+        ("Team,Login\n#N/A,x\n", "cell A2"),
+        ("Team,Status\na,#REF!\n", "cell B2"),
+    ] {
+        let error = load(&mut Known::default(), text).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+    let accounts = crate::imports::accounts::AccountList::of_sheet(b"Name,Password\na,#VALUE!\n");
+    assert!(accounts.is_err_and(|it| it.to_string().contains("cell B2")));
+}
