@@ -110,6 +110,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contests::read_team,
         contests::affiliations,
         contest_editing::clone,
+        contest_editing::preview,
         contest_actions::start,
         contest_actions::pause,
         contest_actions::resume,

@@ -107,6 +107,10 @@ fn of_contests(all: &mut Routes) {
         contests::affiliations,
     );
     all.add("POST /api/v1/contests/{id}/clone", contest_editing::clone);
+    all.add(
+        "POST /api/v1/contests/{id}/preview",
+        contest_editing::preview,
+    );
     all.add("POST /api/v1/contests/{id}/start", contest_actions::start);
     all.add("POST /api/v1/contests/{id}/pause", contest_actions::pause);
     all.add("POST /api/v1/contests/{id}/resume", contest_actions::resume);

@@ -12,9 +12,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
+pub(crate) use self::texts::{Limits, is_rgb, line};
 pub use self::texts::{check_id, check_text};
-pub(crate) use self::texts::{is_rgb, line};
-use self::texts::{names, required};
 use super::{
     Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, ScoreboardVisibility,
     Scoring, Settings, Team, TeamStatus, Teams, Times,
@@ -94,6 +93,9 @@ pub struct ContestBody {
     pub pauses: Option<Vec<PauseBody>>,
     /// Defaults to `icpc`.
     pub scoring: Option<Scoring>,
+    /// Moves a contest to the newest version of the scoring rules, which is 2.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scoring_version: Option<u32>,
     /// Defaults to 20 under ICPC rules and 5 under AtCoder rules.
     pub penalty_minutes: Option<u32>,
     /// Defaults to `verdict`.
@@ -217,17 +219,25 @@ impl ContestBody {
     /// discarded.
     pub fn apply(self, contest: &mut Contest, now: Timestamp) -> Result<(), EditError> {
         contest.schedule.change(self.times()?, now)?;
+        self.apply_without_times(contest, &mut Limits::Refuse)
+    }
+
+    pub(crate) fn apply_without_times(
+        self,
+        contest: &mut Contest,
+        limits: &mut Limits<'_>,
+    ) -> Result<(), EditError> {
         if let Some(text) = &self.window {
             contest.schedule.window = fields::length("window", text)?;
         }
-        self.apply_settings(&mut contest.settings)?;
+        self.apply_settings(&mut contest.settings, limits)?;
         if let Some(entries) = self.problems {
-            contest.problems = problems(entries, contest)?;
+            contest.problems = problems(entries, contest, limits)?;
         }
         if let Some(teams) = self.teams {
             let ids: HashSet<_> = teams.iter().filter_map(|it| it.id.as_ref()).collect();
             contest.teams.retain(|team| ids.contains(&team.id.0));
-            TeamBody::apply_all(teams, &mut contest.teams)?;
+            TeamBody::apply_within(teams, &mut contest.teams, limits)?;
         }
         contest.update_overtime();
         Ok(())
@@ -275,18 +285,18 @@ impl ContestBody {
         })
     }
 
-    fn apply_settings(&self, to: &mut Settings) -> Result<(), EditError> {
+    fn apply_settings(&self, to: &mut Settings, limits: &mut Limits<'_>) -> Result<(), EditError> {
         if let Some(name) = &self.name {
-            to.name = required("name", name, MAX_NAME)?;
+            to.name = limits.required("name", name, MAX_NAME)?;
         }
         if let Some(name) = &self.formal_name {
-            to.formal_name = line("formalName", name, MAX_NAME)?;
+            to.formal_name = limits.line("formalName", name, MAX_NAME)?;
         }
         if let Some(rules) = &self.rules {
-            to.rules = Some(check_text("rules", rules, MAX_RULES)?).filter(|it| !it.is_empty());
+            to.rules = Some(limits.text("rules", rules, MAX_RULES)?).filter(|it| !it.is_empty());
         }
         if let Some(languages) = &self.languages {
-            to.languages = names("languages", languages, MAX_LANGUAGES)?;
+            to.languages = limits.names("languages", languages, MAX_LANGUAGES)?;
         }
         if self.penalty_minutes > Some(Settings::MAX_PENALTY) {
             let reason = format!("must be at most {}", Settings::MAX_PENALTY);
@@ -295,6 +305,13 @@ impl ContestBody {
         if self.max_tries > Some(Settings::MAX_TRIES) {
             let reason = format!("must be at most {}", Settings::MAX_TRIES);
             return Err(EditError::field("maxTries", &reason));
+        }
+        if let Some(version) = self.scoring_version.filter(|it| *it != to.scoring_version) {
+            if version != Settings::SCORING_VERSION {
+                let reason = format!("can only be set to {}", Settings::SCORING_VERSION);
+                return Err(EditError::field("scoringVersion", &reason));
+            }
+            to.scoring_version = version;
         }
         to.max_tries = self.max_tries.or(to.max_tries).filter(|it| *it > 0);
         to.scoreboard_visibility = self
@@ -321,24 +338,25 @@ impl TeamBody {
     /// # Errors
     /// Names the first field that is wrong. The teams are then partly changed.
     pub fn apply_all(bodies: Vec<Self>, teams: &mut Teams) -> Result<(), EditError> {
-        let too_many =
-            || EditError::field("teams", &format!("may have at most {MAX_TEAMS} entries"));
-        if bodies.len() > MAX_TEAMS {
-            return Err(too_many());
-        }
+        Self::apply_within(bodies, teams, &mut Limits::Refuse)
+    }
+
+    fn apply_within(
+        bodies: Vec<Self>,
+        teams: &mut Teams,
+        limits: &mut Limits<'_>,
+    ) -> Result<(), EditError> {
+        limits.count("teams", bodies.len(), MAX_TEAMS)?;
         let (mut seen, before, first) = (HashSet::new(), teams.len(), teams.next_position());
         for (index, body) in bodies.into_iter().enumerate() {
             let at = format!("teams[{index}].");
-            let team = body.over(teams, first + index as u64, &at)?;
+            let team = body.over_within(teams, first + index as u64, &at, limits)?;
             if !seen.insert(team.id.clone()) {
                 return Err(EditError::field(&format!("{at}id"), "is used twice"));
             }
             teams.put(team);
         }
-        match teams.len() > MAX_TEAMS.max(before) {
-            true => Err(too_many()),
-            false => Ok(()),
-        }
+        limits.count("teams", teams.len(), MAX_TEAMS.max(before))
     }
 
     /// Returns the team that results from this request. `at` is the prefix of fields in errors.
@@ -346,13 +364,23 @@ impl TeamBody {
     /// # Errors
     /// Names the first field that is wrong.
     pub fn over(self, teams: &Teams, position: u64, at: &str) -> Result<Team, EditError> {
+        self.over_within(teams, position, at, &mut Limits::Refuse)
+    }
+
+    fn over_within(
+        self,
+        teams: &Teams,
+        position: u64,
+        at: &str,
+        limits: &mut Limits<'_>,
+    ) -> Result<Team, EditError> {
         let field = |name: &str| format!("{at}{name}");
         let id = TeamId(self.id.clone().unwrap_or_default());
         check_id(&field("id"), id.as_str())?;
         let known = teams.get(&id).map(|team| Team::clone(team));
         let mut team = known.unwrap_or_else(|| teams.restored_or_new(id, position));
         if let Some(name) = &self.name {
-            team.name = required(&field("name"), name, MAX_NAME)?;
+            team.name = limits.required(&field("name"), name, MAX_NAME)?;
         }
         for (name, given, to) in [
             ("organization", &self.organization, &mut team.organization),
@@ -371,7 +399,7 @@ impl TeamBody {
             ),
         ] {
             if let Some(text) = given {
-                *to = line(&field(name), text, MAX_NAME)?;
+                *to = limits.line(&field(name), text, MAX_NAME)?;
             }
         }
         team.label.take_if(|it| *it == team.id.0);
@@ -383,7 +411,7 @@ impl TeamBody {
                 || name.is_none_or(|it| identifier(it) == id.as_str())
         });
         if let Some(groups) = &self.groups {
-            team.groups = names(&field("groups"), groups, MAX_GROUPS)?;
+            team.groups = limits.names(&field("groups"), groups, MAX_GROUPS)?;
         }
         team.status = self.status.unwrap_or(team.status);
         self.apply_clock(&mut team, at)?;
@@ -392,21 +420,22 @@ impl TeamBody {
     }
 }
 
-fn problems(entries: Vec<ProblemEntry>, old: &Contest) -> Result<Vec<ContestProblem>, EditError> {
-    if entries.len() > MAX_PROBLEMS {
-        let reason = format!("may have at most {MAX_PROBLEMS} entries");
-        return Err(EditError::field("problems", &reason));
-    }
+fn problems(
+    entries: Vec<ProblemEntry>,
+    old: &Contest,
+    limits: &mut Limits<'_>,
+) -> Result<Vec<ContestProblem>, EditError> {
+    limits.count("problems", entries.len(), MAX_PROBLEMS)?;
     let given: HashSet<_> = entries.iter().filter_map(|it| it.label.clone()).collect();
     let mut all: Vec<ContestProblem> = Vec::new();
     for (index, entry) in entries.into_iter().enumerate() {
         let field = |name: &str| format!("problems[{index}].{name}");
-        let id = ProblemId(required(&field("id"), &entry.id, MAX_NAME)?);
+        let id = ProblemId(limits.required(&field("id"), &entry.id, MAX_NAME)?);
         let id = ProblemId::from(id.name_for(&old.tenant));
         let is_used = |label: &String| all.iter().any(|it| it.label == *label);
         let mut free = (index..).map(letters);
         let label = match &entry.label {
-            Some(label) => Some(required(&field("label"), label, MAX_LABEL)?),
+            Some(label) => Some(limits.required(&field("label"), label, MAX_LABEL)?),
             None => free.find(|label| !given.contains(label) && !is_used(label)),
         };
         let label = label.unwrap_or_default();
@@ -414,7 +443,7 @@ fn problems(entries: Vec<ProblemEntry>, old: &Contest) -> Result<Vec<ContestProb
             return Err(EditError::field(&field("id"), "is used twice"));
         }
         if is_used(&label) {
-            return Err(EditError::field(&field("label"), "is used twice"));
+            limits.exceeded(EditError::field(&field("label"), "is used twice"), ())?;
         }
         let rgb = entry.rgb.filter(|rgb| !rgb.is_empty());
         if rgb.as_ref().is_some_and(|rgb| !is_rgb(rgb)) {
@@ -422,7 +451,7 @@ fn problems(entries: Vec<ProblemEntry>, old: &Contest) -> Result<Vec<ContestProb
         }
         all.push(ContestProblem {
             is_granted: old.listing(&id).is_some_and(|it| it.is_granted),
-            color: line(&field("color"), &entry.color.unwrap_or_default(), MAX_NAME)?,
+            color: limits.line(&field("color"), &entry.color.unwrap_or_default(), MAX_NAME)?,
             points: entry.points,
             id,
             label,

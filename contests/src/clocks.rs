@@ -82,6 +82,13 @@ impl Schedule {
         self.end_with(team.extra_time.unwrap_or_default())
     }
 
+    /// Whether both give every team the same clock.
+    #[must_use]
+    pub fn has_clocks_of(&self, other: &Self) -> bool {
+        (self.start, self.end, self.cutoff) == (other.start, other.end, other.cutoff)
+            && (self.window, &self.pauses) == (other.window, &other.pauses)
+    }
+
     /// Returns the clock of a team.
     #[must_use]
     pub fn clock_of(&self, team: &Team) -> Clock<'_> {
@@ -172,6 +179,34 @@ impl Contest {
             || self.settings.virtual_participation
             || self.schedule.window.is_some()
             || !self.teams.extra_times.0.is_empty()
+    }
+
+    /// Moves the starts that were assigned in `old` with the start of the contest: all of them if
+    /// the whole contest is postponed, and otherwise those that would fall outside of it. A clock
+    /// that has started is not moved.
+    pub fn move_assigned_starts(&mut self, old: &Self, now: Timestamp) {
+        let by = self.schedule.start.0 - old.schedule.start.0;
+        if by == 0 || old.schedule.window.is_none() {
+            return;
+        }
+        let is_postponed = by > 0 && self.schedule.end.0 - old.schedule.end.0 >= by;
+        for had in old.teams.iter().filter(|it| !it.is_virtual) {
+            let clock = old.schedule.clock_of(had);
+            let team = self
+                .teams
+                .get(&had.id)
+                .filter(|it| it.started_at == had.started_at);
+            if let Some((team, (start, _))) = team.zip(clock.span)
+                && clock.state(now) == ClockState::Waiting
+                && (is_postponed || self.schedule.clock_of(team).span.is_none())
+            {
+                let moved = Team {
+                    started_at: Some(plus(start, by)),
+                    ..Team::clone(team)
+                };
+                self.teams.put(moved);
+            }
+        }
     }
 
     /// Gives the schedule the longest extra time. Call it after a change of the teams.

@@ -96,6 +96,22 @@ pub enum EntryError {
 }
 
 impl Contest {
+    /// Returns a contest that has only its owner.
+    #[must_use]
+    pub fn blank(tenant: &str) -> Self {
+        Self {
+            id: "".into(),
+            tenant: tenant.to_owned(),
+            external_id: None,
+            settings: Settings::default(),
+            schedule: Schedule::default(),
+            problems: Vec::new(),
+            teams: Teams::default(),
+            bindings: BTreeMap::new(),
+            file: None,
+        }
+    }
+
     /// Returns the phase at time `at`.
     #[must_use]
     pub fn phase(&self, at: Timestamp) -> Phase {

@@ -78,12 +78,18 @@ fn distance(from: Timestamp, until: Timestamp) -> String {
     format_reltime(Duration::from_millis(until.0.abs_diff(from.0)))
 }
 
-/// Returns the contest object.
+/// Returns the contest object. Clients drop submissions after its `duration`, so that includes all
+/// extra time as soon as the regular time is over and the reader may know of it.
 #[must_use]
-pub fn contest(version: Version, contest: &Contest) -> Value {
+pub fn contest(version: Version, contest: &Contest, is_staff: bool, now: Timestamp) -> Value {
     let (settings, schedule) = (&contest.settings, &contest.schedule);
     let held_at = schedule.paused_at.filter(|at| *at < schedule.start);
-    let duration = schedule.elapsed(schedule.end);
+    let is_whole = schedule.phase(now) == Phase::Over || is_staff && schedule.end <= now;
+    let duration = schedule.elapsed(if is_whole {
+        schedule.close()
+    } else {
+        schedule.end
+    });
     let frozen = |at| format_reltime(duration.saturating_sub(schedule.elapsed(at)));
     let is_pass_fail = settings.scoring == Scoring::Icpc;
     let mut object = without_nulls(json!({

@@ -150,6 +150,7 @@ impl ContestFile {
             }
             merged.settings =
                 merge_fields(&current.settings, old.map(|it| &it.settings), &new.settings);
+            merged.settings.scoring_version = current.settings.scoring_version;
             merge_schedule(
                 &mut merged.schedule,
                 old.map(|it| &it.schedule),
@@ -158,6 +159,7 @@ impl ContestFile {
             );
             merged.problems = merge_problems(current, old, new);
             merge_teams(&mut merged, old, new);
+            merged.move_assigned_starts(current, now);
             merged.update_overtime();
         }
         let mut state = merged.file.take().unwrap_or_default();

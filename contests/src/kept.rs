@@ -40,7 +40,8 @@ impl KeptResult {
         let current = Current::of(self.judgement.submission, &self.amendments);
         let mut outcome = self.outcome.clone();
         if let Some((verdict, score)) = current.overridden {
-            // As for a stored submission, subtasks count only while their sum is the score.
+            outcome.earned = outcome.earned_subtasks().to_vec();
+            // Version 1 of the rules counts subtasks only while their sum is the score.
             if score != outcome.score {
                 outcome.subtasks.retain_mut(|(path, points)| {
                     *points = 0.0;
@@ -49,7 +50,7 @@ impl KeptResult {
             }
             (outcome.verdict, outcome.score, outcome.is_overridden) = (verdict, score, true);
         }
-        (!current.ignored).then_some(outcome)
+        (!current.ignored).then(|| outcome.amended(&self.amendments))
     }
 
     /// Returns the changes that give a scoreboard this result, whatever it had before.

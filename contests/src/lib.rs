@@ -23,6 +23,7 @@ pub mod records;
 mod schedule;
 pub mod scoreboards;
 mod search;
+mod setting_keys;
 mod settings;
 mod shared_map;
 pub mod sheets;

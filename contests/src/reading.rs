@@ -1,21 +1,19 @@
-//! Parses a contest file and reports every error in it. Where the ICPC contest package has a key
-//! for something, the file uses the same one.
+//! Reads a contest file into a [`ContestBody`], which is validated like any request. Unlike an
+//! import, a file may have no unknown key, because nobody sees a preview of it.
 
 use std::fmt;
 use std::time::Duration;
 
-use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
+use judging::ids::{ContestId, Timestamp};
 use judging::tenants::OPERATOR;
 use judging::times::{parse_length, parse_local_time};
 use judging::yaml;
-use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use super::body::is_rgb;
+use super::body::{Limits, is_rgb};
 use super::schedule::millis;
-use super::{Contest, ContestProblem, Freeze, Schedule, Scoring, Settings, Team, check_id};
-use crate::clocks::fields;
-use crate::contest::letters;
+use super::{Contest, ContestBody, Freeze, ProblemEntry, Schedule, TeamBody, check_id};
+use crate::setting_keys::{self, Keys, as_in_json, whole};
 
 /// The keys of a contest file.
 pub(crate) const KEYS: [&str; 27] = [
@@ -66,6 +64,10 @@ impl Contest {
     /// # Errors
     /// Returns all errors in the file, not only the first.
     pub fn parse(text: &str, now: Timestamp) -> Result<Self, ContestErrors> {
+        Self::read(text, now, &mut Vec::new())
+    }
+
+    fn read(text: &str, now: Timestamp, warnings: &mut Vec<String>) -> Result<Self, ContestErrors> {
         let map = yaml::parse(text)
             .map_err(|reason| ContestErrors(vec![format!("not valid YAML: {reason}")]))?;
         let mut reader = Reader {
@@ -78,38 +80,32 @@ impl Contest {
             Some(_) => reader.id("tenant"),
             None => OPERATOR.to_owned(),
         };
-        let (schedule, settings) = (reader.schedule(now), reader.settings(&id));
-        let problems = reader.problems();
-        let teams = match reader.value("teams") {
-            None if settings.open_registration => Vec::new(),
-            _ => reader.teams(settings.open_registration),
-        };
+        let (schedule, body) = (reader.schedule(now), reader.body(&id));
         reader.unknown(&KEYS);
         if !reader.errors.is_empty() {
             return Err(ContestErrors(reader.errors));
         }
         let mut contest = Self {
             id: ContestId(id),
-            tenant,
-            external_id: None,
-            settings,
             schedule,
-            problems,
-            teams: teams.into_iter().collect(),
-            bindings: Default::default(),
-            file: None,
+            ..Self::blank(&tenant)
         };
-        contest.update_overtime();
+        let applied = body.apply_without_times(&mut contest, &mut Limits::Warn(warnings));
+        applied.map_err(|error| ContestErrors(vec![error.to_string()]))?;
+        for problem in &mut contest.problems {
+            problem.is_granted = true;
+        }
         Ok(contest)
     }
 
-    /// Returns a warning about a file that [`Contest::parse`] accepts, if there is one.
+    /// Returns the warnings about a file, or its errors.
     #[must_use]
-    pub fn remark(text: &str) -> Option<String> {
-        let reason = yaml::parse_strict(text).err()?;
-        Some(format!(
-            "a key is given twice; the last value is used: {reason}"
-        ))
+    pub fn remarks(text: &str) -> Vec<String> {
+        let twice = yaml::parse_strict(text).err();
+        let mut all = Vec::from_iter(
+            twice.map(|it| format!("a key is given twice; the last value is used: {it}")),
+        );
+        Self::read(text, Timestamp(0), &mut all).map_or_else(|errors| errors.0, |_| all)
     }
 }
 
@@ -121,6 +117,20 @@ struct Reader<'a> {
     errors: Vec<String>,
 }
 
+impl Keys for Reader<'_> {
+    fn read<T>(
+        &mut self,
+        key: &str,
+        form: &str,
+        convert: impl FnOnce(&Value) -> Option<T>,
+    ) -> Option<T> {
+        yaml::read(self.map, key, form, convert).unwrap_or_else(|error| {
+            self.error(key, &error.to_string());
+            None
+        })
+    }
+}
+
 impl<'a> Reader<'a> {
     fn error(&mut self, key: &str, what: &str) {
         self.errors.push(format!("{}{key} {what}", self.place));
@@ -128,19 +138,6 @@ impl<'a> Reader<'a> {
 
     fn value(&self, key: &str) -> Option<&'a Value> {
         yaml::get(self.map, key)
-    }
-
-    /// Converts the value of a key. `expected` describes the valid ones.
-    fn read<T>(
-        &mut self,
-        key: &str,
-        expected: &str,
-        convert: impl FnOnce(&Value) -> Option<T>,
-    ) -> Option<T> {
-        yaml::read(self.map, key, expected, convert).unwrap_or_else(|error| {
-            self.error(key, &error.to_string());
-            None
-        })
     }
 
     fn unknown(&mut self, known: &[&str]) {
@@ -174,51 +171,16 @@ impl<'a> Reader<'a> {
         id
     }
 
-    /// Reads a value that has the same form as in JSON. `form` describes it.
-    fn typed<T: DeserializeOwned>(&mut self, key: &str, form: &str) -> Option<T> {
-        self.read(key, form, |value| T::deserialize(value).ok())
-    }
-
-    fn texts(&mut self, key: &str) -> Vec<String> {
-        self.read(key, "a list of names", yaml::texts)
-            .unwrap_or_default()
-    }
-
-    fn settings(&mut self, id: &str) -> Settings {
-        let of_type = match self.text("scoreboard_type").as_deref() {
-            None | Some("pass-fail") => Scoring::Icpc,
-            Some("score") => Scoring::Ioi,
-            Some(_) => {
-                self.error("scoreboard_type", "must be pass-fail or score");
-                Scoring::Icpc
-            }
-        };
-        let scoring = self.typed("scoring", "icpc, ioi, ioi-best, ioi-last or atcoder");
-        let feedback = self.typed("feedback", "verdict, testcase or full");
-        let max_tries = self.read("max_tries", "a whole number up to 1000", |value| {
-            u32::try_from(yaml::whole(value)?)
-                .ok()
-                .filter(|it| *it <= Settings::MAX_TRIES)
-        });
-        let medals = self.typed("medals", "like {gold: 4, silver: 4, bronze: 4}");
-        Settings {
-            name: self.text("name").unwrap_or_else(|| id.to_owned()),
-            formal_name: self.text("formal_name"),
-            public: self.flag("public").unwrap_or(true),
-            sample_outputs: self.flag("sample_outputs").unwrap_or(false),
-            fork_server: self.flag("fork_server").unwrap_or(false),
-            scoring: scoring.unwrap_or(of_type),
-            penalty_minutes: self.penalty(),
-            feedback: feedback.unwrap_or_default(),
-            languages: self.texts("languages"),
-            open_registration: self.flag("open_registration").unwrap_or(false),
-            medals: medals.unwrap_or_default(),
-            rules: self.text("rules"),
-            scoreboard_visibility: self
-                .typed("scoreboard_visibility", "everyone, teams or staff")
-                .unwrap_or_default(),
-            max_tries: max_tries.filter(|it| *it > 0),
-            virtual_participation: self.flag("virtual_participation").unwrap_or(false),
+    fn body(&mut self, id: &str) -> ContestBody {
+        let body = setting_keys::settings(self);
+        let is_open = body.open_registration == Some(true);
+        ContestBody {
+            name: Some(body.name.unwrap_or_else(|| id.to_owned())),
+            languages: self.read("languages", "a list of names", yaml::texts),
+            medals: self.read("medals", "like {gold: 4, silver: 4, bronze: 4}", as_in_json),
+            problems: Some(self.problems()),
+            teams: (!is_open || self.value("teams").is_some()).then(|| self.teams(is_open)),
+            ..body
         }
     }
 
@@ -233,7 +195,6 @@ impl<'a> Reader<'a> {
             start,
             end: end.or(by_length).unwrap_or(start),
             thaw: self.time("scoreboard_thaw_time"),
-            window: self.clock_length("window"),
             ..Schedule::default()
         };
         if let Some(length) = self.length("scoreboard_freeze_duration", false) {
@@ -255,10 +216,6 @@ impl<'a> Reader<'a> {
             self.error("scoreboard_thaw_time", "is before the end of the contest");
         }
         schedule
-    }
-
-    fn flag(&mut self, key: &str) -> Option<bool> {
-        self.read(key, "true or false", yaml::flag)
     }
 
     fn time(&mut self, key: &str) -> Option<Timestamp> {
@@ -284,12 +241,6 @@ impl<'a> Reader<'a> {
         length
     }
 
-    fn clock_length(&mut self, key: &str) -> Option<Duration> {
-        self.read(key, fields::LENGTHS, |it| {
-            fields::length(key, &yaml::text(it)?).ok()
-        })?
-    }
-
     fn start(&mut self, now: Timestamp) -> Timestamp {
         let Some(value) = self.value("start_time") else {
             self.error("start_time", "is missing");
@@ -309,23 +260,12 @@ impl<'a> Reader<'a> {
         relative.or_else(|| self.time("start_time")).unwrap_or(now)
     }
 
-    /// Reads whole minutes, or a length such as `0:20:00`, which newer contest packages have.
-    fn penalty(&mut self) -> Option<u32> {
-        self.read("penalty_time", "whole minutes", |value| {
-            let length = yaml::text(value).and_then(|text| parse_length(&text));
-            let length = length.filter(|it| it.as_millis() % 60_000 == 0);
-            let minutes = yaml::whole(value).and_then(|minutes| u32::try_from(minutes).ok());
-            let minutes = minutes.or(length.and_then(|it| u32::try_from(it.as_secs() / 60).ok()));
-            minutes.filter(|minutes| *minutes <= Settings::MAX_PENALTY)
-        })
-    }
-
     /// Reads each map of a list with `read`.
     fn list<T>(
         &mut self,
         key: &str,
         may_be_empty: bool,
-        read: impl Fn(&mut Reader<'a>, usize) -> T,
+        read: impl Fn(&mut Reader<'a>) -> T,
     ) -> Vec<T> {
         let entries = match self.value(key) {
             Some(Value::Array(entries)) if may_be_empty || !entries.is_empty() => entries,
@@ -349,14 +289,14 @@ impl<'a> Reader<'a> {
                 place: format!("{place}."),
                 errors: Vec::new(),
             };
-            items.push(read(&mut reader, index));
+            items.push(read(&mut reader));
             self.errors.append(&mut reader.errors);
         }
         items
     }
 
-    fn problems(&mut self) -> Vec<ContestProblem> {
-        let problems = self.list("problems", false, |reader, index| {
+    fn problems(&mut self) -> Vec<ProblemEntry> {
+        let problems = self.list("problems", false, |reader| {
             reader.unknown(&["id", "label", "rgb", "color", "points"]);
             let rgb = reader.text("rgb");
             if let Some(rgb) = &rgb
@@ -364,13 +304,12 @@ impl<'a> Reader<'a> {
             {
                 reader.error("rgb", &format!("must be like \"#ff0000\", found {rgb:?}"));
             }
-            ContestProblem {
-                id: ProblemId(reader.id("id")),
-                label: reader.text("label").unwrap_or_else(|| letters(index)),
+            ProblemEntry {
+                id: reader.id("id"),
+                label: reader.text("label"),
                 rgb,
                 color: reader.text("color"),
-                points: reader.typed("points", "a whole number"),
-                is_granted: true,
+                points: reader.read("points", "a whole number", whole),
             }
         });
         self.unique(
@@ -381,13 +320,13 @@ impl<'a> Reader<'a> {
         self.unique(
             "problems",
             "label",
-            problems.iter().map(|problem| problem.label.as_str()),
+            problems.iter().filter_map(|it| it.label.as_deref()),
         );
         problems
     }
 
-    fn teams(&mut self, may_be_empty: bool) -> Vec<Team> {
-        let teams = self.list("teams", may_be_empty, |reader, index| {
+    fn teams(&mut self, may_be_empty: bool) -> Vec<TeamBody> {
+        let teams = self.list("teams", may_be_empty, |reader| {
             reader.unknown(&[
                 "id",
                 "name",
@@ -399,21 +338,25 @@ impl<'a> Reader<'a> {
                 "label",
                 "extra_time",
             ]);
-            let id = reader.id("id");
-            let status = reader.typed("status", "ranked, unranked, hidden or disqualified");
-            Team {
-                name: reader.text("name").unwrap_or_else(|| id.clone()),
+            let statuses = "ranked, unranked, hidden or disqualified";
+            TeamBody {
+                id: Some(reader.id("id")),
+                name: reader.text("name"),
                 organization: reader.text("organization"),
-                status: status.unwrap_or_default(),
-                groups: reader.texts("groups"),
+                status: reader.read("status", statuses, as_in_json),
+                groups: reader.read("groups", "a list of names", yaml::texts),
                 location: reader.text("location"),
                 icpc_id: reader.text("icpc_id"),
                 extra_time: reader.clock_length("extra_time"),
                 label: reader.text("label"),
-                ..Team::new(TeamId(id), index as u64)
+                ..TeamBody::default()
             }
         });
-        self.unique("teams", "id", teams.iter().map(|team| team.id.as_str()));
+        self.unique(
+            "teams",
+            "id",
+            teams.iter().filter_map(|it| it.id.as_deref()),
+        );
         teams
     }
 

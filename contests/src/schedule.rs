@@ -9,6 +9,7 @@ use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::{EditError, FinalEntries};
+use crate::clocks::fields::MAX_LENGTH;
 
 /// The most pauses of one contest.
 const MAX_PAUSES: usize = 100;
@@ -111,7 +112,7 @@ pub enum Action {
     Pause,
     /// Starts the clock again. All later times move by the length of the pause.
     Resume,
-    /// Moves the end.
+    /// Moves the end, and lengthens the window by as much.
     Extend(Duration),
     /// Freezes the public scoreboard.
     Freeze,
@@ -126,6 +127,17 @@ pub enum Action {
 }
 
 impl Action {
+    /// Returns the action with a name. Only `extend` has a length.
+    #[must_use]
+    pub fn named(name: &str, length: Option<Duration>) -> Option<Self> {
+        use Action::{End, Finalise, Freeze, Pause, Reopen, Resume, Start, Thaw};
+        let plain = [Start, Pause, Resume, Freeze, End, Thaw, Finalise, Reopen];
+        match length {
+            Some(length) => (name == "extend").then_some(Self::Extend(length)),
+            None => plain.into_iter().find(|it| it.name() == name),
+        }
+    }
+
     /// Returns the name that routes and the audit log use.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -264,6 +276,7 @@ impl Schedule {
             Action::Pause => self.paused_at = Some(now),
             Action::Resume => self.resume(now),
             Action::Extend(length) => {
+                self.window = self.window.map(|it| (it + length).min(MAX_LENGTH));
                 let end = Some(self.after(self.end, length));
                 let times = Times {
                     end,

@@ -18,7 +18,10 @@
 mod attempts;
 mod board;
 mod compact;
+mod corrections;
 mod differences;
+#[cfg(test)]
+mod laws;
 mod lines;
 #[cfg(test)]
 mod naive;
@@ -391,8 +394,8 @@ impl Scoreboard {
         row
     }
 
-    /// Returns the submissions that a team's points for a problem come from, oldest first, each with
-    /// its full score in the contest's points.
+    /// Returns the submissions that a team's points for a problem come from, oldest first, each
+    /// with its full score in the contest's points.
     #[must_use]
     pub fn contributing(
         &self,

@@ -22,6 +22,10 @@ pub struct Settings {
     pub fork_server: bool,
     /// How teams are ranked.
     pub scoring: Scoring,
+    /// The version of those rules. Version 1 adds the subtasks of differently scored versions of a
+    /// problem, drops those of an override, and takes some partial scores for ICPC solves.
+    #[serde(default = "first_version")]
+    pub scoring_version: u32,
     /// The penalty for a rejected submission. `None` is the default of the scoring rules.
     pub penalty_minutes: Option<u32>,
     /// What teams learn about secret testcases.
@@ -136,6 +140,7 @@ impl Default for Settings {
             sample_outputs: false,
             fork_server: false,
             scoring: Scoring::default(),
+            scoring_version: Self::SCORING_VERSION,
             penalty_minutes: None,
             feedback: Feedback::default(),
             languages: Vec::new(),
@@ -156,6 +161,15 @@ impl Settings {
     /// The largest limit on tries.
     pub const MAX_TRIES: u32 = 1000;
 
+    /// The version of the scoring rules that new contests get.
+    pub const SCORING_VERSION: u32 = 2;
+
+    /// Whether the contest keeps version 1 of the scoring rules.
+    #[must_use]
+    pub fn has_legacy_scoring(&self) -> bool {
+        self.scoring_version < 2
+    }
+
     /// Returns the penalty for a rejected submission, in minutes.
     #[must_use]
     pub fn penalty(&self) -> u32 {
@@ -165,4 +179,8 @@ impl Settings {
             Scoring::Ioi | Scoring::IoiBest | Scoring::IoiLast => 0,
         })
     }
+}
+
+fn first_version() -> u32 {
+    1
 }

@@ -312,3 +312,41 @@ fn invalid_flags_and_lists_are_quoted_like_other_values() {
         assert!(errors.0.iter().any(|it| it == expected), "{errors}");
     }
 }
+
+#[test]
+fn a_file_and_its_import_agree() {
+    let imported = |text: &str| {
+        let overrides = imports::Overrides {
+            now: NOW,
+            ..Default::default()
+        };
+        let import = imports::Import::of_contest_file(text.as_bytes(), &overrides);
+        import.notes.check().unwrap();
+        let body = ContestBody {
+            problems: Some(import.problems.into_iter().map(|it| it.entry).collect()),
+            teams: Some(import.teams.into_iter().map(|it| it.body).collect()),
+            ..import.contest
+        };
+        let mut contest = Contest::blank("");
+        body.apply(&mut contest, NOW).map(|()| contest)
+    };
+    let text = demo("now") + "max_tries: '3'\nwindow: 1h\nrules: ' Be fair. '\nlanguages: [c, c]\n";
+    let [file, import] = [
+        Contest::parse(&text, NOW).unwrap(),
+        imported(&text).unwrap(),
+    ];
+    assert_eq!(
+        (file.settings, file.schedule, file.teams),
+        (import.settings, import.schedule, import.teams)
+    );
+    assert!(Contest::remarks(&text).is_empty());
+    for (valid, invalid) in [
+        ("label: A", "label: ABCDEFGHIJKLMNO"),
+        ("Demo Contest", &"n".repeat(201)),
+        ("id: t2", "id: t2, groups: [1, 2, 3, 4, 5, 6, 7, 8, 9]"),
+    ] {
+        let text = text.replace(valid, invalid);
+        assert!(Contest::parse(&text, NOW).is_ok());
+        assert!(Contest::remarks(&text)[0].starts_with(&imported(&text).unwrap_err().to_string()));
+    }
+}

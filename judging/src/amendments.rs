@@ -62,6 +62,9 @@ pub enum Action {
         verdict: Verdict,
         /// The score.
         score: Option<f64>,
+        /// All subtasks, if the jury has named any. Their sum is the score.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        subtasks: Option<Box<SubtaskScores>>,
     },
     /// The submission does not count for its contest.
     Ignore,
@@ -70,6 +73,30 @@ pub enum Action {
         /// The id of that amendment.
         of: String,
     },
+}
+
+/// The points of a submission in each subtask.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SubtaskScores {
+    /// The [fingerprint](crate::grading::Scheme::fingerprint) of the version that has them.
+    pub scheme: u64,
+    /// The path and the points of each.
+    pub scores: Vec<(String, f64)>,
+}
+
+impl SubtaskScores {
+    /// Returns those that the jury has named last, in an override that is not undone.
+    #[must_use]
+    pub fn named_in(amendments: &[Amendment]) -> Option<&Self> {
+        let named = amendments.iter().filter_map(|it| match &it.action {
+            Action::Override {
+                subtasks: Some(named),
+                ..
+            } if it.undoing(amendments).is_none() => Some(((it.at, &it.id), &**named)),
+            _ => None,
+        });
+        named.max_by_key(|it| it.0).map(|it| it.1)
+    }
 }
 
 /// What a copy that was made for a rejudging knows about its original.
@@ -116,7 +143,9 @@ impl Current {
         for amendment in counting {
             match amendment.action {
                 Action::Rejudging => current.measured = amendment.measured(),
-                Action::Override { verdict, score } => current.overridden = Some((verdict, score)),
+                Action::Override { verdict, score, .. } => {
+                    current.overridden = Some((verdict, score))
+                }
                 Action::Ignore => current.ignored = true,
                 Action::Undo { .. } => {}
             }
@@ -218,6 +247,7 @@ mod tests {
         let set = |verdict| Action::Override {
             verdict,
             score: None,
+            subtasks: None,
         };
         let undo = |of: &str| Action::Undo { of: of.to_owned() };
         let actions = [

@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use self::fields::{ContestFields, TeamFields};
+use super::preview;
 use super::problem::escaped;
 use super::submit::ServerArgs;
 use crate::client::api::parse;
@@ -39,7 +40,7 @@ pub(crate) enum Args {
     /// Changes the given settings of a contest
     Edit {
         #[command(flatten)]
-        target: Target,
+        edit: Edit,
         #[command(flatten)]
         fields: ContestFields,
     },
@@ -78,29 +79,29 @@ pub(crate) enum Args {
 #[derive(clap::Subcommand)]
 pub(crate) enum Action {
     /// Starts a contest now
-    Start(Target),
+    Start(Edit),
     /// Stops the clock, or holds the countdown
-    Pause(Target),
+    Pause(Edit),
     /// Starts the clock again
-    Resume(Target),
-    /// Moves the end
+    Resume(Edit),
+    /// Moves the end, and lengthens every window
     Extend {
         #[command(flatten)]
-        target: Target,
+        edit: Edit,
         /// By how much, such as 15m
         by: String,
     },
     /// Freezes the public scoreboard now
-    Freeze(Target),
+    Freeze(Edit),
     /// Ends a contest now
-    End(Target),
+    End(Edit),
     /// Shows all results, after the end
-    Thaw(Target),
+    Thaw(Edit),
     /// Declares the results final
     #[command(alias = "finalize")]
-    Finalise(Target),
+    Finalise(Edit),
     /// Makes final results provisional again
-    Reopen(Target),
+    Reopen(Edit),
 }
 
 /// The subcommands of `gavel contest team`.
@@ -126,7 +127,7 @@ pub(crate) enum Team {
     /// Removes a team; its submissions count again if it is added again
     Remove {
         #[command(flatten)]
-        target: Target,
+        edit: Edit,
         /// The team's id
         team: String,
     },
@@ -149,6 +150,17 @@ pub(crate) struct Target {
     contest: String,
     #[command(flatten)]
     connection: Connection,
+}
+
+/// A contest to change.
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Edit {
+    #[command(flatten)]
+    target: Target,
+    /// Shows whose score, rank or clock would change, and changes nothing
+    #[arg(long)]
+    dry_run: bool,
 }
 
 /// The fields of a new contest.
@@ -207,6 +219,16 @@ impl Target {
     }
 }
 
+impl Edit {
+    fn preview(&self, correction: &Value) -> anyhow::Result<()> {
+        let Target {
+            contest,
+            connection,
+        } = &self.target;
+        preview::run(&connection.server, connection.json, contest, correction)
+    }
+}
+
 impl NewContest {
     fn body(&self) -> anyhow::Result<Value> {
         let mut body = self.fields.body(|| Ok(Vec::new()))?;
@@ -232,10 +254,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let contest = connection.ask("POST", CONTESTS, Some(&new.body()?))?;
             connection.print(&contest, show::created)?;
         }
-        Args::Edit { target, fields } => {
-            let body = fields.body(|| Ok(target.view()?.problems))?;
+        Args::Edit { edit, fields } => {
+            let body = fields.body(|| Ok(edit.target.view()?.problems))?;
             anyhow::ensure!(body != json!({}), "name a setting to change; see --help");
-            target.run(("PATCH", ""), Some(&body), show::state)?;
+            match edit.dry_run {
+                true => edit.preview(&json!({"contest": body}))?,
+                false => edit.target.run(("PATCH", ""), Some(&body), show::state)?,
+            }
         }
         Args::Clone { target, new, teams } => {
             let rest = format!("/clone?teams={teams}");
@@ -263,18 +288,23 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 
 impl Action {
     fn run(self) -> anyhow::Result<()> {
-        let (target, name, body) = match self {
-            Self::Start(target) => (target, "/start", None),
-            Self::Pause(target) => (target, "/pause", None),
-            Self::Resume(target) => (target, "/resume", None),
-            Self::Extend { target, by } => (target, "/extend", Some(json!({"by": by}))),
-            Self::Freeze(target) => (target, "/freeze", None),
-            Self::End(target) => (target, "/end", None),
-            Self::Thaw(target) => (target, "/thaw", None),
-            Self::Finalise(target) => (target, "/finalise", None),
-            Self::Reopen(target) => (target, "/reopen", None),
+        let (edit, name, by) = match self {
+            Self::Start(edit) => (edit, "start", None),
+            Self::Pause(edit) => (edit, "pause", None),
+            Self::Resume(edit) => (edit, "resume", None),
+            Self::Freeze(edit) => (edit, "freeze", None),
+            Self::End(edit) => (edit, "end", None),
+            Self::Thaw(edit) => (edit, "thaw", None),
+            Self::Finalise(edit) => (edit, "finalise", None),
+            Self::Reopen(edit) => (edit, "reopen", None),
+            Self::Extend { edit, by } => (edit, "extend", Some(by)),
         };
-        target.run(("POST", name), body.as_ref(), show::state)
+        if edit.dry_run {
+            return edit.preview(&json!({"action": name, "by": by}));
+        }
+        let body = by.map(|by| json!({"by": by}));
+        edit.target
+            .run(("POST", &format!("/{name}")), body.as_ref(), show::state)
     }
 }
 
@@ -282,9 +312,21 @@ impl Team {
     fn run(self) -> anyhow::Result<()> {
         let path = |team: &str| format!("/teams/{}", escaped(team));
         let (fields, method, rest) = match self {
-            Self::Remove { target, team } => {
-                let show = |_: &Value| anstream::println!("{team} is removed");
-                return target.run(("DELETE", &path(&team)), None, show);
+            Self::Add(it) if it.edit.dry_run => {
+                return it.edit.preview(&json!({"addTeam": it.body()}));
+            }
+            Self::Set(it) if it.edit.dry_run => {
+                return it.edit.preview(&json!({"team": it.body()}));
+            }
+            Self::Remove { edit, team } if edit.dry_run => {
+                return edit.preview(&json!({"removeTeam": team}));
+            }
+            Self::Remove { edit, team } => {
+                let show = |contest: &ContestView| {
+                    preview::warn(&contest.warnings);
+                    anstream::println!("{team} is removed");
+                };
+                return edit.target.run(("DELETE", &path(&team)), None, show);
             }
             Self::Members {
                 target,
@@ -308,7 +350,7 @@ impl Team {
                 (fields, "PATCH", rest)
             }
         };
-        let (target, logo_path) = (&fields.target, path(&fields.team) + "/logo");
+        let (target, logo_path) = (&fields.edit.target, path(&fields.team) + "/logo");
         let logo = fields.logo.as_deref().map(fields::open_logo).transpose()?;
         let mut contest = target.ask(method, &rest, Some(&fields.body()))?;
         if let Some(file) = logo {

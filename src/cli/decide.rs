@@ -2,9 +2,12 @@
 
 use std::process::ExitCode;
 
+use anyhow::Context;
 use gavel_service::jury::views::decisions::{DecisionType, DecisionView, Decisions};
+use judging::ids::SubmissionId;
 use serde_json::{Value, json};
 
+use super::preview;
 use super::rejudge::{Common, escaped, print_table};
 
 const PATH: &str = "/api/v1/decisions";
@@ -21,6 +24,9 @@ pub(crate) enum Args {
         /// The score; needs the verdict AC
         #[arg(long)]
         score: Option<f64>,
+        /// The points of a subtask, by its name or number; the others keep theirs
+        #[arg(long, value_name = "NAME=POINTS", value_parser = subtask)]
+        subtask: Vec<(String, f64)>,
         #[command(flatten)]
         why: Why,
     },
@@ -81,6 +87,12 @@ pub(crate) struct Why {
     /// The reason, which only staff see
     #[arg(long)]
     reason: String,
+    /// Shows whose score, rank or clock would change, and changes nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// The contest for --dry-run, if the submission was deleted
+    #[arg(long = "in", value_name = "CONTEST", requires = "dry_run")]
+    in_contest: Option<String>,
     #[command(flatten)]
     common: Common,
 }
@@ -95,11 +107,15 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             submission,
             verdict,
             score,
+            subtask,
             why,
-        } => (
-            json!({"type": "override", "submission": submission, "verdict": verdict, "score": score}),
-            why,
-        ),
+        } => {
+            let mut body = json!({"type": "override", "submission": submission, "verdict": verdict, "score": score});
+            for (name, points) in subtask {
+                body["subtasks"][name] = json!(points);
+            }
+            (body, why)
+        }
         Args::Ignore { submission, why } => {
             (json!({"type": "ignore", "submission": submission}), why)
         }
@@ -120,6 +136,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             json!({"type": "pause", "contest": contest, "problem": problem}),
             why,
         ),
+        Args::Undo { id, why } if why.dry_run => return dry_run(&json!({"undo": id}), &why),
         Args::Undo { id, why } => {
             return post(&format!("{PATH}/{}/undo", escaped(&id)), json!({}), &why);
         }
@@ -145,10 +162,48 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 
 fn post(path: &str, mut body: Value, why: &Why) -> anyhow::Result<ExitCode> {
     body["reason"] = json!(why.reason);
+    if why.dry_run {
+        return dry_run(&json!({"decision": body}), why);
+    }
     let api = why.common.server.api()?;
     let decision: DecisionView = api.ask("POST", path, Some(&body), &[])?.read()?;
+    if !why.common.json {
+        preview::warn(&decision.warnings);
+    }
     print(&why.common, &json!(decision), vec![decision]);
     Ok(ExitCode::SUCCESS)
+}
+
+fn dry_run(correction: &Value, why: &Why) -> anyhow::Result<ExitCode> {
+    let (decision, server) = (&correction["decision"], &why.common.server);
+    // A decision's id is `SUBMISSION.TOKEN` or `TOKEN.CONTEST`.
+    let (submission, contest) = match correction["undo"]
+        .as_str()
+        .and_then(|it| it.split_once('.'))
+    {
+        Some((first, _)) if first.parse::<SubmissionId>().is_ok() => (Some(first), None),
+        Some((_, contest)) => (None, Some(contest)),
+        None => (
+            decision["submission"].as_str(),
+            decision["contest"].as_str(),
+        ),
+    };
+    let mut contest = why.in_contest.clone().or(contest.map(str::to_owned));
+    if let (None, Some(id)) = (&contest, submission) {
+        let path = format!("/api/v1/submissions/{}", escaped(id));
+        let found: Value = server.api()?.ask("GET", &path, None, &[])?.read()?;
+        contest = found["contest"].as_str().map(str::to_owned);
+    }
+    let contest = contest.context("only a decision in a contest has a preview")?;
+    preview::run(server, why.common.json, &contest, correction)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn subtask(text: &str) -> Result<(String, f64), &'static str> {
+    let parts = text.rsplit_once('=');
+    parts
+        .and_then(|(name, points)| Some((name.to_owned(), points.parse().ok()?)))
+        .ok_or("expected a name and points, such as small=20")
 }
 
 fn print(common: &Common, response: &Value, decisions: Vec<DecisionView>) {

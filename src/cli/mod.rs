@@ -22,6 +22,7 @@ pub(crate) mod lint;
 mod machines;
 pub(crate) mod manual;
 mod plain;
+mod preview;
 mod problem;
 mod race;
 mod rejudge;

@@ -299,7 +299,7 @@ fn result(result: &VerdictAndScore) -> String {
     format!("{}{}", result.verdict, score.unwrap_or_default())
 }
 
-fn rank(row: &RankAndTotals) -> String {
+pub(super) fn rank(row: &RankAndTotals) -> String {
     let points = row.score.map(|score| format!("{score} points"));
     let gained = points.unwrap_or_else(|| format!("{} solved", row.num_solved));
     format!("rank {}, {gained}, {} min", row.rank, row.total_time)

@@ -7,6 +7,7 @@
 mod accounts;
 mod clocks;
 mod contests;
+mod corrections;
 mod invariants;
 mod problems;
 mod sandbox;

@@ -9,8 +9,12 @@ use super::{BrokenFile, Files};
 
 /// Counts the files whose ids are taken as broken, which reports them and hides their problems.
 pub(super) fn reject_files(store: &Store, files: &mut Files) -> Result<(), StoreError> {
-    for (id, file) in std::mem::take(&mut files.valid) {
+    for (id, mut file) in std::mem::take(&mut files.valid) {
         let Some(whose) = why_taken(store, &file)? else {
+            // Before version 0.2.0, a contest that was played had no records.
+            if store.has_history(&id)? {
+                file.contest.settings.scoring_version = 1;
+            }
             files.valid.insert(id, file);
             continue;
         };

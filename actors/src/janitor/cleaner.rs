@@ -120,7 +120,8 @@ impl Cleaner {
         if outcome.is_some() {
             let report = self.store.scores_of(result.judgement)?;
             outcome = report
-                .map(|it| outcomes.of(&submission.problem, &it))
+                .map(|it| outcomes.of_stored(&self.store, &submission.problem, &it))
+                .transpose()?
                 .or(outcome);
         }
         Ok(Cleanup::Delete(Box::new(Deletion {

@@ -38,7 +38,7 @@ pub(super) fn changes(
     let report = (summary.score.is_some() || summary.overridden)
         .then(|| store.report_with(&current, Fetch::Nothing));
     let outcome = match report.transpose()?.flatten() {
-        Some(report) => outcomes.of(&head.problem, &report),
+        Some(report) => outcomes.of(&head.problem, &report).amended(&amendments),
         None => summary.verdict.into(),
     };
     // The board lacks the submission if it was ignored until now.

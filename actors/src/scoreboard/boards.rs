@@ -12,7 +12,7 @@ mod updating;
 
 use std::sync::Arc;
 
-use contests::scoreboards::{Row, Scoreboard, View};
+use contests::scoreboards::{Change, Scoreboard, View};
 use judging::amendments::Amendment;
 use judging::ids::ContestId;
 use parking_lot::Mutex;
@@ -97,28 +97,17 @@ impl Boards {
         self.state.lock().reached()
     }
 
-    /// Returns the rows of the jury's board as they are, and as they would be with `amendments`.
-    /// Returns `None` when [`Boards::inspect`] does. Blocks.
+    /// Returns the changes that a board would get from `amendments`. Blocks.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn preview(
-        &self,
-        contest: &ContestId,
-        amendments: &[Amendment],
-    ) -> Result<Option<[Vec<Row>; 2]>, StoreError> {
-        let Some(history) = self.inspect(contest, |it| it.history().clone()) else {
-            return Ok(None);
-        };
-        let (mut board, mut outcomes) = (Scoreboard::of(history), Outcomes::new(&self.problems));
-        let before = board.rows(View::Jury);
+    pub fn changes_by(&self, amendments: &[Amendment]) -> Result<Vec<Change>, StoreError> {
+        let (mut all, mut outcomes) = (Vec::new(), Outcomes::new(&self.problems));
         for one in amendments {
             let found = amending::changes(&self.store, &mut outcomes, one.submission, Some(one))?;
-            for change in found.iter().flat_map(|(_, changes)| changes) {
-                board.apply(change);
-            }
+            all.extend(found.into_iter().flat_map(|(_, changes)| changes));
         }
-        Ok(Some([before, board.rows(View::Jury)]))
+        Ok(all)
     }
 
     pub(crate) fn problems(&self) -> &ProblemLibrary {

@@ -3,9 +3,11 @@
 use std::collections::HashMap;
 
 use contests::scoreboards::Outcome;
+use judging::amendments::OVERRIDE_MESSAGE;
 use judging::grading::Scheme;
 use judging::ids::{ContentHash, ProblemId};
 use judging::judgements::{Basis, VerdictReport};
+use store::{Store, StoreError};
 
 use crate::problems::{ProblemLibrary, Rules, VersionKey, VersionRules};
 
@@ -13,7 +15,7 @@ use crate::problems::{ProblemLibrary, Rules, VersionKey, VersionRules};
 pub struct Outcomes<'a> {
     problems: &'a ProblemLibrary,
     rules: HashMap<VersionKey, VersionRules>,
-    schemes: HashMap<Option<ContentHash>, Option<Scheme>>,
+    schemes: HashMap<Option<ContentHash>, Option<(Scheme, u64)>>,
     /// The versions whose rules this gateway does not have yet. Their judgements must be read
     /// again once [`ProblemLibrary::has_rules`] is true.
     pub missing: Vec<VersionKey>,
@@ -31,15 +33,41 @@ impl<'a> Outcomes<'a> {
         }
     }
 
-    /// Returns the outcome of a judgement.
+    /// Returns the outcome of a judgement, without any subtasks that the jury has named.
     pub fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
         let rules = self.rules(problem, report.basis());
-        if report.score.is_none() {
+        if report.score.is_none() && report.message != OVERRIDE_MESSAGE {
             return Outcome::of(report, rules.scale, None);
         }
         let scheme = self.schemes.entry(rules.version);
-        let scheme = scheme.or_insert_with(|| self.problems.scheme(problem, &rules));
-        Outcome::of(report, rules.scale, scheme.as_ref())
+        let scheme = scheme.or_insert_with(|| {
+            let scheme = self.problems.scheme(problem, &rules)?;
+            let fingerprint = scheme.fingerprint();
+            Some((scheme, fingerprint))
+        });
+        Outcome {
+            scheme: scheme.as_ref().map(|it| it.1),
+            ..Outcome::of(report, rules.scale, scheme.as_ref().map(|it| &it.0))
+        }
+    }
+
+    /// Returns the outcome of a stored judgement, with the subtasks that the jury has named.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn of_stored(
+        &mut self,
+        store: &Store,
+        problem: &ProblemId,
+        report: &VerdictReport,
+    ) -> Result<Outcome, StoreError> {
+        let outcome = self.of(problem, report);
+        if !outcome.is_overridden {
+            return Ok(outcome);
+        }
+        let mut amendments = store.amendments(report.judgement.submission)?;
+        amendments.truncate(report.judgement.generation.saturating_sub(1) as usize);
+        Ok(outcome.amended(&amendments))
     }
 
     /// Like [`ProblemLibrary::rules`].

@@ -37,6 +37,9 @@ pub const TESTCASE_SELECTION: &str = "testcase-selection";
 /// The entry by which a process says that it supports what 0.3.0 added to function problems.
 pub const FUNCTION_SHAPES: &str = "function-shapes";
 
+/// The entry by which a gateway says that it has version 2 of the scoring rules.
+pub const SCORING_2: &str = "scoring-2";
+
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]

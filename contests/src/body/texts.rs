@@ -2,6 +2,15 @@
 
 use super::{EditError, MAX_NAME};
 
+const MAX_WARNINGS: usize = 20;
+
+/// Checks texts and lists against their limits. A request that exceeds one is refused. A contest
+/// file keeps its value and gets a warning, because such files were valid in earlier releases.
+pub(crate) enum Limits<'a> {
+    Refuse,
+    Warn(&'a mut Vec<String>),
+}
+
 pub(crate) fn is_rgb(text: &str) -> bool {
     let digits = text.strip_prefix('#').unwrap_or_default();
     digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -48,22 +57,80 @@ pub(crate) fn line(field: &str, text: &str, most: usize) -> Result<Option<String
     Ok(Some(text).filter(|text| !text.is_empty()))
 }
 
-pub(super) fn required(field: &str, text: &str, most: usize) -> Result<String, EditError> {
-    line(field, text, most)?.ok_or_else(|| EditError::field(field, "must not be empty"))
-}
-
-/// Checks a list of names and removes repetitions.
-pub(super) fn names(field: &str, given: &[String], most: usize) -> Result<Vec<String>, EditError> {
-    if given.len() > most {
-        let reason = format!("may have at most {most} entries");
-        return Err(EditError::field(field, &reason));
+impl Limits<'_> {
+    pub(super) fn text(
+        &mut self,
+        field: &str,
+        text: &str,
+        most: usize,
+    ) -> Result<String, EditError> {
+        check_text(field, text, most).or_else(|error| self.exceeded(error, text.to_owned()))
     }
-    let mut all = Vec::new();
-    for name in given {
-        let name = required(field, name, MAX_NAME)?;
-        if !all.contains(&name) {
-            all.push(name);
+
+    pub(super) fn line(
+        &mut self,
+        field: &str,
+        text: &str,
+        most: usize,
+    ) -> Result<Option<String>, EditError> {
+        line(field, text, most).or_else(|error| self.exceeded(error, Some(text.to_owned())))
+    }
+
+    pub(super) fn required(
+        &mut self,
+        field: &str,
+        text: &str,
+        most: usize,
+    ) -> Result<String, EditError> {
+        match self.line(field, text, most)? {
+            Some(line) => Ok(line),
+            None => self.exceeded(
+                EditError::field(field, "must not be empty"),
+                text.to_owned(),
+            ),
         }
     }
-    Ok(all)
+
+    pub(super) fn count(
+        &mut self,
+        field: &str,
+        count: usize,
+        most: usize,
+    ) -> Result<(), EditError> {
+        if count <= most {
+            return Ok(());
+        }
+        self.exceeded(
+            EditError::field(field, &format!("may have at most {most} entries")),
+            (),
+        )
+    }
+
+    /// Checks a list of names and removes repetitions.
+    pub(super) fn names(
+        &mut self,
+        field: &str,
+        given: &[String],
+        most: usize,
+    ) -> Result<Vec<String>, EditError> {
+        self.count(field, given.len(), most)?;
+        let mut all = Vec::new();
+        for name in given {
+            let name = self.required(field, name, MAX_NAME)?;
+            if !all.contains(&name) {
+                all.push(name);
+            }
+        }
+        Ok(all)
+    }
+
+    pub(super) fn exceeded<T>(&mut self, error: EditError, kept: T) -> Result<T, EditError> {
+        let Self::Warn(warnings) = self else {
+            return Err(error);
+        };
+        if warnings.len() < MAX_WARNINGS {
+            warnings.push(format!("{error}; a request or an import would be refused"));
+        }
+        Ok(kept)
+    }
 }

@@ -234,6 +234,12 @@ impl Feed {
                 .unwrap_or_default(),
             penalty_minutes: Some(minutes.ok_or(FeedError::Property("penalty_time"))? as u32),
             scoring,
+            scoring_version: self
+                .supplement
+                .as_ref()
+                .map_or(Settings::SCORING_VERSION, |it| {
+                    it.scoring_version.unwrap_or(1)
+                }),
             ..Settings::default()
         })
     }
@@ -278,6 +284,8 @@ impl Feed {
         }
         let max_score = self.problems.get(&of.problem).and_then(|it| it.max_score);
         let supplement = self.supplement.as_ref();
+        let version = supplement.and_then(|it| it.versions.get(&judgement.submission));
+        let (scheme, max_score) = version.copied().unwrap_or((None, max_score));
         let subtasks = supplement.and_then(|it| it.subtasks.get(&judgement.submission));
         Outcome {
             // Some systems give partial scores with a rejecting verdict.
@@ -289,7 +297,8 @@ impl Feed {
             score: judgement.score.or(max_score),
             max_score,
             subtasks: subtasks.cloned().unwrap_or_default(),
-            is_overridden: false,
+            scheme,
+            ..verdict.into()
         }
     }
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 use judging::ids::Timestamp;
 use judging::times::{format_reltime, format_time, parse_length, parse_local_time};
 use judging::yaml;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::entries::{self, Entry};
 use super::lists::{self, Names};
 use super::{Import, Notes};
-use crate::{ContestBody, Medals, Scoring, check_id};
+use crate::setting_keys::{self, Keys, as_in_json, length, minutes};
+use crate::{ContestBody, Medals, check_id};
 
 const FREEZE_LENGTH: [&str; 2] = ["scoreboard_freeze_duration", "scoreboard_freeze_length"];
 const FREEZE_TIME: [&str; 4] = [
@@ -82,11 +82,21 @@ pub(super) fn foreign_advice(format: formats::SourceFormat) -> String {
     )
 }
 
+impl Keys for (&mut Entry, &mut Notes) {
+    fn read<T>(
+        &mut self,
+        key: &str,
+        form: &str,
+        convert: impl FnOnce(&Value) -> Option<T>,
+    ) -> Option<T> {
+        self.0.typed(&[key], form, self.1, convert)
+    }
+}
+
 fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> ContestBody {
-    let formal_name = entry.text(&["formal_name"], notes);
+    let body = setting_keys::settings(&mut (&mut *entry, &mut *notes));
     let id = entry.text(&["id", "short_name", "shortname"], notes);
-    let name = entry.text(&["name"], notes);
-    let name = name.or(formal_name.clone()).or(id.clone());
+    let name = body.name.or(body.formal_name.clone()).or(id.clone());
     if name.is_none() {
         notes.error(&entry.place, "name is missing");
     }
@@ -95,16 +105,9 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
         Ok(()) => id,
         Err(_) => super::roster::ids::id_from(&id, "contest"),
     });
-    let of_type = |value: &Value| match value.as_str()? {
-        "pass-fail" => Some(Scoring::Icpc),
-        "score" => Some(Scoring::Ioi),
-        _ => None,
-    };
-    let of_type = entry.typed(&["scoreboard_type"], "pass-fail or score", notes, of_type);
-    let viewers = "everyone, teams or staff";
-    let rules = "icpc, ioi, ioi-best, ioi-last or atcoder";
+
     let languages = entry.take(&["languages"]).and_then(|value| {
-        let names = as_in_json(&value);
+        let names = yaml::texts(&value);
         if names.is_none() {
             notes.warn(format!(
                 "{}: languages is no list of ids, and is ignored",
@@ -116,32 +119,18 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
     ContestBody {
         id: overrides.id.clone().or(id),
         name,
-        formal_name,
         languages,
         tenant: entry.text(&["tenant"], notes),
-        public: entry.flag("public", notes),
-        sample_outputs: entry.flag("sample_outputs", notes),
-        fork_server: entry.flag("fork_server", notes),
-        open_registration: entry.flag("open_registration", notes),
-        rules: entry.text(&["rules"], notes),
-        window: entry.text(&["window"], notes),
-        max_tries: entry.typed(&["max_tries"], "a whole number", notes, as_in_json),
-        virtual_participation: entry.flag("virtual_participation", notes),
-        scoreboard_visibility: entry.typed(&["scoreboard_visibility"], viewers, notes, as_in_json),
-        scoring: entry
-            .typed(&["scoring"], rules, notes, as_in_json)
-            .or(of_type),
-        feedback: entry.typed(
-            &["feedback"],
-            "verdict, testcase or full",
-            notes,
-            as_in_json,
-        ),
         medals: entry
             .typed(&["medals"], "like {gold: 4, silver: 4}", notes, medals)
             .map(Into::into),
-        penalty_minutes: entry.typed(&["penalty_time", "penalty"], "minutes", notes, minutes),
-        ..ContestBody::default()
+        penalty_minutes: body.penalty_minutes.or(entry.typed(
+            &["penalty"],
+            "whole minutes",
+            notes,
+            minutes,
+        )),
+        ..body
     }
 }
 
@@ -210,19 +199,6 @@ fn millis(length: Duration) -> i64 {
     length.as_millis().min(1 << 50) as i64
 }
 
-fn length(value: &Value) -> Option<Duration> {
-    match yaml::text(value)?.trim_start_matches('+') {
-        "0" => Some(Duration::ZERO),
-        text => parse_length(text),
-    }
-}
-
-fn minutes(value: &Value) -> Option<u32> {
-    let of_length = length(value).filter(|it| it.as_millis() % 60_000 == 0);
-    let minutes = yaml::whole(value).or(of_length.map(|it| it.as_secs() / 60));
-    minutes?.try_into().ok()
-}
-
 /// DOMjudge adds the key `enabled`.
 fn medals(value: &Value) -> Option<Medals> {
     let mut map = value.as_object()?.clone();
@@ -233,8 +209,4 @@ fn medals(value: &Value) -> Option<Medals> {
             as_in_json(&map.into())
         }
     }
-}
-
-pub(super) fn as_in_json<T: DeserializeOwned>(value: &Value) -> Option<T> {
-    T::deserialize(value).ok()
 }

@@ -6,11 +6,11 @@ use judging::yaml;
 use serde_json::Value;
 
 use super::accounts::role_name;
-use super::contest_yaml::as_in_json;
 use super::entries::Entry;
 use super::{AccountKind, ListedAccount, ListedProblem, ListedTeam, Notes};
 use crate::body::{MAX_NAME, line};
 use crate::contest_api::identifier;
+use crate::setting_keys::{as_in_json, whole};
 use crate::{Affiliation, MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
 
 /// The keys of the Contest API that describe something for which Gavel has no use.
@@ -222,7 +222,6 @@ fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
             _ => format!("#{digits}"),
         }
     });
-    let whole = |value: &Value| u32::try_from(yaml::whole(value)?).ok();
     let seconds = |value: &Value| yaml::number(value).filter(|it| (0.001..1e6).contains(it));
     let limit = entry.typed(&["time_limit", "timelimit"], "seconds", notes, seconds);
     let points = entry.typed(&["points"], "a whole number", notes, whole);

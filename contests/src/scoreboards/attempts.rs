@@ -24,6 +24,9 @@ pub(super) type Attempt = Option<Arc<Outcome>>;
 /// Submissions with the highest points first, and the earliest among equals.
 type Best = BTreeSet<(Reverse<Points>, Moment)>;
 
+/// The fingerprint and the full score of the versions of a problem whose subtasks can be added.
+type Version = (Option<u64>, Option<Points>);
+
 /// How one problem is scored.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rule {
@@ -41,6 +44,8 @@ pub(super) struct Worth {
     pub(super) points: Points,
     /// When the points were reached.
     pub(super) at: Option<Timestamp>,
+    /// The submission with which the subtasks reached the full score.
+    pub(super) completed: Option<Moment>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -51,7 +56,9 @@ pub(super) struct Attempts {
     /// Only for [`Scoring::IoiLast`]: the judged submissions that compile.
     compiled: BTreeSet<Moment>,
     /// Only for [`Scoring::Ioi`].
-    subtasks: BTreeMap<String, Best>,
+    subtasks: BTreeMap<Version, BTreeMap<String, Best>>,
+    /// The number of submissions that solve the problem by themselves.
+    solutions: u32,
     total: Counts,
     /// The first of `best`.
     deciding: Option<Moment>,
@@ -83,7 +90,10 @@ impl Rule {
     fn points(self, outcome: &Outcome) -> Points {
         match (outcome.verdict, self.scoring) {
             (Verdict::Ac, Scoring::Icpc) => {
-                Outcome::is_enough(outcome.score, outcome.required_score()).into()
+                let required = self
+                    .valuation
+                    .required_score(outcome.max_score, outcome.needs_full_score());
+                Outcome::is_enough(outcome.score, required).into()
             }
             (Verdict::Ac, _) => to_points(outcome.score.unwrap_or(self.valuation.points.into())),
             _ => 0,
@@ -93,6 +103,13 @@ impl Rule {
     /// Whether a submission solves the problem by itself.
     pub(super) fn solves(self, outcome: &Outcome) -> bool {
         self.is_full(self.points(outcome), outcome)
+    }
+
+    fn version(self, outcome: &Outcome) -> Version {
+        match self.valuation.is_legacy {
+            true => (None, None),
+            false => (outcome.scheme, outcome.max_score.map(to_points)),
+        }
     }
 
     fn is_full(self, points: Points, outcome: &Outcome) -> bool {
@@ -141,7 +158,8 @@ impl Attempts {
     }
 
     /// Returns the submissions that the points come from, oldest first, each with its full score.
-    /// They are those that remain after leaving out all that change nothing, so no rule is repeated.
+    /// They are those that remain after leaving out all that change nothing, so no rule is
+    /// repeated.
     pub(super) fn contributing(mut self, rule: Rule) -> Vec<(SubmissionId, Option<f64>)> {
         let (points, mut needed) = (self.worth(rule).points, Vec::new());
         for (moment, attempt) in self.all.clone() {
@@ -176,12 +194,23 @@ impl Attempts {
         let outcome = counted.and_then(|moment| self.all.get(&moment)?.as_ref());
         let mut points = outcome.map_or(0, |it| rule.points(it));
         let mut at = counted.map(|moment| moment.0);
-        let parts = self.subtasks.values().filter_map(Best::first);
-        let sum: Points = parts.clone().map(|(points, _)| points.0).sum();
-        let sum = (sum + SUBTASK_UNITS / 2) / SUBTASK_UNITS;
-        if sum > points {
-            (points, at) = (sum, parts.map(|(_, moment)| moment.0).max());
+        let mut completed = None;
+        for ((_, full), subtasks) in &self.subtasks {
+            let parts = subtasks.values().filter_map(Best::first);
+            let sum: Points = parts.clone().map(|(points, _)| points.0).sum();
+            let sum = ((sum + SUBTASK_UNITS / 2) / SUBTASK_UNITS).min(full.unwrap_or(Points::MAX));
+            let last = parts.map(|(_, moment)| *moment).max();
+            if sum > points {
+                (points, at) = (sum, last.map(|it| it.0));
+            }
+            if Some(sum) == *full {
+                completed = completed.into_iter().chain(last).min();
+            }
         }
+        let solved = match rule.valuation.is_legacy || rule.scoring == Scoring::IoiLast {
+            true => outcome.is_some_and(|it| rule.is_full(points, it)),
+            false => self.solutions > 0 || completed.is_some(),
+        };
         let ignored = match rule.scoring {
             Scoring::Icpc => self.later,
             _ => Counts::default(),
@@ -196,7 +225,8 @@ impl Attempts {
             judged: self.total.judged - ignored.judged,
             pending: self.total.pending - ignored.pending,
             penalised,
-            solved: outcome.is_some_and(|it| rule.is_full(points, it)),
+            solved,
+            completed,
             at: at.filter(|_| points > 0),
             points,
         }
@@ -217,9 +247,13 @@ impl Attempts {
             return;
         }
         toggle(&mut self.best, (Reverse(points), moment), is_added);
+        if rule.solves(outcome) {
+            self.solutions = self.solutions.saturating_add_signed(by);
+        }
         if rule.scoring == Scoring::Ioi {
+            let subtasks = self.subtasks.entry(rule.version(outcome)).or_default();
             for (name, score) in outcome.subtasks.iter().filter(|(_, score)| *score > 0.0) {
-                let best = self.subtasks.entry(name.clone()).or_default();
+                let best = subtasks.entry(name.clone()).or_default();
                 let units = (score.min(1e22) * 1e6 * SUBTASK_UNITS as f64).round() as Points;
                 toggle(best, (Reverse(units), moment), is_added);
             }

@@ -40,8 +40,9 @@ struct Entrant {
 struct ProblemColumn {
     rule: Rule,
     /// The solving and the pending attempts of ranked teams, with the team if it is a solving one.
-    /// The earliest on its team's clock decides who is first to solve.
-    open: BTreeMap<(Duration, Moment), Option<Arc<Team>>>,
+    /// The earliest on its team's clock decides who is first to solve. The flag marks the attempt
+    /// that completes a team's subtasks.
+    open: BTreeMap<(Duration, Moment, bool), Option<Arc<Team>>>,
     first_to_solve: Option<TeamId>,
     /// The scales of the accepted attempts, in the contest's points.
     scales: BTreeMap<Moment, Scale>,
@@ -264,7 +265,7 @@ impl Board {
             _ => column.scales.remove(&moment),
         };
         if team.status.is_ranked() {
-            let moment = (clock.elapsed(entry.at), moment);
+            let moment = (clock.elapsed(entry.at), moment, false);
             match &attempt {
                 Some(None) => column.open.insert(moment, None),
                 Some(Some(it)) if rule.solves(it) => {
@@ -276,7 +277,15 @@ impl Board {
         let attempts = tried.entry(problem).or_default();
         let before = attempts.worth(rule);
         attempts.set(rule, moment, attempt);
-        Some((problem, attempts.worth(rule) != before))
+        let after = attempts.worth(rule);
+        let key = |it: Moment| (clock.elapsed(it.0), it, true);
+        if let Some(old) = before.completed {
+            column.open.remove(&key(old));
+        }
+        if let Some(new) = after.completed.filter(|_| team.status.is_ranked()) {
+            column.open.insert(key(new), Some(Arc::clone(team)));
+        }
+        Some((problem, after != before))
     }
 
     fn line(&self, team: &TeamId, history: &History) -> Option<Line> {

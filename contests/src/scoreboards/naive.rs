@@ -14,7 +14,7 @@ use crate::{Action, Medals, Scoring, Team, TeamStatus};
 
 const TEAMS: [&str; 4] = ["x", "a", "n", "late"];
 const PROBLEMS: [&str; 2] = ["p", "q"];
-const RULES: [Scoring; 5] = [
+pub(super) const RULES: [Scoring; 5] = [
     Scoring::Icpc,
     Scoring::Ioi,
     Scoring::IoiBest,
@@ -223,7 +223,7 @@ impl World {
         let accepted = it.outcome.as_ref().filter(|it| it.verdict == Verdict::Ac);
         let points = accepted.map_or(0.0, |it| it.score.unwrap_or(100.0));
         match self.contest.settings.scoring {
-            Scoring::Icpc => points.min(1.0),
+            Scoring::Icpc => (points / 100.0).floor(),
             _ => Self::scaled(it.problem, points),
         }
     }
@@ -232,6 +232,20 @@ impl World {
         let has_scores = it.outcome.as_ref().is_some_and(|it| it.score.is_some());
         let is_icpc = self.contest.settings.scoring == Scoring::Icpc;
         points > 0.0 && (is_icpc || !has_scores || points >= Self::scaled(it.problem, 100.0))
+    }
+
+    /// Whether a team has both subtasks with this one of `all` tries.
+    fn completes(&self, all: &[Try], last: &Try) -> bool {
+        let earlier = all.iter().take_while(|it| !std::ptr::eq(*it, last));
+        let own = earlier.chain([last]).filter(|it| it.team == last.team);
+        let parts = Vec::from_iter(
+            own.flat_map(|it| &it.outcome)
+                .flat_map(|it| &it.subtasks)
+                .map(|it| it.1),
+        );
+        self.contest.settings.scoring == Scoring::Ioi
+            && parts.contains(&30.0)
+            && parts.contains(&70.0)
     }
 
     /// Returns a cell, its points and the second in which they were reached.
@@ -277,7 +291,9 @@ impl World {
         let first = all.iter().find(|it| {
             let team = self.contest.teams.get(&it.team.into());
             team.is_some_and(|team| team.status.is_ranked())
-                && (it.outcome.is_none() || self.is_full(self.points(it), it))
+                && (it.outcome.is_none()
+                    || self.is_full(self.points(it), it)
+                    || self.completes(&all, it))
         });
         let cell = Cell {
             num_judged: judged as u32,

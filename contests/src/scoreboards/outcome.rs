@@ -1,6 +1,6 @@
 //! What scoring needs to know about a judgement.
 
-use judging::amendments::OVERRIDE_MESSAGE;
+use judging::amendments::{Amendment, OVERRIDE_MESSAGE, SubtaskScores};
 use judging::grading::{PartScore, Scale, Scheme};
 use judging::judgements::VerdictReport;
 use judging::packages::Subtask;
@@ -24,6 +24,12 @@ pub struct Outcome {
     pub subtasks: Vec<(String, f64)>,
     /// Whether the jury has set the verdict and the score.
     pub is_overridden: bool,
+    /// The [`Scheme::fingerprint`] of its subtasks. Results that an older release has kept lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scheme: Option<u64>,
+    /// For an override, the subtasks that the jury has named, or else the measured ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earned: Vec<(String, f64)>,
 }
 
 impl From<Verdict> for Outcome {
@@ -34,6 +40,8 @@ impl From<Verdict> for Outcome {
             max_score: None,
             subtasks: Vec::new(),
             is_overridden: false,
+            scheme: None,
+            earned: Vec::new(),
         }
     }
 }
@@ -43,11 +51,10 @@ impl Outcome {
     #[must_use]
     pub fn new(verdict: Verdict, score: Option<f64>, is_overridden: bool, scale: Scale) -> Self {
         Self {
-            verdict,
             score: score.filter(|_| !scale.minimises),
             max_score: scale.max_score,
-            subtasks: Vec::new(),
             is_overridden,
+            ..verdict.into()
         }
     }
 
@@ -65,7 +72,42 @@ impl Outcome {
                 outcome.subtasks = scheme.subtasks().map(|it| (it.path(), 0.0)).collect();
             }
         }
+        if let Some(scheme) = scheme.filter(|_| is_overridden) {
+            outcome.earned = measured_subtasks(report, scheme);
+        }
         outcome
+    }
+
+    /// Adds the subtasks that the jury has named in these amendments of its submission.
+    #[must_use]
+    pub fn amended(mut self, amendments: &[Amendment]) -> Self {
+        if let Some(named) = SubtaskScores::named_in(amendments) {
+            (self.scheme, self.earned) = (Some(named.scheme), named.scores.clone());
+        }
+        self
+    }
+
+    /// Returns the subtasks from which a further override starts.
+    #[must_use]
+    pub fn earned_subtasks(&self) -> &[(String, f64)] {
+        match self.earned.is_empty() {
+            true => &self.subtasks,
+            false => &self.earned,
+        }
+    }
+
+    /// Returns the subtasks that count. An override below their sum counts as a whole, because
+    /// nothing says which of them have lost points.
+    #[must_use]
+    pub fn counted_subtasks(&self) -> &[(String, f64)] {
+        let earned = self.earned_subtasks();
+        let sum = earned.iter().map(|it| it.1).sum();
+        let is_reached = self.score.is_none_or(|it| it > sum || is_close(sum, it));
+        if self.verdict == Verdict::Ac && is_reached {
+            earned
+        } else {
+            &[]
+        }
     }
 
     /// Returns the scale of its problem, if the outcome tells it. That of a problem that prefers
@@ -75,16 +117,17 @@ impl Outcome {
             is_scored: self.score.is_some(),
             minimises: false,
             max_score: self.max_score,
-            needs_full_score: self.required_score().is_some(),
+            needs_full_score: self.needs_full_score(),
         })
     }
 
-    /// Returns [`Scale::required_score`]. It is derived from the subtasks, because they
-    /// are stored with the result of a deleted submission.
+    /// Returns [`Scale::needs_full_score`]. It is derived from the subtasks, because they are
+    /// stored with the result of a deleted submission.
     #[must_use]
-    pub fn required_score(&self) -> Option<f64> {
-        let (path, _) = self.subtasks.first()?;
-        self.max_score.filter(|_| path.starts_with(Subtask::PREFIX))
+    pub fn needs_full_score(&self) -> bool {
+        self.subtasks
+            .first()
+            .is_some_and(|it| it.0.starts_with(Subtask::PREFIX))
     }
 
     /// Returns whether an accepted submission with this score solves a problem under ICPC rules.
@@ -103,9 +146,31 @@ impl Outcome {
         let mut subtasks = scheme.part_scores(&report.runs);
         subtasks.retain(|it| it.is_subtask);
         let sum: f64 = subtasks.iter().filter_map(|it| it.score).sum();
-        if (sum - score).abs() > 1e-6 * score.abs().max(1.0) {
+        if !is_close(sum, score) {
             subtasks.clear();
         }
         subtasks
     }
+}
+
+/// Returns the subtasks that the runs have earned, unless the problem does not add them up.
+fn measured_subtasks(report: &VerdictReport, scheme: &Scheme) -> Vec<(String, f64)> {
+    let mut parts = scheme.part_scores(&report.runs);
+    let whole = parts
+        .iter()
+        .find(|it| it.path == "secret")
+        .and_then(|it| it.score);
+    parts.retain(|it| it.is_subtask);
+    let sum = parts.iter().filter_map(|it| it.score).sum();
+    if whole.is_some_and(|it| !is_close(sum, it)) {
+        return Vec::new();
+    }
+    parts
+        .into_iter()
+        .map(|it| (it.path, it.score.unwrap_or(0.0)))
+        .collect()
+}
+
+fn is_close(sum: f64, score: f64) -> bool {
+    (sum - score).abs() <= 1e-6 * score.abs().max(1.0)
 }

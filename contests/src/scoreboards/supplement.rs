@@ -14,6 +14,12 @@ use crate::schedule::millis;
 pub struct Supplement {
     /// The rules.
     pub scoring: Scoring,
+    /// Their [version](crate::Settings::scoring_version). Without it, that is 1.
+    #[serde(default)]
+    pub scoring_version: Option<u32>,
+    /// The fingerprint and the full score of the version that judged each scored submission.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub versions: BTreeMap<String, (Option<u64>, Option<f64>)>,
     /// The minutes for a rejected submission.
     pub penalty_time: u32,
     /// The minutes that the jury added to each team.
@@ -36,19 +42,22 @@ impl History {
     #[must_use]
     pub fn supplement(&self) -> Supplement {
         let settings = &self.contest.settings;
-        let subtasks = self.entries.iter().filter_map(|(id, entry)| {
+        let (mut subtasks, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        let valued = self.entries.iter().filter_map(|(id, entry)| {
             let (contest, outcome) = (&self.contest, &entry.judged.as_ref()?.1);
             let valuation = Valuation::of(contest, contest.listing(&entry.problem)?);
-            let matters = settings.scoring == Scoring::Ioi
-                && !outcome.subtasks.is_empty()
-                && !contest.schedule.excludes(*id, &entry.team);
-            matters.then(|| {
-                (
-                    id.to_string(),
-                    valuation.apply(outcome).into_owned().subtasks,
-                )
-            })
+            let matters =
+                settings.scoring != Scoring::Icpc && !contest.schedule.excludes(*id, &entry.team);
+            matters.then(|| (id.to_string(), valuation.apply(outcome)))
         });
+        for (id, outcome) in valued {
+            if outcome.score.is_some() && !settings.has_legacy_scoring() {
+                versions.insert(id.clone(), (outcome.scheme, outcome.max_score));
+            }
+            if settings.scoring == Scoring::Ioi && !outcome.subtasks.is_empty() {
+                subtasks.insert(id, outcome.into_owned().subtasks);
+            }
+        }
         let schedule = &self.contest.schedule;
         let clocks = self.contest.teams.iter().filter_map(|team| {
             let (start, end) = schedule
@@ -65,7 +74,9 @@ impl History {
             clocks: clocks.collect(),
             penalty_time: settings.penalty(),
             penalty_minutes: self.penalties.clone().into_iter().collect(),
-            subtasks: subtasks.collect(),
+            scoring_version: Some(settings.scoring_version),
+            subtasks,
+            versions,
         }
     }
 }

@@ -49,6 +49,8 @@ pub(super) fn scored(subtasks: &[u8]) -> Outcome {
         score: Some(subtasks.iter().map(|it| f64::from(*it)).sum()),
         max_score: Some(100.0),
         is_overridden: false,
+        scheme: None,
+        earned: Vec::new(),
         subtasks: named
             .map(|(n, it)| (n.to_string(), f64::from(*it)))
             .collect(),
@@ -256,8 +258,8 @@ fn each_set_of_rules_values_the_same_submissions_differently() {
     ];
     let mut board = board(&changes);
     for (scoring, expected) in [
-        // An accepted result with 0 points is a rejected try.
-        (Scoring::Icpc, (2, None, 10 + 20 + 15, None)),
+        // A partial score is a rejected try.
+        (Scoring::Icpc, (1, None, 15, None)),
         (Scoring::Ioi, (2, Some(140.0), 0, None)),
         (Scoring::IoiBest, (1, Some(110.0), 0, None)),
         (Scoring::IoiLast, (1, Some(50.0), 0, None)),

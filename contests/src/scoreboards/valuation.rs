@@ -18,6 +18,8 @@ pub struct Valuation {
     is_given: bool,
     /// False under ICPC rules, and for results that were finalised before 0.3.0.
     converts: bool,
+    /// Whether the contest keeps [version 1](crate::Settings::scoring_version) of the rules.
+    pub(super) is_legacy: bool,
 }
 
 impl Valuation {
@@ -29,6 +31,7 @@ impl Valuation {
             points: listed.full_points(),
             is_given: listed.points.is_some(),
             converts: contest.settings.scoring != Scoring::Icpc && !is_older,
+            is_legacy: contest.settings.has_legacy_scoring(),
         }
     }
 
@@ -42,6 +45,13 @@ impl Valuation {
         Some(self.given().filter(|_| most > 0.0).unwrap_or(most))
     }
 
+    /// Returns the score that solves the problem under ICPC rules, given two fields of its
+    /// [`Scale`]. `None` means any positive score.
+    #[must_use]
+    pub fn required_score(self, max_score: Option<f64>, needs_full_score: bool) -> Option<f64> {
+        max_score.filter(|_| needs_full_score || !self.is_legacy)
+    }
+
     /// Returns an outcome with its scores in points.
     #[must_use]
     pub fn apply(self, outcome: &Outcome) -> Cow<'_, Outcome> {
@@ -51,6 +61,9 @@ impl Valuation {
         );
         if outcome.verdict != Verdict::Ac {
             return valued;
+        }
+        if outcome.is_overridden && !self.is_legacy {
+            valued.to_mut().subtasks = outcome.counted_subtasks().to_vec();
         }
         if outcome.is_overridden && self.converts {
             // The points may have been lowered since the override.

@@ -21,7 +21,8 @@ pub(super) enum Format {
 }
 
 impl Format {
-    /// Returns the text of a number, or `None` for a date, whose text depends on the reader's locale.
+    /// Returns the text of a number, or `None` for a date, whose text depends on the reader's
+    /// locale.
     pub(super) fn show(self, number: f64) -> Option<String> {
         Some(match self {
             Self::Padded(width) => format!("{number:0width$}"),

@@ -1,6 +1,6 @@
 //! Computes the scores of groups and subtasks from the stored runs of a judgement.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::io::{BufReader, Read};
 use std::sync::Arc;
 
@@ -12,6 +12,7 @@ use flate2::read::{ZlibDecoder, ZlibEncoder};
 
 use super::subtasks::SubtaskGrading;
 use super::{Grading, Rules, TestcaseResult};
+use crate::ids::ContentHash;
 use crate::judgements::RunReport;
 use crate::packages::{ProblemKind, ProblemPackage, Scoring, Subtask, TestGroup};
 use crate::verdicts::Verdict;
@@ -148,16 +149,43 @@ impl Scheme {
     #[must_use]
     pub fn part_scores(&self, runs: &[RunReport]) -> Vec<PartScore> {
         let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
+        self.grade(|name| {
+            runs.get(name).map(|run| TestcaseResult {
+                score: run.score,
+                ..TestcaseResult::of(run.verdict)
+            })
+        })
+    }
+
+    /// Returns the subtasks with the scores of a program that passes every testcase.
+    #[must_use]
+    pub fn passed_subtasks(&self) -> Vec<PartScore> {
+        let mut parts = self.grade(|_| Some(TestcaseResult::of(Verdict::Ac)));
+        parts.retain(|it| it.is_subtask);
+        parts
+    }
+
+    /// Returns a number that is equal for versions whose subtasks have the same names and points.
+    /// It is stored, so its computation must not change.
+    #[must_use]
+    pub fn fingerprint(&self) -> u64 {
+        let lines = self.passed_subtasks().into_iter().map(|it| {
+            let [stated, reached] = [it.max_score, it.score].map(|it| it.unwrap_or(-1.0));
+            format!("{} {stated:.6} {reached:.6}\n", it.path)
+        });
+        let text = String::from_iter(BTreeSet::from_iter(lines));
+        let ContentHash([a, b, c, d, e, f, ..]) = ContentHash::of(text.as_bytes());
+        // 48 bits are exact in any reader of JSON.
+        u64::from_be_bytes([0, 0, a, b, c, d, e, f])
+    }
+
+    fn grade(&self, result_of: impl Fn(&String) -> Option<TestcaseResult>) -> Vec<PartScore> {
         let mut grading = match self.scoring.clone() {
             Some(scoring) => Grading(Rules::Subtasks(SubtaskGrading::new(scoring))),
             None => Grading::of(&self.groups, self.kind, self.testcases.len()),
         };
         for (index, name) in self.testcases.iter().enumerate() {
-            if let Some(run) = runs.get(name) {
-                let result = TestcaseResult {
-                    score: run.score,
-                    ..TestcaseResult::of(run.verdict)
-                };
+            if let Some(result) = result_of(name) {
                 grading.record(index, result);
             }
         }

@@ -15,7 +15,7 @@ pub struct Scale {
     pub minimises: bool,
     /// The full score, if the package states it and higher scores are better.
     pub max_score: Option<f64>,
-    /// Whether only the full score solves the problem under ICPC rules.
+    /// Whether only the full score solves the problem under version 1 of the ICPC rules.
     pub needs_full_score: bool,
 }
 
@@ -25,12 +25,6 @@ impl Scale {
     pub fn solves(self, verdict: Verdict, score: Option<f64>) -> bool {
         let is_full = |it: f64| it > 0.0 && it + TOLERANCE >= self.max_score.unwrap_or(0.0);
         verdict == Verdict::Ac && (self.minimises || score.is_none_or(is_full))
-    }
-
-    /// Returns the score that solves the problem under ICPC rules. `None` means any positive score.
-    #[must_use]
-    pub fn required_score(self) -> Option<f64> {
-        self.max_score.filter(|_| self.needs_full_score)
     }
 }
 

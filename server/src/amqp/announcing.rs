@@ -11,7 +11,7 @@ use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
     AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_SHAPES, Members,
-    RECORD_BUCKETS, TESTCASE_SELECTION,
+    RECORD_BUCKETS, SCORING_2, TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::rules::presence::Role;
@@ -83,6 +83,7 @@ pub(crate) fn gateway_announcer(
         reads: records::KINDS
             .iter()
             .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &RECORD_BUCKETS])
+            .chain([&SCORING_2])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),

@@ -129,6 +129,9 @@ impl System {
         tasks.actor("contest-files", service(), |service| async move {
             service.store_contest_files().await;
         });
+        tasks.actor("scoring-rules", service(), |service| async move {
+            service.upgrade_scoring().await;
+        });
         tasks.actor("identities", service(), |service| async move {
             service.bind_identities().await;
         });

@@ -2,9 +2,10 @@
 
 use contests::{Action, Contest, FinalEntries};
 use judging::ids::ContestId;
+use judging::times::format_reltime;
 
 use super::aggregates::Part;
-use super::editing::check_provisional;
+use super::editing::{Editing, check_provisional};
 use super::views::{ContestForm, ContestView};
 use crate::commands::retrying;
 use crate::jury::views::rejudgings::OutdatedGroup;
@@ -24,34 +25,48 @@ impl Service {
         action: Action,
     ) -> Result<ContestView, Refusal> {
         retrying(|| async {
-            let mut edit = self.begin_any_edit(caller, id, form, &[]).await?;
-            // Results are often finalised before they are revealed.
-            if !matches!(action, Action::Thaw | Action::Reopen) {
-                check_provisional(&edit.old)?;
-            }
-            edit.new.schedule.act(action, self.now())?;
-            let mut warnings = Vec::new();
-            if action == Action::End
-                && edit.new.schedule.cutoff.is_none()
-                && !edit.new.schedule.overtime.is_zero()
-            {
-                warnings.push(format!(
-                    "extra time runs until {}; end the contest again to stop it",
-                    times::iso(edit.new.schedule.close())
-                ));
-            }
-            if action == Action::Finalise {
-                for part in [Part::Questions, Part::Decisions] {
-                    edit.tx.rely_on(part.of(id))?;
-                }
-                edit.new.schedule.final_entries = Some(self.check_settled(id).await?);
-                warnings = self.prepare_final_scores(&edit.old).await?;
-            }
-            let mut view = self.finish_edit(caller, edit, action.name()).await?;
-            view.warnings.extend(warnings);
-            Ok(view)
+            let edit = self.plan_action(caller, id, form, action).await?;
+            self.finish_edit(caller, edit, action.name()).await
         })
         .await
+    }
+
+    pub(super) async fn plan_action(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        form: ContestForm,
+        action: Action,
+    ) -> Result<Editing, Refusal> {
+        let mut edit = self.begin_any_edit(caller, id, form, &[]).await?;
+        // Results are often finalised before they are revealed.
+        if !matches!(action, Action::Thaw | Action::Reopen) {
+            check_provisional(&edit.old)?;
+        }
+        edit.new.schedule.act(action, self.now())?;
+        if let (Action::Extend(_), Some(window)) = (action, edit.new.schedule.window) {
+            edit.warnings.push(format!(
+                "every window grows to {}; to keep the contest open without that, edit its end",
+                format_reltime(window)
+            ));
+        }
+        if action == Action::End
+            && edit.new.schedule.cutoff.is_none()
+            && !edit.new.schedule.overtime.is_zero()
+        {
+            edit.warnings.push(format!(
+                "extra time runs until {}; end the contest again to stop it",
+                times::iso(edit.new.schedule.close())
+            ));
+        }
+        if action == Action::Finalise {
+            for part in [Part::Questions, Part::Decisions] {
+                edit.tx.rely_on(part.of(id))?;
+            }
+            edit.new.schedule.final_entries = Some(self.check_settled(id).await?);
+            edit.warnings = self.prepare_final_scores(&edit.old).await?;
+        }
+        Ok(edit)
     }
 
     /// Makes the scores independent of the packages, and returns warnings about outdated verdicts.

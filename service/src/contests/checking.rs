@@ -123,6 +123,7 @@ impl Service {
             check.times();
             check.problems();
             check.results(&doubts);
+            check.scoring_version();
             check.judging();
             let teams = check.people()?;
             let team_count = teams.len();

@@ -48,6 +48,8 @@ pub(super) struct Message {
     is_question: bool,
     /// For an answer or an announcement: whether everybody sees it.
     is_public: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    before_start: bool,
     team: Option<TeamId>,
     problem: Option<String>,
     category: Option<String>,
@@ -86,6 +88,10 @@ pub struct AnnouncementBody {
     pub problem: Option<String>,
     /// The only team that gets it. By default, everybody does.
     pub team: Option<String>,
+    /// Whether teams see it before they start their window, and spectators too. It then must not
+    /// reveal anything about the problems.
+    #[serde(default, rename = "beforeStart")]
+    pub before_start: bool,
 }
 
 /// A question with its answer, or an announcement.
@@ -98,6 +104,10 @@ pub struct ClarificationView {
     pub at: String,
     /// Whether everybody sees it.
     pub public: bool,
+    /// Whether teams see this announcement before they start their window.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub before_start: bool,
     /// The team that asked or is addressed. Only that team and staff see this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub team: Option<String>,
@@ -177,6 +187,7 @@ impl Service {
                 .try_for_each(|team| known_team(&contest, team))?;
             let announcement = Message {
                 is_public: team.is_none(),
+                before_start: body.before_start,
                 problem: problem(caller, &contest, body.problem.clone(), self.now())?,
                 team,
                 ..message(caller, &body.text, self.now())?
@@ -296,6 +307,7 @@ impl Clarification {
         let public = answer.as_ref().is_some_and(|it| it.is_public);
         // Any message to the teams that have started may be about a problem.
         let is_for_started = !is_own
+            && !first.before_start
             && answer
                 .as_ref()
                 .is_some_and(|it| contest.phase(it.at) != Phase::Before);
@@ -305,6 +317,7 @@ impl Clarification {
             id,
             contest_id: contest.id.to_string(),
             at: iso(first.at),
+            before_start: first.before_start,
             public,
             team: first.team.filter(|_| is_own).map(|team| team.0),
             problem: first.problem,
@@ -331,12 +344,21 @@ async fn commit_new(
 ) -> Result<ClarificationView, Refusal> {
     let id = ordered_id();
     tx.set(&MESSAGES.key([&contest.id, &id]), &first);
+    let is_withheld = first.is_public
+        && (!first.before_start || first.problem.is_some())
+        && contest.schedule.window.is_some()
+        && contest.is_open(first.at);
+    let warning = "teams see this only once they have started; to reach the others, announce it \
+                   with beforeStart and without a problem";
+    let warnings = Vec::from_iter(is_withheld.then(|| warning.to_owned()));
     let new = Clarification {
         id,
         first,
         answer: None,
     };
-    let view = new.view(caller, contest, tx.now());
+    let view = new
+        .view(caller, contest, tx.now())
+        .map(|view| ClarificationView { warnings, ..view });
     tx.set_response(|| view.as_ref());
     tx.commit().await?;
     view.ok_or(Refusal::NoSuch("clarification"))
@@ -398,6 +420,7 @@ fn message(caller: &Caller, text: &str, now: Timestamp) -> Result<Message, Refus
         text,
         is_question: false,
         is_public: false,
+        before_start: false,
         team: None,
         problem: None,
         category: None,

@@ -81,7 +81,7 @@ pub struct ClockBody {
 }
 
 impl OwnView {
-    pub(super) fn new(caller: &Caller, contest: &Contest, now: Timestamp) -> Self {
+    fn new(caller: &Caller, contest: &Contest, now: Timestamp) -> Self {
         let (settings, schedule) = (&contest.settings, &contest.schedule);
         let own = caller
             .team_in(contest)
@@ -165,6 +165,10 @@ impl Service {
                 Start::Known(team) => return Ok(ClockView::new(&contest, &team, now)),
                 Start::New(team) => team,
             };
+            if team.is_virtual && self.has_reused_problems(&contest) {
+                let sentence = "virtual participation is not available at the moment";
+                return Err(Refusal::Conflict(sentence.to_owned()));
+            }
 
             if let Some(account) = caller
                 .account
@@ -187,6 +191,25 @@ impl Service {
             Ok(ClockView::new(&contest, &team, now))
         })
         .await
+    }
+
+    pub(super) fn own_view(&self, caller: &Caller, contest: &Contest) -> OwnView {
+        let mut view = OwnView::new(caller, contest, self.now());
+        view.may_start_clock = view.may_start_clock
+            && (contest.is_open(self.now()) || !self.has_reused_problems(contest));
+        view
+    }
+
+    /// Whether a virtual start would reveal a problem of a contest that is not over.
+    fn has_reused_problems(&self, contest: &Contest) -> bool {
+        contest.problems.iter().any(|listed| {
+            let (id, now) = (self.listed_problem(contest, &listed.id), self.now());
+            self.is_hidden_by_mistake(&id, now)
+                || self
+                    .contests_with(&id)
+                    .iter()
+                    .any(|it| it.phase(now) != Phase::Over)
+        })
     }
 
     /// Fails if an older gateway would show what a contest hides, or score it differently.

@@ -1,5 +1,7 @@
 //! Warns the author of a contest whose problems other contests show earlier.
 
+use std::collections::BTreeSet;
+
 use contests::{Contest, Phase};
 use judging::ids::{ProblemId, Timestamp};
 
@@ -10,9 +12,19 @@ impl Service {
     /// the start of another contest.
     pub(super) fn conflict_warnings(&self, caller: &Caller, contest: &Contest) -> Vec<String> {
         let (now, mut all) = (self.now(), Vec::new());
+        let mut replayed = BTreeSet::new();
         for listed in &contest.problems {
             let id = self.listed_problem(contest, &listed.id);
             let mut later = self.contests_with(&id);
+            if contest.phase(now) != Phase::Over && self.restricts(contest, &id) {
+                let finished = later.iter().filter(|it| {
+                    it.id != contest.id
+                        && it.settings.virtual_participation
+                        && it.phase(now) == Phase::Over
+                        && caller.is_staff_of(it)
+                });
+                replayed.extend(finished.map(|it| it.id.clone()));
+            }
             later.retain(|it| {
                 caller.is_staff_of(it)
                     && it.hides_problems(now)
@@ -27,6 +39,12 @@ impl Service {
             let what = self.shown_earlier(caller, contest, &id).or(reveals);
             all.extend(what.map(|it| format!("problem {} ({}) {it}", listed.label, listed.id)));
         }
+        all.extend(replayed.into_iter().map(|id| {
+            format!(
+                "nobody can start the contest {id} virtually until this one is over; its running \
+                 virtual teams keep the problems, and can submit until this one starts"
+            )
+        }));
         all
     }
 

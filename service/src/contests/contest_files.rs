@@ -52,7 +52,7 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
                         format!("there is another contest {}", file.contest.id),
                     ));
                 }
-                Ok((mut file, remark)) => {
+                Ok((mut file, remarks)) => {
                     let id = file.contest.id.clone();
                     file.sighting = match before.get(&id) {
                         None => Sighting::New,
@@ -61,7 +61,9 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
                     };
                     found.paths.insert(id.clone(), path.clone());
                     summaries.insert(id.clone(), Summary::of(&file, path, directory));
-                    found.remarks.extend(remark.map(|it| (id.clone(), it)));
+                    found
+                        .remarks
+                        .extend(remarks.into_iter().map(|it| (id.clone(), it)));
                     found.valid.insert(id, file);
                 }
                 Err(reason) => invalid.push((path, reason)),
@@ -114,12 +116,12 @@ impl Summary {
     }
 }
 
-/// Reads a file, and returns it with a warning if there is one.
+/// Reads a file, and returns it with its warnings.
 fn read(
     path: &Path,
     seen: &mut BTreeMap<String, i64>,
     now: Timestamp,
-) -> Result<(ContestFile, Option<String>), String> {
+) -> Result<(ContestFile, Vec<String>), String> {
     let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
     let (text, _) = judging::text::decode(&bytes).map_err(|error| format!("the file {error}"))?;
     // Parsing at time 0 yields the offset of a relative start. Only a different id or start
@@ -129,12 +131,12 @@ fn read(
     // Older versions used the hash of the whole file as the key.
     let hash = ContentHash::of(text.as_bytes()).to_string();
     let known = seen.get(&hash).copied().unwrap_or(now.0);
-    let (anchor, remark) = (
+    let (anchor, remarks) = (
         Timestamp(*seen.entry(name).or_insert(known)),
-        Contest::remark(&text),
+        Contest::remarks(&text),
     );
     let file = ContestFile::parse(text.to_string(), anchor);
-    Ok((file.map_err(|errors| errors.to_string())?, remark))
+    Ok((file.map_err(|errors| errors.to_string())?, remarks))
 }
 
 fn broken(

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use actors::usage::Object;
+use cluster::gateway::SCORING_2;
 use contests::decisions::{PAUSES, PENALTIES};
 use contests::kept::DECIDED_RESULTS;
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
@@ -46,7 +47,7 @@ impl Service {
             let (mut tx, tenant) = self
                 .begin_creation(caller, caller.tenant.owner(), &body)
                 .await?;
-            let contest = self.write_new(&mut tx, caller, blank(&tenant), body.clone())?;
+            let contest = self.write_new(&mut tx, caller, Contest::blank(&tenant), body.clone())?;
             tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
             tx.commit().await?;
             Ok(self.created_view(caller, &contest, &body))
@@ -211,7 +212,11 @@ impl Service {
         let requested = body.id.clone();
         let original = Some(contest.id.clone()).filter(|it| !it.0.is_empty());
         let problems = Requested::by(&body, &contest.tenant);
+        contest.settings.scoring_version = Settings::SCORING_VERSION;
         body.apply(&mut contest, self.now())?;
+        if self.gateway_lacks(SCORING_2) {
+            contest.settings.scoring_version = 1;
+        }
         self.check_gateways_know(&contest)?;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
@@ -305,21 +310,6 @@ fn with_lengths_of(schedule: &Schedule, mut body: ContestBody) -> ContestBody {
         body.freeze_duration.get_or_insert_with(|| text(frozen));
     }
     body
-}
-
-/// Returns a contest that has only its owner.
-pub(super) fn blank(tenant: &str) -> Contest {
-    Contest {
-        id: "".into(),
-        tenant: tenant.to_owned(),
-        external_id: None,
-        settings: Settings::default(),
-        schedule: Schedule::default(),
-        problems: Vec::new(),
-        teams: Teams::default(),
-        bindings: Default::default(),
-        file: None,
-    }
 }
 
 /// Returns a new id that starts with the letters and digits of `name`.

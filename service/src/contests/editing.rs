@@ -9,14 +9,14 @@ use contests::records::writes;
 use contests::{Contest, ContestBody, Phase, Team, TeamBody};
 use judging::codes::Code;
 use judging::drafts;
-use judging::ids::{ContestId, TeamId};
+use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use store::records::Transaction;
 
 use super::aggregates::Part;
 use super::views::{ContestForm, ContestView};
-use super::{changes, logos};
+use super::{changes, logos, previews};
 use crate::commands::retrying;
 use crate::identities::{Requested, are_bound};
 use crate::operations::audit::{self, Subject};
@@ -28,6 +28,7 @@ pub(super) struct Editing {
     /// The copy to change.
     pub(super) new: Contest,
     pub(super) tx: Transaction,
+    pub(super) warnings: Vec<String>,
     form: ContestForm,
     /// Replaces the teams in the response.
     shown_teams: Option<Vec<Team>>,
@@ -40,9 +41,55 @@ impl Editing {
             old,
             new,
             shown_teams: None,
+            warnings: Vec::new(),
             tx,
             form: ContestForm::WHOLE,
         }
+    }
+
+    pub(super) fn add_team(&mut self, body: &TeamBody) -> Result<(), Refusal> {
+        let team = body.clone().over(&self.old.teams, 0, "")?.id;
+        if self.old.teams.get(&team).is_some() {
+            return Err(Refusal::Conflict(format!("there is a team {team} already")));
+        }
+        Ok(TeamBody::apply_all(
+            vec![body.clone()],
+            &mut self.new.teams,
+        )?)
+    }
+
+    pub(super) fn edit_team(&mut self, id: &TeamId, body: &TeamBody) -> Result<(), Refusal> {
+        self.old.teams.get(id).ok_or(Refusal::NoSuch("team"))?;
+        let mut named = body.clone();
+        if *named.id.get_or_insert_with(|| id.0.clone()) != id.0 {
+            return Err(Refusal::invalid("the id of a team cannot be changed"));
+        }
+        let team = named.over(&self.old.teams, 0, "")?;
+        self.warnings
+            .extend(body.warnings(&team, &self.old.schedule));
+        self.new.teams.put(team);
+        Ok(())
+    }
+
+    pub(super) fn remove_team(&mut self, id: &TeamId) -> Result<(), Refusal> {
+        self.new
+            .teams
+            .remove(id)
+            .then_some(())
+            .ok_or(Refusal::NoSuch("team"))
+    }
+
+    /// Applies a request that only changes who sees the results. Returns false for any other.
+    fn publish(&mut self, body: &ContestBody, now: Timestamp) -> bool {
+        let rest = ContestBody {
+            public: None,
+            scoreboard_visibility: None,
+            ..body.clone()
+        };
+        (body.public.is_some() || body.scoreboard_visibility.is_some())
+            && rest.apply(&mut self.new, now).is_ok()
+            && self.new == *self.old
+            && body.clone().apply(&mut self.new, now).is_ok()
     }
 
     /// Adds what has changed to the transaction, with its audit entry.
@@ -74,48 +121,68 @@ impl Service {
         form: ContestForm,
         body: ContestBody,
     ) -> Result<ContestView, Refusal> {
-        let parts = body.teams.as_ref().map(|_| Part::Teams);
         retrying(|| async {
-            let mut edit = self.begin_edit(caller, id, form, parts.as_slice()).await?;
-            let (old, now) = (Arc::clone(&edit.old), self.now());
-            let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
-            if body.id.as_ref().is_some_and(is_other_id)
-                || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
-            {
-                let sentence = "the id and the tenant of a contest cannot be changed";
-                return Err(Refusal::invalid(sentence));
-            }
-            body.clone().apply(&mut edit.new, now)?;
-            if edit.new.schedule.start != old.schedule.start
-                && old.phase(now) != Phase::Before
-                && self.has_submissions(id)?
-            {
-                let sentence = "the start cannot be moved, because teams have submitted";
-                return Err(Refusal::Conflict(sentence.to_owned()));
-            }
-
-            if edit.new.schedule.window.is_some() != old.schedule.window.is_some()
-                && self.has_submissions(id)?
-            {
-                let sentence = "a window cannot be added or removed, because teams have submitted";
-                return Err(Refusal::Conflict(sentence.to_owned()));
-            }
-            self.check_references(caller, Some(&old), &mut edit.new)?;
-            let requested = Requested::by(&body, &old.tenant);
-            self.bind_problems(
-                &mut edit.tx,
-                caller,
-                (Some(&old), &mut edit.new),
-                &requested,
-            )?;
-            let mut warnings = body.warnings(Some(&old), &edit.new);
-            if requested.has_list || edit.new.schedule != old.schedule {
-                warnings.extend(self.conflict_warnings(caller, &edit.new));
-            }
-            let view = self.finish_edit(caller, edit, "edit").await?;
-            Ok(ContestView { warnings, ..view })
+            let edit = self.plan_edit(caller, id, form, &body).await?;
+            self.finish_edit(caller, edit, "edit").await
         })
         .await
+    }
+
+    pub(super) async fn plan_edit(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+        form: ContestForm,
+        body: &ContestBody,
+    ) -> Result<Editing, Refusal> {
+        let parts = body.teams.as_ref().map(|_| Part::Teams);
+        let mut edit = self
+            .begin_any_edit(caller, id, form, parts.as_slice())
+            .await?;
+        let (old, now) = (Arc::clone(&edit.old), self.now());
+        let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
+        if body.id.as_ref().is_some_and(is_other_id)
+            || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
+        {
+            let sentence = "the id and the tenant of a contest cannot be changed";
+            return Err(Refusal::invalid(sentence));
+        }
+        if old.schedule.finalised.is_some() && edit.publish(body, now) {
+            return Ok(edit);
+        }
+        check_provisional(&old)?;
+        body.clone().apply(&mut edit.new, now)?;
+        if edit.new.settings.scoring_version != old.settings.scoring_version {
+            self.check_scoring_support().await?;
+        }
+        if edit.new.schedule.start != old.schedule.start
+            && old.phase(now) != Phase::Before
+            && self.has_submissions(id)?
+        {
+            let sentence = "the start cannot be moved, because teams have submitted";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+
+        if edit.new.schedule.window.is_some() != old.schedule.window.is_some()
+            && self.has_submissions(id)?
+        {
+            let sentence = "a window cannot be added or removed, because teams have submitted";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        self.check_references(caller, Some(&old), &mut edit.new)?;
+        let requested = Requested::by(body, &old.tenant);
+        self.bind_problems(
+            &mut edit.tx,
+            caller,
+            (Some(&old), &mut edit.new),
+            &requested,
+        )?;
+        edit.warnings = body.warnings(Some(&old), &edit.new);
+        if requested.has_list || edit.new.schedule != old.schedule {
+            edit.warnings
+                .extend(self.conflict_warnings(caller, &edit.new));
+        }
+        Ok(edit)
     }
 
     /// Adds a team.
@@ -126,15 +193,8 @@ impl Service {
         form: ContestForm,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
-        self.change_teams(caller, id, form, "team.add", |edit| {
-            let team = body.clone().over(&edit.old.teams, 0, "")?.id;
-            if edit.old.teams.get(&team).is_some() {
-                return Err(Refusal::Conflict(format!("there is a team {team} already")));
-            }
-            TeamBody::apply_all(vec![body.clone()], &mut edit.new.teams)?;
-            Ok(())
-        })
-        .await
+        self.change_teams(caller, id, form, "team.add", |edit| edit.add_team(&body))
+            .await
     }
 
     /// Changes the given fields of a team.
@@ -145,28 +205,10 @@ impl Service {
         form: ContestForm,
         body: TeamBody,
     ) -> Result<ContestView, Refusal> {
-        let contest = self.organised(caller, id)?;
-        let named = TeamBody {
-            id: Some(team.0.clone()),
-            ..body.clone()
-        };
-        let warnings = named
-            .over(&contest.teams, 0, "")
-            .map(|it| body.warnings(&it, &contest.schedule));
         self.change_teams(caller, id, form, "team.edit", |edit| {
-            edit.old.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
-            let mut body = body.clone();
-            if *body.id.get_or_insert_with(|| team.0.clone()) != team.0 {
-                return Err(Refusal::invalid("the id of a team cannot be changed"));
-            }
-            edit.new.teams.put(body.over(&edit.old.teams, 0, "")?);
-            Ok(())
+            edit.edit_team(team, &body)
         })
         .await
-        .map(|view| ContestView {
-            warnings: warnings.unwrap_or_default(),
-            ..view
-        })
     }
 
     /// Removes a team. Its submissions are kept, and count again if it is added again.
@@ -177,10 +219,7 @@ impl Service {
         form: ContestForm,
     ) -> Result<ContestView, Refusal> {
         self.change_teams(caller, id, form, "team.remove", |edit| {
-            if !edit.new.teams.remove(team) {
-                return Err(Refusal::NoSuch("team"));
-            }
-            Ok(())
+            edit.remove_team(team)
         })
         .await
     }
@@ -240,6 +279,24 @@ impl Service {
         })
     }
 
+    /// Adds what follows from an edit, and the warnings about results and clocks.
+    pub(super) async fn complete_edit(&self, edit: &mut Editing) -> Result<(), Refusal> {
+        if edit.new.schedule.start != edit.old.schedule.start {
+            edit.tx.claim(Part::Teams.of(&edit.old.id))?;
+            edit.new.move_assigned_starts(&edit.old, self.now());
+        }
+        edit.new.update_overtime();
+        self.check_gateways_know(&edit.new)?;
+        let (boards, old, new) = (
+            Arc::clone(&self.contests.boards),
+            Arc::clone(&edit.old),
+            edit.new.clone(),
+        );
+        let warnings = self.blocking(move |_| Ok(previews::edit_warnings(&boards, &old, &new)));
+        edit.warnings.extend(warnings.await?);
+        Ok(())
+    }
+
     /// Commits what has changed, and returns the contest.
     pub(super) async fn finish_edit(
         &self,
@@ -247,8 +304,7 @@ impl Service {
         mut edit: Editing,
         action: &str,
     ) -> Result<ContestView, Refusal> {
-        edit.new.update_overtime();
-        self.check_gateways_know(&edit.new)?;
+        self.complete_edit(&mut edit).await?;
         self.renew_loans(&edit.old, &mut edit.new);
         if edit.new.teams.lacks_any_of(&edit.old.teams) {
             let id = edit.old.id.clone();
@@ -262,12 +318,19 @@ impl Service {
             let view = self.contest_view(caller, &edit.new, edit.form);
             ContestView {
                 teams: edit.shown_teams.clone().unwrap_or(view.teams),
+                warnings: edit.warnings.clone(),
                 ..view
             }
         };
         edit.tx.set_response(|| Some(view()));
         edit.tx.commit().await?;
         Ok(view())
+    }
+
+    /// Returns the id of the language that a contest allows under this name or alias.
+    pub(super) fn contest_language(&self, name: &str) -> Option<String> {
+        let language = self.contests.catalogue.get(name)?;
+        (!language.internal && !language.runs_tests()).then(|| language.id.clone())
     }
 
     /// Checks the problems and languages that are new in a contest, and gives them their usual ids.
@@ -318,13 +381,8 @@ impl Service {
             )));
         }
         for name in &mut new.settings.languages {
-            match self
-                .contests
-                .catalogue
-                .get(name)
-                .filter(|it| !it.internal && !it.runs_tests())
-            {
-                Some(language) => name.clone_from(&language.id),
+            match self.contest_language(name) {
+                Some(id) => *name = id,
                 None if old.is_some_and(|old| old.settings.languages.contains(name)) => {}
                 None => {
                     let sentence = format!("languages: there is no language {name:?}");

@@ -179,7 +179,7 @@ impl Service {
             .find(|it| it.is_open(submission.received_at))
         else {
             // A problem that is only lent to a contest can be tried only there.
-            return match self.is_released(caller, problem) {
+            return match submission.contest.is_some() || self.is_released(caller, problem) {
                 true => Ok(()),
                 false => Err(caller.may_not("submit to this problem outside of its contest")),
             };

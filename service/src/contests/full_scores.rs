@@ -49,9 +49,10 @@ impl<'a> FullScores<'a> {
 
     /// Returns the points for the full score, or under ICPC rules the score that is required.
     pub(super) fn points(&self, listed: &ContestProblem, scale: Scale) -> Option<f64> {
+        let valuation = Valuation::of(self.contest, listed);
         match self.contest.settings.scoring {
-            Scoring::Icpc => scale.required_score(),
-            _ => Valuation::of(self.contest, listed).full_score(scale),
+            Scoring::Icpc => valuation.required_score(scale.max_score, scale.needs_full_score),
+            _ => valuation.full_score(scale),
         }
     }
 }

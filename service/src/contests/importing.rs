@@ -21,7 +21,7 @@ use judging::packages::ProblemPackage;
 pub use self::report::ImportReport;
 use self::report::State;
 use super::aggregates::Part;
-use super::creating::{blank, check_length};
+use super::creating::check_length;
 use super::editing::{Editing, check_provisional};
 use super::logos;
 use super::views::ContestForm;
@@ -138,7 +138,10 @@ impl Service {
         let old = target.or_else(|| self.contest_requested_as(&tenant, requested));
         old.as_deref().map(check_provisional).transpose()?;
         let mut prepared = PreparedImport {
-            new: old.as_deref().cloned().unwrap_or_else(|| blank(&tenant)),
+            new: old
+                .as_deref()
+                .cloned()
+                .unwrap_or_else(|| Contest::blank(&tenant)),
             import,
             options,
             old,
@@ -310,7 +313,7 @@ impl Service {
         if requested().is_some() {
             return Err(Refusal::Contended);
         }
-        let created = self.write_new(&mut tx, caller, blank(tenant), body)?;
+        let created = self.write_new(&mut tx, caller, Contest::blank(tenant), body)?;
         Ok((Editing::new(Arc::new(created), tx), true))
     }
 }

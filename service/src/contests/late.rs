@@ -1,16 +1,19 @@
 //! Lists and admits the late submissions of a contest's teams: practice submissions to its
-//! problems, and contest submissions that an earlier end has cut off.
+//! problems, held ones, and contest submissions that an earlier end has cut off.
 //!
 //! Admitting submits a copy with a time on the team's clock. The copy is an ordinary submission of
 //! the contest, and its id follows from the original's, so nothing is admitted twice.
 
+mod held;
+
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use contests::Contest;
 use judging::ids::{ContestId, SubmissionId, TeamId, TenantId, Timestamp};
 use judging::submissions::{Extras, Priority, Submission};
 use serde::{Deserialize, Serialize};
-use store::{Filter, State, SubmissionView as Stored};
+use store::{Filter, Page, State, SubmissionView as Stored};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
@@ -125,6 +128,8 @@ impl Service {
         self.check_language(&contest, &original)?;
         let mut copy = Box::new(Submission {
             id: copy_id(id, which),
+            tenant: held::origin(&original, &contest)
+                .map_or_else(|| original.tenant.clone(), |it| it.1),
             contest: Some(id.clone()),
             team: Some(late.team.as_str().into()),
             priority: Priority::usual(true),
@@ -132,6 +137,7 @@ impl Service {
             idempotency_key: None,
             extras: Extras {
                 dialect: original.extras.dialect.clone(),
+                metadata: original.extras.metadata.clone(),
                 incarnations: original.extras.incarnations,
                 fork_server: contest.settings.fork_server,
                 ..Extras::default()
@@ -161,7 +167,7 @@ impl Service {
     ) -> Result<(Vec<LateSubmission>, Option<u64>), Refusal> {
         let (mut all, mut last) = (Vec::new(), None);
         for _ in 0..MAX_BATCHES {
-            let page = self.contests.store.list(filter, before, BATCH)?;
+            let page = self.with_held(filter, before)?;
             for found in &page.items {
                 let Some((late, _)) = self.as_late(contest, found, None)? else {
                     continue;
@@ -183,6 +189,32 @@ impl Service {
         Ok((all, before))
     }
 
+    /// Returns a batch of a tenant's submissions together with those that are held for its jury.
+    fn with_held(&self, filter: &Filter, before: Option<u64>) -> Result<Page, Refusal> {
+        let mut page = self.contests.store.list(filter, before, BATCH)?;
+        let tenant = Some(
+            filter
+                .tenant
+                .clone()
+                .unwrap_or_else(|| "".into())
+                .for_reruns(),
+        );
+        let held = self.contests.store.list(
+            &Filter {
+                tenant,
+                ..filter.clone()
+            },
+            before,
+            BATCH,
+        )?;
+        page.next = page.next.max(held.next);
+        page.items.extend(held.items);
+        page.items.retain(|it| Some(it.seq) >= page.next);
+        page.items.sort_by_key(|it| Reverse(it.seq));
+        page.items.dedup_by_key(|it| it.seq);
+        Ok(page)
+    }
+
     /// Describes a submission if it is a late one, and returns the time at which it would count.
     fn as_late(
         &self,
@@ -196,14 +228,16 @@ impl Service {
         else {
             return Ok(None);
         };
-        let is_candidate = one.tenant.owner() == contest.tenant
-            && !one.tenant.is_for_reruns()
+        let held = held::origin(one, contest).map(|it| it.0);
+        let is_candidate = (held.is_some()
+            || one.tenant.owner() == contest.tenant && !one.tenant.is_for_reruns())
             && !one.is_snippet()
             && !one.extras.samples_only
             && self.contests.library.is_for_current(one)
             && !store.is_erased(&one.tenant, &one.user, at)?;
         let team = match &one.contest {
             _ if !is_candidate => None,
+            _ if held.is_some() => held.filter(|it| named.as_ref().is_none_or(|named| named == it)),
             Some(id) => one.team.clone().filter(|it| {
                 *id == contest.id
                     && !contest.clock(it).counts(at)

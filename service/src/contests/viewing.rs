@@ -4,7 +4,6 @@ use actors::scoreboard::View;
 use contests::{Contest, PauseBody, Team, TeamStatus};
 use judging::ids::ContestId;
 
-use super::clocks::OwnView;
 use super::views::{ContestForm, ContestRole, ContestView, ContestWarning};
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
@@ -39,7 +38,13 @@ impl Service {
         let mut all = self.contests.registry.files().remarks.clone();
         for contest in self.contests.registry.current().by_id.values() {
             let refused = self.refused_file_teams(contest).into_iter();
-            let ignored = refused.chain(contest.ignored_file_change());
+            let unknown = contest
+                .settings
+                .languages
+                .iter()
+                .filter(|it| self.contest_language(it).is_none());
+            let unknown = unknown.map(|it| format!("languages: there is no language {it:?}"));
+            let ignored = refused.chain(contest.ignored_file_change()).chain(unknown);
             all.extend(ignored.map(|it| (contest.id.clone(), it)));
             all.extend(self.missing_problems(contest).map(|problem| {
                 let sentence = format!("there is no problem {problem:?}");
@@ -133,11 +138,12 @@ impl Service {
             finalised_at: schedule.finalised.map(iso),
             phase: contest.phase(now),
             scoring: settings.scoring,
+            scoring_version: settings.scoring_version,
             penalty_minutes: settings.penalty(),
             feedback: settings.feedback,
             sample_outputs: settings.sample_outputs,
             fork_server: settings.fork_server,
-            languages: settings.languages.clone(),
+            languages: self.language_ids(contest),
             open_registration: settings.open_registration,
             medals: settings.medals,
             warnings: Vec::new(),
@@ -147,7 +153,7 @@ impl Service {
             public: settings.public,
             role: self.role_in(caller, contest),
             own_team: own.as_ref().map(ToString::to_string),
-            own: OwnView::new(caller, contest, now),
+            own: self.own_view(caller, contest),
             has_file: is_staff && contest.file.is_some(),
             problem_count: contest.problems.len(),
             problem_ids: problem_ids.collect(),
@@ -158,6 +164,14 @@ impl Service {
             hidden_team_count: 0,
             has_logos: false,
         }
+    }
+
+    /// Resolves the aliases that a contest file may have.
+    fn language_ids(&self, contest: &Contest) -> Vec<String> {
+        let names = contest.settings.languages.iter();
+        names
+            .map(|it| self.contest_language(it).unwrap_or_else(|| it.clone()))
+            .collect()
     }
 
     fn role_in(&self, caller: &Caller, contest: &Contest) -> ContestRole {

@@ -1,6 +1,9 @@
 //! What rejudgings and decisions share, and reading the generations that they create.
 
+use std::sync::Arc;
+
 use contests::Contest;
+use contests::scoreboards::Change;
 use judging::amendments::{Action, Amendment, Current};
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, ProblemId, SubmissionId};
@@ -72,6 +75,15 @@ impl Service {
                     "{member} does not support rejudgings and jury decisions: upgrade it or stop it"
                 )))
             })
+    }
+
+    /// Returns the changes that a scoreboard would get from amendments.
+    pub(super) async fn changes_by(
+        &self,
+        amendments: Vec<Amendment>,
+    ) -> Result<Vec<Change>, Refusal> {
+        let boards = Arc::clone(&self.jury.boards);
+        self.blocking(move |_| boards.changes_by(&amendments)).await
     }
 
     /// Fails if an override would give more than the problem is worth. `max_score` is that of the

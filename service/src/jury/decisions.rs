@@ -6,6 +6,8 @@
 mod of_contests;
 mod of_results;
 mod of_submissions;
+mod plan;
+mod subtasks;
 
 use std::cmp::Reverse;
 
@@ -13,9 +15,11 @@ use contests::decisions::Signature;
 use judging::ids::{ContentHash, ContestId, SubmissionId, Timestamp};
 use judging::times::parse_time;
 
+use self::plan::Plan;
 use super::amending::checked_reason;
 use super::views::decisions::{DecisionBody, DecisionType, DecisionView, Decisions, UndoBody};
 use crate::commands::retrying;
+use crate::contests::previews::ContestPreview;
 use crate::operations::audit::ordered_id;
 use crate::paging::PageQuery;
 use crate::{Caller, Refusal, Scope, Service, submission_id};
@@ -31,21 +35,15 @@ impl Service {
         body: DecisionBody,
         idempotency_key: Option<String>,
     ) -> Result<DecisionView, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
-        check_fields(&body)?;
-        let made = signed(caller, &body.reason, self.now())?;
         let token = idempotency_key.map_or_else(ordered_id, |key| {
             let whose = format!("{} {} {key}", caller.tenant, caller.user);
             format!("{:.24}", ContentHash::of(whose.as_bytes()).to_string())
         });
-        match body.kind {
-            DecisionType::Override | DecisionType::Ignore => {
-                retrying(|| self.decide_about_submission(caller, &body, &token, made.clone())).await
-            }
-            DecisionType::Penalty | DecisionType::Pause => {
-                retrying(|| self.decide_about_contest(caller, &body, &token, made.clone())).await
-            }
-        }
+        retrying(|| async {
+            self.carry_out(caller, self.plan_decision(caller, &body, &token).await?)
+                .await
+        })
+        .await
     }
 
     /// Undoes a decision. Undoing it again changes nothing.
@@ -55,17 +53,65 @@ impl Service {
         id: &str,
         body: UndoBody,
     ) -> Result<DecisionView, Refusal> {
+        retrying(|| async {
+            self.carry_out(caller, self.plan_undo(caller, id, &body.reason).await?)
+                .await
+        })
+        .await
+    }
+
+    pub(crate) async fn preview_decision(
+        &self,
+        caller: &Caller,
+        contest: &ContestId,
+        body: &DecisionBody,
+    ) -> Result<ContestPreview, Refusal> {
+        let plan = self.plan_decision(caller, body, &ordered_id()).await?;
+        self.preview_plan(caller, contest, plan).await
+    }
+
+    pub(crate) async fn preview_undo(
+        &self,
+        caller: &Caller,
+        contest: &ContestId,
+        id: &str,
+    ) -> Result<ContestPreview, Refusal> {
+        let plan = self.plan_undo(caller, id, "preview").await?;
+        self.preview_plan(caller, contest, plan).await
+    }
+
+    async fn plan_decision(
+        &self,
+        caller: &Caller,
+        body: &DecisionBody,
+        token: &str,
+    ) -> Result<Plan, Refusal> {
         self.may_amend(caller, Scope::Judge)?;
-        let undone = signed(caller, &body.reason, self.now())?;
+        check_fields(body)?;
+        let made = signed(caller, &body.reason, self.now())?;
+        match body.kind {
+            DecisionType::Override | DecisionType::Ignore => {
+                self.decide_about_submission(caller, body, token, made)
+                    .await
+            }
+            DecisionType::Penalty | DecisionType::Pause => {
+                self.decide_about_contest(caller, body, token, made).await
+            }
+        }
+    }
+
+    async fn plan_undo(&self, caller: &Caller, id: &str, reason: &str) -> Result<Plan, Refusal> {
+        self.may_amend(caller, Scope::Judge)?;
+        let undone = signed(caller, reason, self.now())?;
         let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
         match first.parse::<SubmissionId>() {
             Ok(submission) => {
-                retrying(|| self.undo_about_submission(caller, submission, id, undone.clone()))
+                self.undo_about_submission(caller, submission, id, undone)
                     .await
             }
             Err(_) => {
-                let contest = ContestId::from(rest);
-                retrying(|| self.undo_about_contest(caller, &contest, first, undone.clone())).await
+                self.undo_about_contest(caller, &rest.into(), first, undone)
+                    .await
             }
         }
     }
@@ -146,6 +192,10 @@ fn check_fields(body: &DecisionBody) -> Result<(), Refusal> {
         (
             "score",
             body.score.is_some() && body.kind != DecisionType::Override,
+        ),
+        (
+            "subtasks",
+            body.subtasks.is_some() && body.kind != DecisionType::Override,
         ),
         ("contest", body.contest.is_some()),
         ("team", body.team.is_some()),

@@ -119,9 +119,12 @@ fn as_kept(
     let (Some(team), Some(result)) = (team, head.result.filter(|it| it.counts)) else {
         return Ok(None);
     };
-    Ok(store.scores_of(result.judgement)?.map(|report| KeptResult {
+    let Some(report) = store.scores_of(result.judgement)? else {
+        return Ok(None);
+    };
+    Ok(Some(KeptResult {
         judgement: result.judgement,
-        outcome: outcomes.of(&problem, &report),
+        outcome: outcomes.of_stored(store, &problem, &report)?,
         team,
         problem,
         received_at,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use contests::{Contest, Phase};
+use contests::{ClockState, Contest, Phase};
 use judging::audiences::Audience;
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
@@ -171,7 +171,7 @@ impl Service {
             .contests_listing(&self.problems.registry.current(), problem)
     }
 
-    fn restricts(&self, contest: &Contest, problem: &ProblemId) -> bool {
+    pub(crate) fn restricts(&self, contest: &Contest, problem: &ProblemId) -> bool {
         contest.tenant == self.owner_of(problem)
             || contest.listing(problem).is_some_and(|it| it.is_granted)
     }
@@ -232,10 +232,18 @@ impl Service {
     /// Whether the caller may read a problem and submit to it.
     pub(crate) fn shows(&self, caller: &Caller, id: &ProblemId) -> bool {
         let needs_it = |it: &Arc<Contest>| {
-            it.is_open(self.now())
-                && (caller.team_in(it).is_some() || caller.is_staff_of(it))
-                && caller.sees_problems(it, self.now())
-                && self.is_guaranteed(it, id)
+            let team = caller.team_in(it);
+            let takes_part = match it.is_open(self.now()) {
+                true => team.is_some() || caller.is_staff_of(it),
+                // Only the clock of a virtual team can run now.
+                false => {
+                    self.restricts(it, id)
+                        && team.is_some_and(|team| {
+                            it.clock(&team).state(self.now()) == ClockState::Running
+                        })
+                }
+            };
+            takes_part && caller.sees_problems(it, self.now()) && self.is_guaranteed(it, id)
         };
         self.is_released(caller, id) || self.contests_listing(id).iter().any(needs_it)
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster::gateway::{FUNCTION_SHAPES, TESTCASE_SELECTION};
+use cluster::gateway::{FUNCTION_SHAPES, SCORING_2, TESTCASE_SELECTION};
 use cluster::rules::presence::Role as MemberRole;
 use judging::submissions::Submission;
 
@@ -66,6 +66,24 @@ impl Service {
     /// Names a member of the cluster that does not announce an ability, if there is one.
     pub(crate) async fn member_lacking(&self, ability: &str) -> Result<Option<String>, Refusal> {
         self.find_lacking(None, ability).await
+    }
+
+    /// Whether a gateway is known not to announce an ability.
+    pub(crate) fn gateway_lacks(&self, ability: &str) -> bool {
+        let members = self.submissions.availability.members.as_ref();
+        members.is_some_and(|it| it.gateway_ignoring(ability).is_some())
+    }
+
+    /// Checks that all gateways have version 2 of the scoring rules.
+    pub(crate) async fn check_scoring_support(&self) -> Result<(), Refusal> {
+        let older = self
+            .find_lacking(Some(MemberRole::Gateway), SCORING_2)
+            .await?;
+        older.map_or(Ok(()), |member| {
+            Err(Refusal::UpgradeUnfinished(format!(
+                "{member} has older scoring rules: upgrade it or stop it"
+            )))
+        })
     }
 
     async fn find_lacking(

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use actors::problems::ProblemLibrary;
+use actors::scoreboard::Outcomes;
 use contests::Feedback;
 use judging::audiences::Audience;
 use judging::events::Event;
@@ -357,7 +358,10 @@ fn whole(
     if !rules.is_estimated
         && let Some(scheme) = problems.scheme(problem, &rules)
     {
-        view.set_subtasks(&report, &scheme, feedback);
+        let decided = view
+            .overridden
+            .then(|| Outcomes::new(problems).of_stored(store, problem, &report));
+        view.set_subtasks(&report, &scheme, decided.transpose()?.as_ref(), feedback);
     }
     let achieved = achieved::of_report(problems, &found.submission, &report);
     Ok(view.with_verdict(&feedback.report(report), &achieved))

@@ -58,11 +58,10 @@ impl Service {
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => self.take(caller, submission).await?,
             // A submission accepted before the contest ended can still be repeated afterwards.
-            Err(refusal) => self
-                .submissions
-                .reception
-                .earlier(&submission)?
-                .ok_or(refusal)?,
+            Err(refusal) => match self.submissions.reception.earlier(&submission)? {
+                Some(receipt) => receipt,
+                None => return Err(Box::pin(self.hold_if_late(caller, submission, refusal)).await),
+            },
         };
         Ok(AcceptedSubmission {
             problem,
@@ -101,7 +100,9 @@ impl Service {
                 ..receipt
             });
         }
-        may_be_new(&submission)?;
+        if let Err(refusal) = may_be_new(&submission) {
+            return Err(Box::pin(self.hold_if_late(caller, submission, refusal)).await);
+        }
         let receipt = self.take(caller, submission).await?;
         // Another gateway may just have accepted a copy, or different content with this id.
         Ok(self.under_the_id_of(&own)?.unwrap_or(receipt))

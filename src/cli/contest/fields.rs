@@ -8,7 +8,7 @@ use contests::ContestProblem;
 use contests::logos::Logo;
 use serde_json::{Map, Value, json};
 
-use super::Target;
+use super::Edit;
 
 /// The settings of a contest.
 #[derive(clap::Args)]
@@ -43,6 +43,9 @@ pub(crate) struct ContestFields {
     /// How teams are ranked
     #[arg(long, value_parser = ["icpc", "ioi", "ioi-best", "ioi-last", "atcoder"])]
     scoring: Option<String>,
+    /// Moves a contest that started before an upgrade to the newest scoring rules
+    #[arg(long, value_name = "N")]
+    scoring_version: Option<u32>,
     /// The penalty for a rejected submission
     #[arg(long, value_name = "MINUTES")]
     penalty: Option<u32>,
@@ -91,7 +94,7 @@ pub(crate) struct ContestFields {
 #[derive(clap::Args)]
 pub(crate) struct TeamFields {
     #[command(flatten)]
-    pub(super) target: Target,
+    pub(super) edit: Edit,
     /// The team's id
     pub(super) team: String,
     /// The name on the scoreboard
@@ -166,6 +169,7 @@ impl ContestFields {
             ("thawTime", json!(self.thaw)),
             ("timeZone", json!(self.time_zone)),
             ("scoring", json!(self.scoring)),
+            ("scoringVersion", json!(self.scoring_version)),
             ("penaltyMinutes", json!(self.penalty)),
             ("medals", json!(self.medals)),
             ("feedback", json!(self.feedback)),

@@ -24,6 +24,9 @@ pub(crate) enum Args {
         /// The only team that gets it
         #[arg(long)]
         team: Option<String>,
+        /// Also shows it to the teams that have not started their window
+        #[arg(long)]
+        before_start: bool,
     },
     /// Lists questions, answers and announcements
     Clarifications {
@@ -74,8 +77,12 @@ impl Args {
                 text,
                 problem,
                 team,
+                before_start,
             } => {
-                let body = json!({"text": text, "problem": problem, "team": team});
+                let mut body = json!({"text": text, "problem": problem, "team": team});
+                if before_start {
+                    body["beforeStart"] = json!(true);
+                }
                 target.run(("POST", "/announcements"), Some(&body), clarification)
             }
             Self::Clarifications { target, unanswered } => {

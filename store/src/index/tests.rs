@@ -50,6 +50,7 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
         action: Action::Override {
             verdict: Verdict::Mle,
             score: None,
+            subtasks: None,
         },
         at: Timestamp(3_000_000 + i64::try_from(numbers[5]).unwrap()),
         by: "jury".into(),

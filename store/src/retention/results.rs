@@ -41,6 +41,10 @@ impl Batch<'_> {
             return Ok(());
         }
         let mut subtasks = outcome.subtasks;
+        if let Some(scheme) = outcome.scheme {
+            let details = serde_json::json!([scheme, outcome.earned]);
+            subtasks.push((details.to_string(), 0.0));
+        }
         subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
         let record = ResultRecord {
             team: team.0.clone(),
@@ -176,6 +180,10 @@ fn kept_result(
     mut record: ResultRecord,
 ) -> Result<KeptResult, StoreError> {
     let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
+    let details = record.subtasks.pop_if(|it| it.0.starts_with('['));
+    let (scheme, earned) = details
+        .and_then(|it| serde_json::from_str(&it.0).ok())
+        .unwrap_or_default();
     Ok(KeptResult {
         judgement: JudgementId {
             submission,
@@ -189,6 +197,8 @@ fn kept_result(
             score: record.score,
             max_score: record.max_score,
             subtasks: record.subtasks,
+            scheme,
+            earned,
             is_overridden,
         },
         amendments: Vec::new(),

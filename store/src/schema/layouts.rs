@@ -442,7 +442,8 @@ pub(crate) struct ResultRecord {
     pub(crate) score: Option<f64>,
     pub(crate) max_score: Option<f64>,
     /// A last one without a name and with the score 0 marks an override. Unlike a new field, that
-    /// leaves the row readable for 0.2.0.
+    /// leaves the row readable for 0.2.0. Likewise, the one before it can have the outcome's
+    /// `scheme` and `earned` as a JSON array in its name.
     pub(crate) subtasks: Vec<(String, f64)>,
 }
 

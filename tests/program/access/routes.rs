@@ -54,6 +54,7 @@ GET /api/v1/contests/{id}/teams                      404  200  200  200  200  20
 GET /api/v1/contests/{id}/teams/{team}               404  404  404  404  404  404  404  404  404
 GET /api/v1/contests/{id}/affiliations               404  200  200  200  200  200  404  200  200
 POST /api/v1/contests/{id}/clone                     401  403  403  403  400  400  404  403  400
+POST /api/v1/contests/{id}/preview                   401  403  403  403  200  200  404  403  200
 POST /api/v1/contests/{id}/start                     401  403  403  403  409  409  404  403  409
 POST /api/v1/contests/{id}/pause                     401  403  403  403  409  409  404  403  409
 POST /api/v1/contests/{id}/resume                    401  403  403  403  409  409  404  403  409
@@ -299,6 +300,7 @@ fn contest_request(route: &str) -> (String, Value) {
         "pause" | "freeze" | "end" => ("past", json!({})),
         "clock" => ("private", json!({"team": "otters"})),
         "admit" => ("private", json!({"reason": ""})),
+        "preview" => ("private", json!({"contest": {}})),
         "extend" => ("private", json!({"by": "0m"})),
         "clarifications" => ("private", json!({"text": "", "team": "otters"})),
         "answer" | "announcements" => ("private", json!({"text": ""})),

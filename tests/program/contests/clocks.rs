@@ -75,7 +75,9 @@ fn admit_a_late_submission(arena: &Arena) {
     let [late, foreign] =
         [&arena.otters, &arena.guest].map(|who| who.submit(arena.url(), &json!({"source": RIGHT})));
     let list = || arena.get(&arena.judge, "contests/final/late-submissions")["submissions"].take();
-    assert_eq!((&list()[0]["id"], &list()[1]), (&json!(late), &Value::Null));
+    // The other one was refused after the window, while the contest was open.
+    assert_eq!((&list()[0]["id"], &list()[2]), (&json!(late), &Value::Null));
+    assert_eq!(list()[1]["team"], "otters");
     let admit = |id: &str| {
         let line = format!("POST contests/final/late-submissions/{id}/admit");
         arena.send(&arena.judge, &line, &json!({"reason": "Power cut"}))

@@ -26,7 +26,7 @@ impl Arena {
 
 #[test]
 fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
-    panic_after_start("contest-files");
+    panic_after_start("contest-files scoring-rules");
     let (mut arena, text) = (Arena::open(), text(-250));
     arena.restart_with(&text);
     let id = arena.judged(&arena.otters, "otters", RIGHT);
@@ -88,4 +88,20 @@ fn no_mistake_in_a_file_opens_the_problems_of_an_upcoming_contest() {
     assert!(!arena.reads(&arena.otters, "sum"));
     arena.restart_with(&text.replace("sum", "spare"));
     assert!(arena.reads(&arena.otters, "sum") && !arena.reads(&arena.otters, "spare"));
+}
+
+#[test]
+fn a_file_beyond_the_limits_of_requests_loads_with_warnings() {
+    let mut arena = Arena::open();
+    let text = text(-1).replace("id: sum", "id: sum, label: ABCDEFGHIJKLMNO");
+    std::fs::write(arena.file(), text + "languages: [python, klingon]\n").unwrap();
+    arena.restart();
+    let contest = arena.get(&arena.otters, "contests/final");
+    assert_eq!(contest["languages"], json!(["python3", "klingon"]));
+    assert_eq!(contest["problems"][0]["label"], "ABCDEFGHIJKLMNO");
+    let warnings = arena.get(&arena.operator, "contests")["warnings"].to_string();
+    assert!(
+        warnings.contains("klingon") && warnings.contains("problems[0].label"),
+        "{warnings}"
+    );
 }

@@ -200,3 +200,27 @@ fn finalising_needs_an_override_for_a_judge_error_and_no_open_rejudging() {
     );
     assert_eq!([&others["total"], &others["skipped"]], [0, 1]);
 }
+
+#[test]
+fn a_dry_run_names_the_team_and_changes_nothing() {
+    let (site, jury, key) = contest(&[]);
+    let (url, id) = (site.url(), &jury.contest);
+    let submission = jury.judged(url, "otters", LUCKY);
+    let penalty = penalise_once(url, &jury);
+    let before = jury.row(url, "otters");
+    for line in [
+        format!("decide override {submission} WA --reason r"),
+        format!("decide undo {} --reason r", penalty["id"].as_str().unwrap()),
+        format!("contest edit {id} --scoring ioi"),
+        format!("contest extend {id} 5m"),
+        format!("contest team set {id} otters --extra-time 5m"),
+        format!("contest team remove {id} otters"),
+    ] {
+        let printed = command(&site, &key, &format!("{line} --dry-run"));
+        assert!(
+            printed.to_lowercase().contains("otters") && printed.contains("dry run"),
+            "{printed}"
+        );
+        assert_eq!(jury.row(url, "otters"), before);
+    }
+}

@@ -11,12 +11,15 @@ use actors::scoreboard::View;
 use contests::Action;
 use gavel_service::contests::scoreboards::Range;
 use gavel_service::contests::views::ContestForm;
+use gavel_service::paging::PageQuery;
 use gavel_service::problems::Source;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft};
 use judging::drafts::{Fields, Names};
 use judging::ids::{ContestId, Timestamp};
+use judging::verdicts::Verdict;
 use serde_json::{Value, json};
+use store::Filter;
 
 use super::state::{JUDGE, TEAMS, those};
 use super::world::{World, body, items};
@@ -268,7 +271,7 @@ impl Game {
         }
         self.world.await_verdicts();
         // The order of two steps in one millisecond is not defined.
-        std::thread::sleep(Duration::from_millis(1));
+        self.world.site.skip(Duration::from_millis(1));
     }
 
     fn check(&self) {
@@ -291,6 +294,51 @@ impl Game {
                 self.check_board(&caller, View::Public),
                 is_told && is_allowed
             );
+            self.check_lists(who, is_told && is_allowed);
+        }
+    }
+
+    /// Neither a line nor its presence in a filtered list may tell a frozen verdict.
+    fn check_lists(&self, who: usize, sees_others: bool) {
+        let (caller, page) = (self.caller(who), PageQuery::default());
+        for (verdict, phase) in [
+            (None, None),
+            (Some(Verdict::Ac), None),
+            (None, Some(store::Phase::Judged)),
+        ] {
+            let filter = Filter {
+                contest: Some(self.id.clone()),
+                verdict,
+                phase,
+                ..Filter::default()
+            };
+            let list = self
+                .world
+                .must(self.world.service().list(&caller, filter, None, &page));
+            for (team, id) in TEAMS.into_iter().enumerate() {
+                let mut tries = self.model.teams[team].tries.clone();
+                tries.retain(|_| sees_others || team == who);
+                let hidden = those(&tries, |it| {
+                    team != who && self.model.is_frozen && it.is_frozen
+                })
+                .len();
+                let lines = Vec::from_iter(
+                    items(&list["submissions"])
+                        .iter()
+                        .filter(|it| it["team"] == id),
+                );
+                let judged = lines.iter().filter(|it| it["verdict"] == "AC").count();
+                assert_eq!(judged, tries.len() - hidden, "{list}");
+                let is_filtered = verdict.is_some() || phase.is_some();
+                assert_eq!(
+                    lines.len(),
+                    if is_filtered { judged } else { tries.len() },
+                    "{list}"
+                );
+                if hidden > 0 {
+                    self.world.count("frozen list");
+                }
+            }
         }
     }
 
@@ -351,7 +399,7 @@ fn personal_clocks_follow_the_model_through_pauses_and_freezes() {
     let thread = std::thread::Builder::new().stack_size(super::STACK_BYTES);
     let seen = thread.spawn(play).unwrap().join().unwrap();
     let required = "accepted, contest_over, contest_paused, contest_not_started, no_tries_left, \
-        start clock, resume, thaw, restart, frozen extra time";
+        start clock, resume, thaw, restart, frozen extra time, frozen list";
     for what in required.split(", ") {
         assert!(seen.contains(what), "{what} never happened");
     }

@@ -16,6 +16,7 @@ use sandboxes::sandbox::{
     Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, Slot,
     WantedFile,
 };
+use supervision::clock::Clock;
 
 /// Its interpreter must exist, but is never started.
 const LANGUAGE: &str = r#"
@@ -33,9 +34,10 @@ self_test.source = "42"
 
 type Done<'a, T = ()> = BoxFuture<'a, Result<T, BackendError>>;
 
-pub(super) fn substitutes() -> Substitutes {
+pub(super) fn substitutes(clock: Arc<dyn Clock>) -> Substitutes {
     let languages = vec![("echo.toml".to_owned(), LANGUAGE.to_owned())];
     Substitutes {
+        clock,
         catalogue: Catalogue::from_texts(languages).unwrap(),
         backend: StartedBackend {
             backend: Arc::new(Echo::default()),

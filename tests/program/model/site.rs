@@ -1,6 +1,7 @@
 //! A server in this process, with its own runtime. Its actors run while the test waits for a call.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use actix::SystemRunner;
@@ -8,8 +9,10 @@ use gavel_config::model::Config;
 use gavel_config::units::Size;
 use gavel_server::system::{Launch, Role, System};
 use gavel_service::Service;
+use judging::ids::Timestamp;
 use store::Store;
 use store::event_log::EventLog;
+use supervision::clock::{Clock, SystemClock};
 use tempfile::TempDir;
 
 /// A call that takes longer has hung.
@@ -18,7 +21,26 @@ const TMPFS: &str = "/dev/shm";
 /// The tmpfs of a container is often too small.
 const MIN_TMPFS_BYTES: u64 = 1 << 30;
 
+/// Runs like the machine's clock, which the server's timers need, and can also skip ahead.
+#[derive(Debug, Default)]
+struct SkippingClock {
+    machine: SystemClock,
+    skipped_ms: AtomicI64,
+}
+
+impl Clock for SkippingClock {
+    fn now(&self) -> Timestamp {
+        Timestamp(self.machine.now().0 + self.skipped_ms.load(Ordering::Relaxed))
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.machine.monotonic()
+            + Duration::from_millis(self.skipped_ms.load(Ordering::Relaxed).unsigned_abs())
+    }
+}
+
 pub(super) struct Site {
+    clock: Arc<SkippingClock>,
     pub(super) config: Config,
     running: Option<(SystemRunner, System)>,
     _dir: TempDir,
@@ -42,6 +64,7 @@ impl Site {
         Self {
             config,
             running: None,
+            clock: Arc::default(),
             _dir: dir,
         }
     }
@@ -57,7 +80,11 @@ impl Site {
             judge0_callback: gavel_api::compat::judge0::callback,
         };
         let runner = actix::System::new();
-        let starting = System::simulate(&self.config, launch, super::sandbox::substitutes());
+        let starting = System::simulate(
+            &self.config,
+            launch,
+            super::sandbox::substitutes(self.clock.clone()),
+        );
         let system = runner.block_on(Box::pin(starting)).unwrap();
         self.running = Some((runner, system));
     }
@@ -69,6 +96,12 @@ impl Site {
             actix::System::current().stop();
             runner.run().unwrap();
         }
+    }
+
+    pub(super) fn skip(&self, time: Duration) {
+        self.clock
+            .skipped_ms
+            .fetch_add(time.as_millis().try_into().unwrap(), Ordering::Relaxed);
     }
 
     pub(super) fn is_judging(&self) -> bool {

@@ -21,11 +21,9 @@ pub(super) struct Backup {
 
 impl World {
     /// Cleans up once with periods of zero for one tenant. The API allows no less than a second.
-    pub(super) fn expire(&mut self) -> Option<()> {
-        let tenant = self.state.people[self.pick(&self.state.submissions)?.author].tenant;
-        self.note("expire", tenant);
-        let (store, boards) = (self.site.store().clone(), self.boards());
-        let records = Records::new(&store, store.clone());
+    pub(super) fn expire_all_of(&self, tenant: &str) {
+        let store = self.site.store();
+        let records = Records::new(store, store.clone());
         let keys = PERIOD_NAMES.map(|name| TENANT_PERIODS.key([&tenant, &name]));
         let shortened = keys
             .iter()
@@ -37,6 +35,13 @@ impl World {
         for key in &keys {
             self.site.wait(records.delete(key)).unwrap();
         }
+    }
+
+    pub(super) fn expire(&mut self) -> Option<()> {
+        let tenant = self.state.people[self.pick(&self.state.submissions)?.author].tenant;
+        self.note("expire", tenant);
+        let (store, boards) = (self.site.store().clone(), self.boards());
+        self.expire_all_of(tenant);
         for index in those(&self.state.submissions, |it| {
             !it.is_gone && !store.has_submission(it.id).unwrap()
         }) {

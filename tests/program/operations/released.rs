@@ -6,10 +6,11 @@ mod reused_names;
 use std::path::Path;
 use std::process::Command;
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
+use crate::common::waiting::until;
 
 /// Whether `new` contains everything in `old`.
 fn keeps(old: &Value, new: &Value) -> bool {
@@ -36,7 +37,57 @@ fn the_store_of_version_0_1_0_opens_whole() {
 
 #[test]
 fn the_store_and_the_backup_of_commit_0e0a293_open_whole() {
-    let dir = opens_whole("0e0a293");
+    opens_with_backup("0e0a293");
+}
+
+#[test]
+fn the_store_and_the_backup_of_commit_83e43fd_open_whole() {
+    opens_with_backup("83e43fd");
+}
+
+#[test]
+fn a_started_contest_keeps_its_scoring_until_an_organiser_accepts_the_new_one() {
+    let dir = unpack("83e43fd");
+    let server = Server::start(keeping_everything(&dir.path().join("data")));
+    let who = Caller::of(&admin(&server.data(), "key add --role operator"));
+    let get = |path: &str| who.get(server.url(), &format!("contests/{path}")).json();
+    let send = |line: &str, body: &Value| {
+        who.send(server.url(), &line.replace(' ', " /api/v1/contests/"), body)
+    };
+    until("the upcoming contest has the new rules", || {
+        get("upcoming")["scoringVersion"] == 2
+    });
+    let upgrade = json!({"scoringVersion": 2});
+    send("PATCH ioi", &upgrade).refused(409, "conflict");
+    assert_eq!(send("POST ioi/reopen", &Value::Null).status, 200);
+    for (id, field, old, new) in [
+        ("icpc", "numSolved", [1.0, 1.0], [1.0, 0.0]),
+        ("ioi", "score", [130.0, 50.0], [100.0, 70.0]),
+    ] {
+        let totals = || {
+            [0, 1].map(|row| {
+                get(&format!("{id}/scoreboard"))["rows"][row][field]
+                    .as_f64()
+                    .unwrap()
+            })
+        };
+        let is_reported = || {
+            get(&format!("{id}/check"))
+                .to_string()
+                .contains("older_scoring")
+        };
+        let preview = send(&format!("POST {id}/preview"), &json!({"contest": upgrade})).json();
+        assert_eq!((totals(), is_reported()), (old, true));
+        assert_eq!(
+            send(&format!("PATCH {id}"), &upgrade).json()["warnings"],
+            preview["warnings"]
+        );
+        assert_eq!((totals(), is_reported()), (new, false));
+    }
+}
+
+fn opens_with_backup(commit: &str) {
+    let dir = opens_whole(commit);
     let [data, file] = ["from-backup", "released.backup"].map(|it| dir.path().join(it));
     admin(&data, &format!("restore {}", file.display()));
     responds_as_noted(dir.path(), &data);

@@ -211,7 +211,7 @@ impl Boards {
                 let report =
                     has_score.then(|| self.store.judgement_with(judgement, Fetch::Nothing));
                 let outcome = match report.transpose()?.flatten() {
-                    Some(report) => outcomes.of(&entry.problem, &report),
+                    Some(report) => outcomes.of_stored(&self.store, &entry.problem, &report)?,
                     None => verdict.into(),
                 };
                 scoreboard.apply(&Change::Judged { judgement, outcome });

@@ -97,7 +97,7 @@ action!(
     "Makes final results provisional again, so that the contest can be changed."
 );
 
-/// Moves the end of a contest. A freeze that has begun stays where it is.
+/// Moves the end of a contest and of every window. A freeze that has begun stays where it is.
 #[utoipa::path(post, path = "/api/v1/contests/{id}/extend", operation_id = "extend_contest", tag = "contests", request_body = ContestExtension,
     params(("id" = String, Path, description = "a contest's id"), ContestForm),
     responses((status = 200, body = ContestView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]

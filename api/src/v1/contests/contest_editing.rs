@@ -9,9 +9,10 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{ETag, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use contests::{ContestBody, TeamBody, parse_json};
+use gavel_service::contests::previews::{ContestPreview, PreviewBody};
 use gavel_service::contests::version;
 use gavel_service::contests::views::{ContestForm, ContestView};
-use gavel_service::{Refusal, Service};
+use gavel_service::{Refusal, Scope, Service};
 use judging::ids::{ContestId, TeamId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -93,6 +94,24 @@ pub(crate) async fn edit(
     );
     let contest = service.edit_contest(&caller, &id, form, body).await?;
     Ok(respond(StatusCode::OK, &contest))
+}
+
+/// Lists whose score, rank or clock an edit, an action or a decision would change. Changes nothing.
+#[utoipa::path(post, path = "/api/v1/contests/{id}/preview", operation_id = "preview_correction", tag = "contests", request_body = PreviewBody,
+    params(("id" = String, Path, description = "a contest's id")),
+    responses((status = 200, body = ContestPreview), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
+pub(crate) async fn preview(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    request: HttpRequest,
+    id: web::Path<ContestId>,
+    body: web::Payload,
+) -> ApiResult {
+    service
+        .may_organise(&caller)
+        .or_else(|_| service.may_amend(&caller, Scope::Judge))?;
+    let body = read(&request, body, MAX_CONTEST_BYTES).await?;
+    Ok(HttpResponse::Ok().json(service.preview_correction(&caller, &id, body).await?))
 }
 
 /// Deletes a contest that is not running. Its submissions are kept.

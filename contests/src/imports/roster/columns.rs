@@ -258,8 +258,8 @@ impl Roster {
             .map_err(|it| format!("{it}; correct each value, or enter it as plain text"))
     }
 
-    /// Returns the extra time of a row. A whole number means minutes, unless the heading has another
-    /// unit in brackets.
+    /// Returns the extra time of a row. A whole number means minutes, unless the heading has
+    /// another unit in brackets.
     pub(super) fn extra_time(&self, row: &Row) -> Result<Option<Duration>, String> {
         let column = self
             .columns

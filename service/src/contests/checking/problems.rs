@@ -118,7 +118,7 @@ impl Check<'_> {
             "no_solution",
             "has no accepted solution of the jury",
         );
-        let what = "has scores, but ICPC rules count only whether it is solved";
+        let what = "has scores, but ICPC rules count only whether it is solved, not partial scores";
         add(kind.scoring && is_icpc, Warning, "scores_ignored", what);
         let what = "prefers lower scores, so it gets all of its points or none";
         add(

@@ -1,13 +1,28 @@
 //! Checks whether the results of a contest may be wrong or incomplete.
 
-use contests::Scoring;
+use contests::{Scoring, Settings};
 
 use super::Severity::Warning;
 use super::{Check, Finding};
+use crate::contests::previews::edit_warnings;
 use crate::jury::outdated::Doubts;
 use crate::jury::views::rejudgings::OutdatedGroup;
 
 impl Check<'_> {
+    /// Reports the results that the newest scoring rules would change.
+    pub(super) fn scoring_version(&mut self) {
+        let (mut upgraded, newest) = (self.contest.clone(), Settings::SCORING_VERSION);
+        upgraded.settings.scoring_version = newest;
+        let changes = edit_warnings(&self.service.contests.boards, self.contest, &upgraded);
+        if !changes.is_empty() {
+            let message = format!(
+                "the contest keeps older scoring rules; if you set scoringVersion to {newest}, {}",
+                changes.join("; ")
+            );
+            self.add(Warning, "older_scoring", message);
+        }
+    }
+
     /// `doubts` has an entry for each problem.
     pub(super) fn results(&mut self, doubts: &[Doubts]) {
         let (service, contest) = (self.service, self.contest);

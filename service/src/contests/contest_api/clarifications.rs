@@ -88,6 +88,7 @@ impl Service {
                         text,
                         problem,
                         team: to,
+                        before_start: false,
                     },
                 )
                 .await?
@@ -131,7 +132,8 @@ pub(super) fn section(contest: &Contest, all: &[ClarificationView], now: Timesta
         let team = team.filter(|it| contest.teams.get(it).is_some_and(|it| !it.is_virtual));
         let is_early = view.problem.is_some() && contest.phase(now) == Phase::Before;
         let answered = view.answered_at.as_deref().and_then(parse_time);
-        let is_for_started = answered.is_some_and(|at| contest.phase(at) != Phase::Before);
+        let is_for_started =
+            !view.before_start && answered.is_some_and(|at| contest.phase(at) != Phase::Before);
         let object = |data: Value, least, most| {
             let needs_start = view.problem.is_some() || least == Public && is_for_started;
             let least = if is_early { Staff } else { least };

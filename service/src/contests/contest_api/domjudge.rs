@@ -35,7 +35,7 @@ impl Service {
         });
         let listed = if active.is_empty() { others } else { active };
         let objects = listed.into_iter().map(|it| {
-            let mut object = contest_api::contest(Version::V2023, it);
+            let mut object = contest_api::contest(Version::V2023, it, caller.is_staff_of(it), now);
             object["shortname"] = json!(it.id);
             object
         });

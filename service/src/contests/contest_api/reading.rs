@@ -24,7 +24,7 @@ impl Service {
         let contests = self.contests.registry.current();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         Ok(visible
-            .map(|it| contest_api::contest(version, it))
+            .map(|it| contest_api::contest(version, it, caller.is_staff_of(it), self.now()))
             .collect())
     }
 
@@ -35,7 +35,12 @@ impl Service {
         (version, id): (Version, &ContestId),
     ) -> Result<Value, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        Ok(contest_api::contest(version, &contest))
+        Ok(contest_api::contest(
+            version,
+            &contest,
+            caller.is_staff_of(&contest),
+            self.now(),
+        ))
     }
 
     /// Returns the JSON of an endpoint below a contest.

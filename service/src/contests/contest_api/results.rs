@@ -38,7 +38,7 @@ pub(super) struct Rules {
 struct Judgement<'a> {
     id: JudgementId,
     outcome: &'a Outcome,
-    required_score: Option<f64>,
+    needs_full_score: bool,
     started_at: Timestamp,
     ended_at: Timestamp,
     runs: &'a [RunSummary],
@@ -105,7 +105,7 @@ impl Rules {
                 let judgement = Judgement {
                     id: summary.judgement,
                     outcome: &outcome,
-                    required_score: scale.required_score(),
+                    needs_full_score: scale.needs_full_score,
                     started_at: summary.started_at,
                     ended_at: summary.ended_at,
                     runs: &generation.runs,
@@ -152,7 +152,7 @@ impl Rules {
         let judgement = Judgement {
             id: *judgement,
             outcome,
-            required_score: outcome.required_score(),
+            needs_full_score: outcome.needs_full_score(),
             started_at: *at,
             ended_at: *at,
             runs: &[],
@@ -247,10 +247,10 @@ impl Rules {
     /// Returns the verdict and the score from which a client computes the same result as Gavel.
     fn result(&self, judgement: &Judgement<'_>, points: Valuation) -> (Verdict, Option<f64>) {
         let score = points.apply(judgement.outcome).score;
+        let required =
+            points.required_score(judgement.outcome.max_score, judgement.needs_full_score);
         match (self.scoring, judgement.outcome.verdict) {
-            (Scoring::Icpc, Verdict::Ac)
-                if !Outcome::is_enough(score, judgement.required_score) =>
-            {
+            (Scoring::Icpc, Verdict::Ac) if !Outcome::is_enough(score, required) => {
                 (Verdict::Wa, None)
             }
             (Scoring::Icpc, verdict) => (verdict, None),

@@ -60,7 +60,7 @@ impl Service {
                     ));
                 }
             }
-            let body = has_body.then(|| contest_api::contest(version, &edit.new));
+            let body = has_body.then(|| contest_api::contest(version, &edit.new, true, now));
             self.finish_edit(caller, edit, "edit").await?;
             Ok(body)
         })

@@ -36,10 +36,17 @@ pub(super) type Logos = HashMap<String, Option<Value>>;
 
 /// Returns the contest and its state, without `end_of_updates`, which must come last in the feed.
 pub(super) fn times(contest: &Contest, now: Timestamp) -> Vec<Object> {
-    let form = |it| Object::single(Kind::Contest, contest_api::contest(it, contest)).only_in(it);
+    let forms = |version| {
+        [(false, Public..=Owner), (true, Staff..=Staff)].map(|(is_staff, audiences)| {
+            let data = contest_api::contest(version, contest, is_staff, now);
+            Object::single(Kind::Contest, data)
+                .only_in(version)
+                .seen_by(audiences)
+        })
+    };
     let mut state = contest_api::state(&contest.schedule, now);
     state["end_of_updates"] = Value::Null;
-    let mut objects = Vec::from(Version::ALL.map(form));
+    let mut objects = Version::ALL.map(forms).concat();
     objects.push(Object::single(Kind::State, state));
     objects
 }

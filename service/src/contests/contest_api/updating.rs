@@ -92,6 +92,7 @@ impl Updater {
         let (now, rules) = (service.now(), Rules::of(&contest));
         let is_new_contest = last.is_none_or(|it| {
             !Arc::ptr_eq(&it.contest, &contest)
+                || (it.now < contest.schedule.end) != (now < contest.schedule.end)
                 || state(&contest.schedule, it.now) != state(&contest.schedule, now)
         });
         let is_message = |(kind, key): &RecordKey| {

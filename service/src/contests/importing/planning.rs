@@ -7,7 +7,7 @@ use judging::tenants::OPERATOR;
 
 use super::report::State;
 use super::{PreparedImport, people};
-use crate::contests::logos;
+use crate::contests::{logos, previews};
 use crate::problems::{Bundle, BundledProblem, Turn};
 use crate::{Caller, Refusal, Service};
 
@@ -32,6 +32,11 @@ impl Service {
         self.apply_import(caller, import, (new, is_new), &mut notes);
         import.notes = notes;
         logos::check_count(new)?;
+        if let Some(old) = &prepared.old {
+            for warning in previews::edit_warnings(&self.contests.boards, old, new) {
+                import.notes.warn(warning);
+            }
+        }
         if !prepared.options.without_accounts && !import.accounts.is_empty() {
             let whose = (caller, &*new.tenant, prepared.old.as_deref());
             let passwords = prepared.options.passwords;
@@ -92,6 +97,7 @@ impl Service {
             notes.error(CONTEST, error);
         }
         people::apply(import, &mut to.teams, notes);
+        to.move_assigned_starts(&known, self.now());
         to.update_overtime();
     }
 

@@ -1,11 +1,13 @@
 //! Adds penalty time, and pauses the judging of problems.
 
-use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature};
+use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature, penalty_minutes};
+use contests::scoreboards::Change;
 use contests::{Contest, Scoring};
 use judging::ids::{ContestId, TeamId};
 use store::records::Transaction;
 
 use super::key_reused;
+use super::plan::Plan;
 use crate::contests::{Part, check_provisional};
 use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
 use crate::operations::audit::{self, Subject};
@@ -22,7 +24,7 @@ impl Service {
         body: &DecisionBody,
         token: &str,
         made: Signature,
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         let id = ContestId::from(body.contest.as_deref().unwrap_or_default());
         let (tx, contest) = self.begin_as_staff(caller, &id, &[Part::Decisions]).await?;
         let (effect, known) = (
@@ -31,8 +33,13 @@ impl Service {
         );
         if let Some((_, earlier)) = known.iter().find(|(other, _)| other == token) {
             let view = view(&contest, token, earlier.clone());
+            let reversed = ContestDecision {
+                undone: Some(made),
+                ..earlier.clone()
+            };
+            let changes = self.penalties_with(&id, token, &reversed).await?;
             return (earlier.effect == effect)
-                .then_some(view)
+                .then(|| Plan::new(None, view, changes))
                 .ok_or_else(key_reused);
         }
         if known.len() >= MAX_DECISIONS {
@@ -54,7 +61,7 @@ impl Service {
             made,
             undone: None,
         };
-        self.commit_decision(tx, caller, &contest, (token, decision), entry)
+        self.plan_record(tx, caller, &contest, (token, decision), entry)
             .await
     }
 
@@ -64,17 +71,17 @@ impl Service {
         id: &ContestId,
         token: &str,
         undone: Signature,
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         let (tx, contest) = self.begin_as_staff(caller, id, &[Part::Decisions]).await?;
         let mut known = self.stored_decisions(id).await?.into_iter();
         let found = known.find(|(other, _)| other == token);
         let (_, mut decision) = found.ok_or(Refusal::NoSuch("decision"))?;
         if decision.undone.is_some() {
-            return Ok(view(&contest, token, decision));
+            return Ok(Plan::new(None, view(&contest, token, decision), Vec::new()));
         }
         let entry = ("undo", undone.reason.clone());
         decision.undone = Some(undone);
-        self.commit_decision(tx, caller, &contest, (token, decision), entry)
+        self.plan_record(tx, caller, &contest, (token, decision), entry)
             .await
     }
 
@@ -87,23 +94,45 @@ impl Service {
         Ok(all.map(|(token, it)| view(&contest, &token, it)).collect())
     }
 
-    /// Commits a decision, given the action and the detail of its audit entry.
-    async fn commit_decision(
+    /// Adds a decision to a transaction, given the action and the detail of its audit entry.
+    async fn plan_record(
         &self,
         mut tx: Transaction,
         caller: &Caller,
         contest: &Contest,
         (token, decision): (&str, ContestDecision),
         (action, detail): (&str, String),
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         check_provisional(contest)?;
         self.check_rejudging_support().await?;
         let (id, action) = (&contest.id, format!("decision.{action}"));
         let detail = format!("{detail} ({token}.{id})");
         audit::add(&mut tx, caller, Subject::Contest(id), &action, &detail);
         tx.set(&decision.key(id, token), &decision);
-        tx.commit().await?;
-        Ok(view(contest, token, decision))
+        let changes = self.penalties_with(id, token, &decision).await?;
+        Ok(Plan::new(Some(tx), view(contest, token, decision), changes))
+    }
+
+    /// Returns the penalties of the teams once a decision is added or replaced.
+    async fn penalties_with(
+        &self,
+        id: &ContestId,
+        token: &str,
+        decision: &ContestDecision,
+    ) -> Result<Vec<Change>, Refusal> {
+        if matches!(decision.effect, Effect::Pause { .. }) {
+            return Ok(Vec::new());
+        }
+        let others = self
+            .stored_decisions(id)
+            .await?
+            .into_iter()
+            .filter(|it| it.0 != token);
+        let all = Vec::from_iter(others.map(|it| it.1).chain([decision.clone()]));
+        Ok(penalty_minutes(&all)
+            .into_iter()
+            .map(|(team, minutes)| Change::Penalised { team, minutes })
+            .collect())
     }
 
     async fn stored_decisions(

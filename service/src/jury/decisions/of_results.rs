@@ -8,6 +8,7 @@ use judging::ids::{ContestId, SubmissionId};
 
 use super::key_reused;
 use super::of_submissions::{audit_amendment, views_of};
+use super::plan::{Plan, reversal};
 use crate::contests::{Part, check_provisional};
 use crate::jury::views::decisions::DecisionView;
 use crate::operations::audit::{self, Subject};
@@ -23,7 +24,7 @@ impl Service {
         caller: &Caller,
         (contest, submission): (&ContestId, SubmissionId),
         (id, action, signature): (String, Action, Signature),
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         let (mut tx, contest) = self
             .begin_as_staff(caller, contest, &[Part::Decisions])
             .await?;
@@ -43,7 +44,11 @@ impl Service {
         };
         match result.amendments.iter().find(|it| it.id == id) {
             Some(earlier) if earlier.action != action => return Err(key_reused()),
-            Some(_) => return view(&result),
+            Some(earlier) => {
+                let mut reversed = result.clone();
+                reversed.amendments.push(reversal(earlier));
+                return Ok(Plan::new(None, view(&result)?, reversed.changes().into()));
+            }
             None => self.check_result_decidable(&contest, &result, &action)?,
         }
         let amendment = Amendment {
@@ -66,8 +71,7 @@ impl Service {
         let decided = view(&result)?;
         let key = DECIDED_RESULTS.key([&contest.id, &submission]);
         tx.set(&key, &result);
-        tx.commit().await?;
-        Ok(decided)
+        Ok(Plan::new(Some(tx), decided, result.changes().into()))
     }
 
     fn check_result_decidable(

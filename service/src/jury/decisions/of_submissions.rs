@@ -9,6 +9,7 @@ use store::records::Transaction;
 use store::{Filter, State, Store, StoreError, SubmissionView as Stored};
 
 use super::key_reused;
+use super::plan::{Plan, reversal};
 use crate::contests::{Part, check_provisional};
 use crate::jury::amending::{jury_of, parse_verdict};
 use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
@@ -23,39 +24,56 @@ impl Service {
         body: &DecisionBody,
         token: &str,
         made: Signature,
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
-        let action = action_of(body)?;
+        let mut action = action_of(body)?;
         let id = format!("{submission}.{token}");
-        if let Some((contest, _)) = self.kept_result(caller, submission).await? {
+        if let Some((contest, result)) = self.kept_result(caller, submission).await? {
+            if let Some(named) = &body.subtasks {
+                action = self
+                    .override_kept_subtasks((&contest, result), &id, (named, body.score))
+                    .await?;
+            }
             return self
                 .amend_result(caller, (&contest, submission), (id, action, made))
                 .await;
         }
         let (tx, found) = self.begin_amendment(caller, submission).await?;
         let known = self.jury.store.amendments(submission)?;
-        match known.iter().find(|it| it.id == id) {
-            Some(earlier) if earlier.action != action => return Err(key_reused()),
-            Some(_) => {}
-            None => {
-                check_decidable(&found, &action)?;
-                if let (Some(score), State::Judged(summary)) = (body.score, &found.state) {
-                    let head = &found.submission;
-                    let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
-                    let most = self
-                        .jury
-                        .library
-                        .scale(&head.problem, summary.basis())
-                        .max_score;
-                    self.check_override_score(contest.as_deref(), &head.problem, most, score)?;
-                }
-                let amendment = (id.clone(), action, made);
-                self.commit_amendment(tx, caller, &found.submission, amendment)
-                    .await?;
-            }
+        let earlier = known.iter().find(|it| it.id == id);
+        if earlier.is_none() {
+            check_decidable(&found, &action)?;
         }
-        self.decision_view(&found.submission, &id)?
-            .ok_or(Refusal::Unconfirmed)
+        let head = &found.submission;
+        if let Some(named) = &body.subtasks {
+            action = self
+                .override_subtasks(head, &id, (named, body.score))
+                .await?;
+        }
+        if let Some(earlier) = earlier {
+            let view = self
+                .decision_view(head, &id)?
+                .filter(|_| earlier.action == action);
+            let changes = self.changes_by(vec![reversal(earlier)]).await?;
+            return Ok(Plan::new(None, view.ok_or_else(key_reused)?, changes));
+        }
+        if let (
+            Action::Override {
+                score: Some(score), ..
+            },
+            State::Judged(summary),
+        ) = (&action, &found.state)
+        {
+            let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
+            let most = self
+                .jury
+                .library
+                .scale(&head.problem, summary.basis())
+                .max_score;
+            self.check_override_score(contest.as_deref(), &head.problem, most, *score)?;
+        }
+        self.plan_amendment(tx, caller, head, (id, action, made))
+            .await
     }
 
     pub(super) async fn undo_about_submission(
@@ -64,7 +82,7 @@ impl Service {
         submission: SubmissionId,
         id: &str,
         undone: Signature,
-    ) -> Result<DecisionView, Refusal> {
+    ) -> Result<Plan, Refusal> {
         let amendment = (
             format!("{id}.undo"),
             Action::Undo { of: id.to_owned() },
@@ -81,10 +99,9 @@ impl Service {
             .decision_view(&head, id)?
             .ok_or(Refusal::NoSuch("decision"))?;
         if view.undone.is_some() {
-            return Ok(view);
+            return Ok(Plan::new(None, view, Vec::new()));
         }
-        self.commit_amendment(tx, caller, &head, amendment).await?;
-        self.decision_view(&head, id)?.ok_or(Refusal::Unconfirmed)
+        self.plan_amendment(tx, caller, &head, amendment).await
     }
 
     /// Returns at least the decisions of the time `until`, and the last `count` before it.
@@ -132,14 +149,14 @@ impl Service {
         Ok((tx, self.amendable(caller, id)?))
     }
 
-    /// Commits an amendment, given its id, its action and its signature.
-    async fn commit_amendment(
+    /// Adds an amendment to a transaction, given its id, its action and its signature.
+    async fn plan_amendment(
         &self,
         mut tx: Transaction,
         caller: &Caller,
         head: &Submission,
         (id, action, signature): (String, Action, Signature),
-    ) -> Result<(), Refusal> {
+    ) -> Result<Plan, Refusal> {
         let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
         contest.as_deref().map(check_provisional).transpose()?;
         self.check_rejudging_support().await?;
@@ -147,7 +164,7 @@ impl Service {
             Some(contest) => Subject::Contest(&contest.id),
             None => Subject::Tenant(head.tenant.owner()),
         };
-        let known = self.jury.store.amendments(head.id)?;
+        let mut known = self.jury.store.amendments(head.id)?;
         let amendment = Amendment {
             id,
             submission: head.id,
@@ -158,8 +175,27 @@ impl Service {
         };
         let about = audit::submission(head.team.as_ref(), head.problem_name());
         audit_amendment(&mut tx, caller, subject, &about, &amendment);
-        tx.amend(vec![amendment]);
-        Ok(tx.commit().await?)
+        tx.amend(vec![amendment.clone()]);
+        known.push(amendment.clone());
+        let decision = match &amendment.action {
+            Action::Undo { of } => of,
+            _ => &amendment.id,
+        };
+        let all = views_of(
+            &known,
+            head.contest.as_ref(),
+            head.team.as_ref(),
+            head.problem_name(),
+        );
+        let view = all
+            .into_iter()
+            .find(|it| it.id == *decision)
+            .ok_or(Refusal::NoSuch("decision"))?;
+        let changes = self.changes_by(vec![amendment.clone()]).await?;
+        Ok(Plan {
+            amendment: Some(amendment),
+            ..Plan::new(Some(tx), view, changes)
+        })
     }
 
     fn decision_view(&self, head: &Submission, id: &str) -> Result<Option<DecisionView>, Refusal> {
@@ -180,7 +216,7 @@ pub(super) fn audit_amendment(
         id, action, reason, ..
     } = amendment;
     let (what, id) = match action {
-        Action::Override { verdict, score } => {
+        Action::Override { verdict, score, .. } => {
             let score = score.map(|it| format!(" with {it} points"));
             (format!(": {verdict}{}", score.unwrap_or_default()), id)
         }
@@ -202,7 +238,14 @@ fn action_of(body: &DecisionBody) -> Result<Action, Refusal> {
         (verdict, Some(score)) if verdict != Verdict::Ac || !(0.0..=1e15).contains(&score) => Err(
             Refusal::invalid("score needs the verdict AC, and must be between 0 and 1e15"),
         ),
-        (verdict, score) => Ok(Action::Override { verdict, score }),
+        (verdict, _) if verdict != Verdict::Ac && body.subtasks.is_some() => {
+            Err(Refusal::invalid("subtasks needs the verdict AC"))
+        }
+        (verdict, score) => Ok(Action::Override {
+            verdict,
+            score,
+            subtasks: None,
+        }),
     }
 }
 
@@ -250,7 +293,9 @@ pub(super) fn views_of(
     };
     let view = |it: &Amendment| {
         let (kind, verdict, score) = match it.action {
-            Action::Override { verdict, score } => (DecisionType::Override, Some(verdict), score),
+            Action::Override { verdict, score, .. } => {
+                (DecisionType::Override, Some(verdict), score)
+            }
             Action::Ignore => (DecisionType::Ignore, None, None),
             Action::Rejudging | Action::Undo { .. } => return None,
         };
@@ -261,6 +306,7 @@ pub(super) fn views_of(
             problem: Some(problem.to_owned()),
             submission: Some(it.submission.to_string()),
             verdict: verdict.map(|it| it.to_string()),
+            subtasks: super::subtasks::view(&it.action),
             score,
             ..DecisionView::new(it.id.clone(), kind, signature(it), undone)
         })

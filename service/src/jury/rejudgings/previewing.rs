@@ -1,6 +1,6 @@
 //! Computes what a rejudging changes. Applying appends the very amendments that are previewed here.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use judging::amendments::{Action, Amendment, Current};
@@ -10,8 +10,9 @@ use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{Fetch, State, Store, StoreError, SubmissionView as Stored, VerdictSummary};
 
+use crate::contests::previews::ContestPreview;
 use crate::jury::views::rejudgings::{
-    RankAndTotals, RankChange, RejudgingFailure, RejudgingPreview, VerdictAndScore, VerdictChange,
+    RankChange, RejudgingFailure, RejudgingPreview, VerdictAndScore, VerdictChange,
 };
 use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
@@ -179,26 +180,12 @@ impl Service {
         contest: ContestId,
         amendments: Vec<Amendment>,
     ) -> Result<Vec<RankChange>, Refusal> {
-        let (boards, id) = (Arc::clone(&self.jury.boards), contest.clone());
-        let changes = self.blocking(move |_| {
-            let Some([old, new]) = boards.preview(&contest, &amendments)? else {
-                return Ok(None);
-            };
-            let old: HashMap<_, _> = old.iter().map(|row| (&row.team_id, row)).collect();
-            let changes = new.iter().filter_map(|row| {
-                let before = RankAndTotals::from(*old.get(&row.team_id)?);
-                let after = RankAndTotals::from(row);
-                (before != after).then(|| RankChange {
-                    contest: contest.to_string(),
-                    team: row.team_id.to_string(),
-                    team_name: row.team_name.clone(),
-                    before,
-                    after,
-                })
-            });
-            Ok(Some(changes.collect()))
-        });
-        changes.await?.ok_or_else(|| self.no_board(&id))
+        let changes = self.changes_by(amendments).await?;
+        let current = self.find_contest(&contest).ok_or(Refusal::NoContest)?;
+        let rows = self
+            .rows_around([Arc::clone(&current), current], changes)
+            .await?;
+        Ok(ContestPreview::between(&contest, &rows).ranks)
     }
 }
 

@@ -1,5 +1,7 @@
 //! JSON representations of the jury's decisions.
 
+use std::collections::BTreeMap;
+
 use contests::decisions::Signature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -43,6 +45,9 @@ pub struct DecisionBody {
     /// Any verdict but `JE`.
     pub verdict: Option<String>,
     pub score: Option<f64>,
+    /// The points of some subtasks, by their name or their number from 1. The others keep theirs,
+    /// and the score is the sum.
+    pub subtasks: Option<BTreeMap<String, f64>>,
     pub contest: Option<String>,
     pub team: Option<String>,
     pub minutes: Option<u32>,
@@ -83,6 +88,13 @@ pub struct DecisionView {
     /// Absent while the decision is in force.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undone: Option<UndoView>,
+    /// The points of all subtasks, if the override has named any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subtasks: Option<BTreeMap<String, f64>>,
+    /// Whose results change. Only the response to making or undoing the decision has it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub warnings: Vec<String>,
 }
 
 /// Who has undone a decision, when and why.
@@ -120,6 +132,8 @@ impl DecisionView {
             verdict: None,
             score: None,
             minutes: None,
+            subtasks: None,
+            warnings: Vec::new(),
             reason: made.reason,
             by: made.by.0,
             at: times::iso(made.at),

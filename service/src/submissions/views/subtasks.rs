@@ -1,5 +1,7 @@
 //! The scores of a judgement's subtasks.
 
+use std::collections::HashMap;
+
 use contests::Feedback;
 use contests::scoreboards::Outcome;
 use judging::grading::{Loss, PartScore, Scheme};
@@ -25,14 +27,19 @@ pub struct SubtaskView {
 }
 
 impl SubmissionView {
-    /// Adds the scores of subtasks. Their names may describe secret testcases.
+    /// Adds the scores of subtasks. Their names may describe secret testcases. `decided` is the
+    /// outcome of an override.
     pub(crate) fn set_subtasks(
         &mut self,
         report: &VerdictReport,
         scheme: &Scheme,
+        decided: Option<&Outcome>,
         feedback: Feedback,
     ) {
-        let subtasks = Outcome::subtasks(report, scheme);
+        let subtasks = decided.map_or_else(
+            || Outcome::subtasks(report, scheme),
+            |it| counted(it, scheme),
+        );
         let losses = scheme.losses(&subtasks, &report.runs);
         let view = |(part, number): (&PartScore, usize)| SubtaskView {
             name: match part.path.split_once('/') {
@@ -46,6 +53,24 @@ impl SubmissionView {
         self.subtasks = subtasks.iter().zip(1..).map(view).collect();
         self.subtask_scores = self.subtasks.iter().map(|it| it.score).collect();
     }
+}
+
+/// Returns the subtasks that an override keeps or names.
+fn counted(outcome: &Outcome, scheme: &Scheme) -> Vec<PartScore> {
+    let is_comparable = outcome.scheme == Some(scheme.fingerprint());
+    let scores: HashMap<_, _> = outcome.counted_subtasks().iter().cloned().collect();
+    let parts = scheme
+        .passed_subtasks()
+        .into_iter()
+        .filter(|_| is_comparable);
+    parts
+        .filter_map(|it| {
+            Some(PartScore {
+                score: Some(*scores.get(&it.path)?),
+                ..it
+            })
+        })
+        .collect()
 }
 
 fn explain(loss: Loss<'_>, feedback: Feedback) -> Option<String> {

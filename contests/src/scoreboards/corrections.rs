@@ -1,0 +1,73 @@
+//! Scores a history as it would be after a correction, with the code that scores the real boards.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::ids::SubmissionId;
+
+use super::board::Board;
+use super::{Change, Entry, History, Row, Scoreboard, Valuation, View};
+use crate::{Contest, Scoring};
+
+impl History {
+    /// Returns the jury's rows under a version of the contest, after further changes.
+    #[must_use]
+    pub fn rows_with(mut self, contest: Arc<Contest>, changes: &[Change]) -> Vec<Row> {
+        self.contest = contest;
+        if changes.is_empty() {
+            return Board::new(&self, View::Jury).rows(&self);
+        }
+        let mut board = Scoreboard::of(self);
+        changes.iter().for_each(|it| board.apply(it));
+        board.rows(View::Jury)
+    }
+
+    /// Whether an edit may change what a submission or a penalty counts for. This is far cheaper
+    /// than scoring, and looks only at the edited teams if nothing else differs.
+    #[must_use]
+    pub fn is_affected(&self, old: &Contest, new: &Contest) -> bool {
+        let moves =
+            |(id, entry): (SubmissionId, &Entry)| place(old, id, entry) != place(new, id, entry);
+        if new.has_setup_of(old) {
+            let mut teams = new.teams.differences(&old.teams).flatten().flatten();
+            return teams.any(|it| self.entries_of(&it.id).any(moves));
+        }
+        let has_results = !self.entries.is_empty() || !self.penalties.is_empty();
+        has_results && rules(old) != rules(new)
+            || self.entries.iter().any(|(id, it)| moves((*id, it)))
+    }
+}
+
+impl Contest {
+    /// Whether the jury's results can differ in another version. If not, an edit such as a freeze
+    /// need not wait for the scoreboard.
+    #[must_use]
+    pub fn may_score_unlike(&self, other: &Self) -> bool {
+        let (one, two) = (&self.schedule, &other.schedule);
+        rules(self) != rules(other)
+            || !one.has_clocks_of(two)
+            || one.final_entries != two.final_entries
+            || self.teams.differences(&other.teams).next().is_some()
+    }
+}
+
+/// Returns the part of the scoreboard and the time at which a submission counts, if it does.
+fn place(contest: &Contest, id: SubmissionId, entry: &Entry) -> Option<(u8, Duration)> {
+    let team = contest.teams.get(&entry.team)?;
+    let clock = contest.schedule.clock_of(team);
+    let counts = clock.counts(entry.at) && !contest.excludes(id, &team.id);
+    counts.then(|| (team.tier(), clock.elapsed(entry.at)))
+}
+
+fn rules(contest: &Contest) -> (Scoring, u32, BTreeMap<&str, Valuation>) {
+    let problems = contest
+        .problems
+        .iter()
+        .map(|it| (it.id.as_str(), Valuation::of(contest, it)));
+    (
+        contest.settings.scoring,
+        contest.settings.penalty(),
+        problems.collect(),
+    )
+}

@@ -1,0 +1,91 @@
+//! Holds what a team sends after its own time while others still compete. Practice is not open
+//! yet, so the submission is refused, and a copy goes to the tenant of the jury's reruns, which no
+//! team can read. The copy's idempotency key says where it belongs.
+
+use contests::{Contest, EntryError};
+use judging::codes::Code;
+use judging::drafts::DraftError;
+use judging::ids::{SubmissionId, TeamId, TenantId};
+use judging::submissions::{Priority, Submission};
+use uuid::Uuid;
+
+use crate::{Caller, Refusal, Service};
+
+/// For each team and problem.
+const MAX_HELD: usize = 5;
+
+/// Returns the team and the tenant of a submission that is held for this contest.
+pub(super) fn origin(held: &Submission, contest: &Contest) -> Option<(TeamId, TenantId)> {
+    let key = held
+        .idempotency_key
+        .as_deref()
+        .filter(|_| held.tenant.is_for_reruns())?;
+    match Vec::from_iter(key.splitn(6, '\n'))[..] {
+        ["late", id, team, _problem, _number, tenant] if id == contest.id.as_str() => {
+            Some((team.into(), tenant.into()))
+        }
+        _ => None,
+    }
+}
+
+impl Service {
+    /// Holds a refused submission if it is late, and returns the refusal for its author.
+    pub(crate) async fn hold_if_late(
+        &self,
+        caller: &Caller,
+        mut submission: Box<Submission>,
+        refusal: Refusal,
+    ) -> Refusal {
+        let may_be_late = matches!(refusal.code(), "contest_over" | "forbidden");
+        let Some(place) = may_be_late
+            .then(|| self.late_place(caller, &submission))
+            .flatten()
+        else {
+            return refusal;
+        };
+        let tenant = submission.tenant.clone();
+        (submission.id, submission.tenant) = (SubmissionId(Uuid::now_v7()), tenant.for_reruns());
+        (submission.contest, submission.team) = (None, None);
+        (submission.priority, submission.extras.webhook) = (Priority::Normal, None);
+        let jury = Caller::command("server");
+        for number in 0..MAX_HELD {
+            submission.idempotency_key = Some(format!("late\n{place}\n{number}\n{tenant}"));
+            match (self.take(&jury, submission.clone()).await, &refusal) {
+                (Ok(_), Refusal::Never(error)) => {
+                    let sentence =
+                        "your time is over; the jury has this submission and can admit it";
+                    return DraftError::new(error.code, sentence).into();
+                }
+                (Ok(_), _) => break,
+                (Err(Refusal::NotNow(it)), _) if it.code == Code::IdempotencyConflict => {}
+                (Err(failure), _) => return failure,
+            }
+        }
+        refusal
+    }
+
+    /// Names the open contest, the team and the problem for which a submission is too late.
+    fn late_place(&self, caller: &Caller, submission: &Submission) -> Option<String> {
+        let (problem, at) = (&submission.problem, submission.received_at);
+        if submission.is_snippet() || submission.extras.samples_only || !self.shows(caller, problem)
+        {
+            return None;
+        }
+        self.contests_listing(problem).iter().find_map(|contest| {
+            let team = submission
+                .team
+                .clone()
+                .or_else(|| caller.team_in(contest))?;
+            let is_late = submission
+                .contest
+                .as_ref()
+                .is_none_or(|id| *id == contest.id)
+                && contest.is_open(at)
+                && contest.teams.get(&team).is_some_and(|it| !it.is_virtual)
+                && caller.may_enter(contest, &team).is_ok()
+                && contest.admits(&team, problem, at) == Err(EntryError::Over)
+                && self.check_language(contest, submission).is_ok();
+            is_late.then(|| format!("{}\n{team}\n{problem}", contest.id))
+        })
+    }
+}

@@ -1,0 +1,163 @@
+//! Overrides that name subtasks. The decision stores all subtasks and their sum, so that it means
+//! the same after a rejudging.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use actors::scoreboard::Outcomes;
+use contests::kept::KeptResult;
+use contests::scoreboards::Outcome;
+use judging::amendments::{Action, Current, SubtaskScores};
+use judging::grading::Scheme;
+use judging::ids::ContestId;
+use judging::submissions::Submission;
+use judging::verdicts::Verdict;
+use store::Fetch;
+
+use crate::{Refusal, Service};
+
+/// Keeps a decision small enough for its record.
+const MAX_SUBTASKS: usize = 100;
+
+/// The `subtasks` and the `score` of a request.
+type Request<'a> = (&'a BTreeMap<String, f64>, Option<f64>);
+
+impl Service {
+    /// Returns the action of the decision `id`, which an earlier request may have made.
+    pub(super) async fn override_subtasks(
+        &self,
+        head: &Submission,
+        id: &str,
+        request: Request<'_>,
+    ) -> Result<Action, Refusal> {
+        self.check_subtask_support(head.contest.as_ref()).await?;
+        let known = self.jury.store.amendments(head.id)?.into_iter();
+        let known = Vec::from_iter(known.take_while(|it| it.id != id));
+        let current = Current {
+            overridden: Some((Verdict::Ac, None)),
+            ..Current::of(head.id, &known)
+        };
+        let (library, problem) = (self.jury.library.clone(), head.problem.clone());
+        let found = self.blocking(move |store| {
+            let Some(report) = store.report_with(&current, Fetch::Nothing)? else {
+                return Ok(None);
+            };
+            let measured = Outcomes::new(&library).of(&problem, &report);
+            // Subtasks that were named before a rejudging may be those of another version.
+            let named =
+                Some(measured.clone().amended(&known)).filter(|it| it.scheme == measured.scheme);
+            let scheme = library.scheme(&problem, &library.rules(&problem, report.basis()));
+            Ok(scheme.map(|it| (it, named.unwrap_or(measured))))
+        });
+        let (scheme, outcome) = found.await?.ok_or_else(no_subtasks)?;
+        action(&scheme, &outcome, request)
+    }
+
+    /// Like [`Service::override_subtasks`] for a deleted submission. The version in use must still
+    /// have its subtasks.
+    pub(super) async fn override_kept_subtasks(
+        &self,
+        (contest, result): (&ContestId, KeptResult),
+        id: &str,
+        request: Request<'_>,
+    ) -> Result<Action, Refusal> {
+        self.check_subtask_support(Some(contest)).await?;
+        let known = result.amendments.into_iter().take_while(|it| it.id != id);
+        let outcome = result.outcome.amended(&Vec::from_iter(known));
+        let scheme = self
+            .jury
+            .library
+            .get(&result.problem)
+            .map(|it| Scheme::of(&it));
+        let scheme = scheme.filter(|it| Some(it.fingerprint()) == outcome.scheme);
+        action(&scheme.ok_or_else(no_subtasks)?, &outcome, request)
+    }
+
+    async fn check_subtask_support(&self, contest: Option<&ContestId>) -> Result<(), Refusal> {
+        let contest = contest.and_then(|id| self.find_contest(id));
+        if contest.is_some_and(|it| it.settings.has_legacy_scoring()) {
+            let sentence =
+                "the contest keeps older scoring rules; set its scoringVersion to 2 first";
+            return Err(Refusal::Conflict(sentence.to_owned()));
+        }
+        self.check_scoring_support().await
+    }
+}
+
+/// Returns the subtasks of an override by their names.
+pub(super) fn view(action: &Action) -> Option<BTreeMap<String, f64>> {
+    let Action::Override { subtasks, .. } = action else {
+        return None;
+    };
+    let all = subtasks.as_ref()?.scores.iter();
+    Some(
+        all.map(|(path, points)| (name_of(path).to_owned(), *points))
+            .collect(),
+    )
+}
+
+fn action(
+    scheme: &Scheme,
+    outcome: &Outcome,
+    (named, score): Request<'_>,
+) -> Result<Action, Refusal> {
+    let (parts, mut scores) = (scheme.passed_subtasks(), outcome.earned_subtasks().to_vec());
+    if !(1..=MAX_SUBTASKS).contains(&scores.len()) {
+        return Err(no_subtasks());
+    }
+    let invalid = |sentence: String| Refusal::invalid(sentence).at("/subtasks");
+    let mut seen = BTreeSet::new();
+    for (name, points) in named {
+        let by_number = || parts.get(name.parse::<usize>().ok()?.checked_sub(1)?);
+        let part = parts
+            .iter()
+            .find(|it| name_of(&it.path) == name)
+            .or_else(|| {
+                parts
+                    .iter()
+                    .find(|it| without_position(&it.path) == Some(name.as_str()))
+            })
+            .or_else(by_number);
+        let part = part.filter(|it| seen.insert(it.path.clone()));
+        let part = part
+            .ok_or_else(|| invalid(format!("the subtask {name:.60} is unknown or named twice")))?;
+        let most = part.max_score.unwrap_or(1e12);
+        if !(0.0..=most).contains(points) {
+            return Err(invalid(format!(
+                "the subtask {name:.60} has 0 to {most} points"
+            )));
+        }
+        for own in scores.iter_mut().filter(|it| it.0 == part.path) {
+            own.1 = *points;
+        }
+    }
+    let sum = (scores.iter().map(|it| it.1).sum::<f64>() * 1e9).round() / 1e9;
+    if score.is_some_and(|it| (it - sum).abs() > 1e-6) {
+        return Err(invalid(format!(
+            "the subtasks add up to {sum}, which is not the score"
+        )));
+    }
+    Ok(Action::Override {
+        verdict: Verdict::Ac,
+        score: Some(sum),
+        subtasks: Some(Box::new(SubtaskScores {
+            scheme: scheme.fingerprint(),
+            scores,
+        })),
+    })
+}
+
+fn name_of(path: &str) -> &str {
+    path.split_once('/').map_or(path, |it| it.1)
+}
+
+/// A problem in JSON stores its second group `large` as `secret/02-large`.
+fn without_position(path: &str) -> Option<&str> {
+    let (position, name) = name_of(path).split_once('-')?;
+    position.parse::<u8>().is_ok().then_some(name)
+}
+
+fn no_subtasks() -> Refusal {
+    Refusal::Conflict(format!(
+        "this result is not known as a sum of up to {MAX_SUBTASKS} subtasks; give a score instead"
+    ))
+}
