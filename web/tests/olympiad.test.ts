@@ -83,3 +83,50 @@ test("an olympiad with a hidden scoreboard and two start times", async ({ server
   await submit(vera, RIGHT, "Accepted");
   await expect(row(herons, "Vera")).toContainText(/virtual.*100/s);
 });
+
+test("corrections are previewed, and a projector shows only what is public", async ({ server, visitor }) => {
+  server.contest({ name: "Cup", scoring: "ioi", window: "50m" });
+  await server.start();
+  server.close();
+  const [admin, otters, url] = [await visitor(), await visitor(), `${server.url}/contests/cup`];
+  await otters.goto(url);
+  await signIn(otters, "otters");
+  await button(otters, "Start my clock").click();
+  await submit(otters, RIGHT, "Accepted");
+  await admin.goto(url);
+  await signIn(admin, "admin");
+  await manage(admin, "Teams");
+  await button(admin, "Edit Otters").click();
+  await named(admin, "Own start").fill("");
+  await button(admin, "Save").click();
+  const review = admin.getByRole("dialog", { name: "Review the changes" });
+  await expect(review).toContainText(/Otters.*100 →\s+0.*Not started/s);
+  await look(admin, "correction-preview", { isBrief: true });
+  await button(admin, "Cancel").click();
+
+  const { submissions } = await server.ask<{ submissions: [{ id: string }] }>("/api/v1/submissions?contest=cup");
+  await admin.goto(`${url}/jury?id=${submissions[0].id}`);
+  await admin.getByRole("button", { name: /^Override/ }).click();
+  await named(admin, "Score").fill("40");
+  await expect(named(admin, "Preview")).toContainText(/Otters.*100 →\s+40/s);
+
+  async function expectOnlyClock(path: string) {
+    await admin.goto(`${url}${path}?show`);
+    await expect(admin).toHaveTitle(/Cup/);
+    await admin.waitForLoadState("networkidle");
+    await expect(admin.getByRole("main")).not.toContainText("Otters");
+  }
+  await expectOnlyClock("");
+  await server.ask("/api/v1/contests/cup", { scoreboardVisibility: "staff" }, "PATCH");
+  await admin.goto(`${url}/manage`);
+  await button(admin, "End now").click();
+  await button(admin, "Apply the changes").click();
+  await button(admin, "Finalise").click();
+  await expect(button(admin, "Reopen")).toBeVisible();
+  await expectOnlyClock("/jury");
+  await admin.goto(`${url}/manage`);
+  await button(admin, "Publish results").click();
+  await expect(button(admin, "Publish results")).toBeHidden();
+  await admin.goto(`${url}?show`);
+  await expect(row(admin, "Otters")).toContainText("100");
+});

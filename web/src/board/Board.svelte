@@ -71,7 +71,7 @@
       ? !isShow && 0.78 * Math.min(1600, innerWidth) - 50 - 65 * heads.length < 54 * problems.length
       : innerWidth < 27 * problems.length,
   );
-  const onchoose = (id: string) => (chosen = rowOf(id));
+  const onchoose = (id: string) => (chosen = isShow ? undefined : rowOf(id));
   const onsight = (isInSight: boolean) => (isOwnInSight = isInSight);
 
   // A penalty from the jury changes no submission, so only the public row announces it.

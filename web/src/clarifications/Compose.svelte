@@ -17,6 +17,10 @@
   let topic = $state(asked ? `problem:${asked}` : "category:general");
   let team = $state("");
   let text = $state("");
+  let beforeStart = $state(false);
+  const hasWaiting = $derived(
+    isJury && !team && context.view.window && !["before", "over"].includes(context.view.phase),
+  );
   const title = $derived(isJury ? "Make an announcement" : "Ask the jury");
   const topics = $derived([
     ...Object.entries(CATEGORIES)
@@ -34,14 +38,14 @@
     const request = isJury
       ? api.POST("/api/v1/contests/{id}/announcements", {
           ...byId(context.id),
-          body: { text, problem, team: team || undefined },
+          body: { text, problem, team: team || undefined, beforeStart: beforeStart || undefined },
         })
       : api.POST("/api/v1/contests/{id}/clarifications", {
           ...byId(context.id),
           body: { text, problem, category, team: context.team },
         });
     context.clarifications.take(await unwrap(request));
-    text = "";
+    [text, beforeStart] = ["", false];
     news.show(isJury ? "Announced" : "Your question was sent", "good");
   }
 </script>
@@ -55,6 +59,18 @@
     <textarea rows="4" required maxlength={MAX_TEXT} dir="auto" bind:value={text}></textarea>
   </label>
   {#if !isJury}<small>The jury may show your question to everybody, but not who asked.</small>{/if}
+  {#if hasWaiting}
+    {#if !fieldsOf(topic).problem}
+      <label class="check">
+        <input type="checkbox" bind:checked={beforeStart} /> It reveals nothing about the problems
+      </label>
+    {/if}
+    <small>
+      {beforeStart && !fieldsOf(topic).problem
+        ? "Everybody sees it at once."
+        : "Teams see it only once they have started their clock."}
+    </small>
+  {/if}
   <Failure of={sending} />
   <p><button class="primary" aria-disabled={sending.busy}>{isJury ? "Announce" : "Send question"}</button></p>
 </form>

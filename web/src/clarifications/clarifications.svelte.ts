@@ -1,6 +1,7 @@
 /** The clarifications of a contest, and which of them the user has read in this browser. */
 import type { paths } from "../../generated/api";
 import type { ContestContext } from "../contest/context.svelte";
+import { awaitsStarts } from "../contest/phase";
 import { api, unwrap, type Schemas } from "../server/api";
 import { Reading } from "../server/requests.svelte";
 import { Kept } from "../state/kept.svelte";
@@ -112,8 +113,11 @@ export class Clarifications {
 
   #concernsUser(one: Clarification) {
     // A projector may be signed in as staff.
-    if (this.#context.isShow)
-      return one.public && one.answer != null && (!one.problem || this.#context.view.phase !== "before");
+    if (this.#context.isShow) {
+      const { view } = this.#context;
+      const isEarly = view.phase === "before" ? one.problem : awaitsStarts(view) && (one.problem || !one.beforeStart);
+      return one.public && one.answer != null && !isEarly;
+    }
     return this.isJury === (one.answer == null);
   }
 

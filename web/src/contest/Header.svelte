@@ -11,7 +11,9 @@
   import TeamField from "./TeamField.svelte";
 
   const { context, path, part }: { context: ContestContext; path: string; part?: string } = $props();
-  const contest = $derived(context.view);
+  const contest = $derived(
+    context.isShow ? { ...context.view, clock: undefined, lastEndTime: undefined } : context.view,
+  );
   const tabs = $derived(TABS.filter((tab) => mayOpen(tab, context) && (tab.isListed?.(context) ?? true)));
   const clock = $derived(contest.clock?.startTime ? contest.clock : contest);
   const used = (at: number) => Math.max(0, elapsed(contest, at) - elapsed(contest, Date.parse(clock.startTime ?? "")));

@@ -6,7 +6,7 @@
   import { live } from "../server/live.svelte";
   import { ContestContext, type Version } from "./context.svelte";
   import Header from "./Header.svelte";
-  import { clockOf } from "./phase";
+  import { awaitsStarts, clockOf } from "./phase";
   import { mayOpen, TABS } from "./tabs";
 
   const { first, path, part }: { first: Version; path: string; part?: string } = $props();
@@ -14,8 +14,13 @@
   // svelte-ignore state_referenced_locally
   const context = new ContestContext(first);
   const contest = $derived(context.view);
+  /** A projector shows what spectators see, whoever is signed in. Only the resolver reveals more. */
+  const wanted = $derived(context.isShow && !["overview", "resolver"].includes(path) ? "" : path);
+  const seesScoreboard = $derived(
+    context.isShow ? contest.scoreboardVisibility === "everyone" && !awaitsStarts(contest) : contest.seesScoreboard,
+  );
   /** The overview takes the place of a scoreboard that is hidden or has not begun. */
-  const shown = $derived(!path && (contest.phase === "before" || !contest.seesScoreboard) ? "overview" : path);
+  const shown = $derived(!wanted && (contest.phase === "before" || !seesScoreboard) ? "overview" : wanted);
   const tab = $derived(TABS.find((one) => one.path === shown));
 
   // The server announces the phases of the contest, but not those of one team's clock.

@@ -58,3 +58,6 @@ export const hasFrozen = ({ phase, freezeTime }: Contest) =>
   phase === "frozen" || (phase === "over" && Boolean(freezeTime));
 
 export const isFrozen = (contest: Contest) => hasFrozen(contest) && !contest.thawed;
+
+/** Whether some teams may not have started their window, so that spectators see no problems. */
+export const awaitsStarts = (contest: Schemas["ContestView"]) => Boolean(contest.window) && contest.phase !== "over";

@@ -6,9 +6,10 @@
   import Failure from "../parts/Failure.svelte";
   import { VERDICTS } from "../parts/format";
   import Input from "../parts/Input.svelte";
-  import { api, unwrap, type Schemas } from "../server/api";
-  import { Action } from "../server/requests.svelte";
+  import { api, byId, unwrap, type Schemas } from "../server/api";
+  import { Action, Reading } from "../server/requests.svelte";
   import { news } from "../state/news.svelte";
+  import DecisionPreview from "./DecisionPreview.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Reason from "./Reason.svelte";
 
@@ -31,23 +32,35 @@
   const verdicts = Object.entries(VERDICTS).filter(([code]) => code !== "JE");
   const values = $state({ id: "", verdict: "AC", team: "", problem: "", minutes: 20, reason: "" });
   let score = $state<number | null>(null);
+  /** The points that the jury has entered, by the subtask's name. */
+  const entered = $state<Record<string, number | null>>({});
+  const submission = $derived(given ?? values.id.trim());
+  const subtasks = new Reading(async () => {
+    if (type !== "override" || !given || jury.context.view.scoringVersion === 1) return [];
+    return (await unwrap(api.GET("/api/v1/submissions/{id}", byId(given)))).subtasks;
+  });
   const saving = new Action();
   /** Sending the same decision again after a lost response must not add a second penalty. */
   let sent: { text: string; key: string } | undefined;
 
-  async function decide() {
-    const { verdict, team, problem, minutes, reason } = values;
+  const fields = $derived.by(() => {
+    const { verdict, team, problem, minutes } = values;
     const contest = jury.context.id;
-    const submission = given ?? values.id.trim();
-    const fields = {
-      override: { submission, verdict, score: verdict === "AC" ? (score ?? undefined) : undefined },
+    const named = Object.entries(entered).flatMap(([name, value]) => (value == null ? [] : [[name, value] as const]));
+    const result = { score: score ?? undefined, subtasks: named.length ? Object.fromEntries(named) : undefined };
+    return {
+      override: { submission, verdict, ...(verdict === "AC" && result) },
       ignore: { submission },
       penalty: { contest, team, minutes },
       pause: { contest, problem },
-    };
+    }[type];
+  });
+
+  async function decide() {
+    const { team, problem, reason } = values;
     if (type === "penalty" && !team) throw new Error("choose a team");
     if (type === "pause" && !problem) throw new Error("choose a problem");
-    const body = { type, reason, ...fields[type] };
+    const body = { type, reason, ...fields };
     const text = JSON.stringify(body);
     if (sent?.text !== text) sent = { text, key: crypto.getRandomValues(new Uint32Array(4)).join("-") };
     await unwrap(api.POST("/api/v1/decisions", { body, headers: { "Idempotency-Key": sent.key } }));
@@ -77,6 +90,22 @@
           />
         {/if}
       </div>
+      {#if values.verdict === "AC" && jury.context.view.scoring !== "icpc" && subtasks.value?.length}
+        <p class="muted">Or correct single subtasks. The others keep their points.</p>
+        <div class="columns">
+          {#each subtasks.value as one (one.name)}
+            <Input
+              label="Subtask {one.name}"
+              placeholder={`${one.score}`}
+              type="number"
+              min="0"
+              max={one.maxScore}
+              step="any"
+              bind:value={() => entered[one.name] ?? null, (value) => (entered[one.name] = value)}
+            />
+          {/each}
+        </div>
+      {/if}
     {:else if type === "penalty"}
       <div class="columns">
         <TeamField context={jury.context} label="Team" bind:value={values.team} />
@@ -88,6 +117,9 @@
         options={[["", "Choose a problem"], ...jury.options("problem")]}
         bind:value={values.problem}
       />
+    {/if}
+    {#if submission || values.team}
+      <DecisionPreview context={jury.context} correction={{ decision: { type, reason: "preview", ...fields } }} />
     {/if}
     <Reason bind:value={values.reason} />
     <Failure of={saving} />

@@ -6,6 +6,7 @@
   import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { news } from "../state/news.svelte";
+  import DecisionPreview from "./DecisionPreview.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Paged from "./Paged.svelte";
   import Reason from "./Reason.svelte";
@@ -72,6 +73,7 @@
   <Dialog title="Undo the decision" onclose={() => (undoing = undefined)}>
     <form class="stack" onsubmit={(event) => saving.run(() => undo(decision.id), event)}>
       <p><b>{effectOf(decision)}:</b> <bdi>{subjectOf(decision)}</bdi></p>
+      {#if decision.type !== "pause"}<DecisionPreview context={jury.context} correction={{ undo: decision.id }} />{/if}
       <Reason bind:value={reason} />
       <Failure of={saving} />
       <p><button class="primary" aria-disabled={saving.busy}>Undo the decision</button></p>

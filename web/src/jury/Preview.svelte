@@ -2,10 +2,9 @@
 <script lang="ts">
   import Letter from "../contest/Letter.svelte";
   import { minuteOf } from "../contest/phase";
-  import { hasPenalty } from "../contest/words";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
-  import { moment, points } from "../parts/format";
+  import { moment } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
@@ -15,6 +14,7 @@
   import Judgement from "../submissions/Judgement.svelte";
   import type { JuryContext } from "./jury.svelte";
   import Paged from "./Paged.svelte";
+  import Ranks from "./Ranks.svelte";
   import { isOpen, query, sentenceOf, shortNumber } from "./words";
 
   interface Props {
@@ -26,7 +26,6 @@
   const { jury, view, preview }: Props = $props();
   const { context } = $derived(jury);
   const id = $derived(view.id);
-  const { scoring } = $derived(context.view);
   const soFar = $derived(view.done < view.total ? " so far" : "");
   let inspected = $state<string>();
   const judgement = new Reading(async () => {
@@ -35,11 +34,6 @@
     return unwrap(api.GET("/api/v1/rejudgings/{id}/submissions/{submission}", { params }));
   });
 </script>
-
-{#snippet figure(before: string | number, after: string | number)}
-  {#if before === after}<span class="muted">{after}</span>{:else}<span class="muted">{before} →</span>
-    <b>{after}</b>{/if}
-{/snippet}
 
 <div class={["sides", { both: isOpen(view) }]}>
   <section class="card stack">
@@ -94,39 +88,7 @@
     <section class="card stack">
       <h2>Changed ranks</h2>
       {#if preview.ranks.length}
-        <Paged items={preview.ranks}>
-          {#snippet children(shown)}
-            <Table
-              name="Changed ranks"
-              heads={[
-                "Rank",
-                "Team",
-                scoring === "icpc" ? "Solved" : "Score",
-                ...(hasPenalty(scoring) ? ["Time"] : []),
-              ]}
-            >
-              {#each shown as { contest, team, teamName, before, after } (`${contest} ${team}`)}
-                {const gain = $derived(before.rank - after.rank)}
-                <tr>
-                  <td>
-                    {@render figure(before.rank, after.rank)}
-                    {#if gain}<span class={["badge", gain > 0 ? "good" : "bad"]}>
-                        {gain > 0 ? "▲" : "▼"}
-                        {Math.abs(gain)}
-                      </span>{/if}
-                  </td>
-                  <td class="team">
-                    <bdi class="clip">{teamName}</bdi>{#if contest !== context.id}<small>{contest}</small>{/if}
-                  </td>
-                  <td>
-                    {@render figure(points(before.score ?? before.numSolved), points(after.score ?? after.numSolved))}
-                  </td>
-                  {#if hasPenalty(scoring)}<td>{@render figure(before.totalTime, after.totalTime)}</td>{/if}
-                </tr>
-              {/each}
-            </Table>
-          {/snippet}
-        </Paged>
+        <Ranks {context} ranks={preview.ranks} />
       {:else}<p class="muted">The scoreboard stays the same{soFar}.</p>{/if}
     </section>
   {/if}
@@ -183,11 +145,6 @@
   }
   .hidden {
     flex-basis: 100%;
-  }
-  .team {
-    width: 100%;
-    min-width: 5.5rem;
-    max-width: 0;
   }
   @media (min-width: 1000px) {
     .both {

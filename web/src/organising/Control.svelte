@@ -2,9 +2,10 @@
 <script lang="ts">
   import { hasFrozen } from "../contest/phase";
   import type { TabProps } from "../contest/tabs";
+  import { confirmCorrection } from "../jury/corrections.svelte";
   import Failure from "../parts/Failure.svelte";
   import { count, dateAndTime } from "../parts/format";
-  import { api, unwrap } from "../server/api";
+  import { api, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { go } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
@@ -38,16 +39,29 @@
       name === "start" && check.value?.errors ? `The check found ${count(check.value.errors, "error")}. ` : "";
     const problems = name === "finalise" ? (outdated.value = await readOutdated()).length : 0;
     const stale = problems ? `Verdicts of ${count(problems, "problem")} came from outdated test data. ` : "";
-    if (question && !confirm(errors + stale + question)) return;
+    const text = question && errors + stale + question;
+    if (["start", "end", "reopen"].includes(name)) {
+      if (!(await confirmCorrection(context.id, { action: name }, text))) return;
+    } else if (text && !confirm(text)) return;
     await context.change((params) => api.POST(`/api/v1/contests/{id}/${name}`, { params }));
   }
 
   async function extend() {
     const question = `The contest has ended. Extend it by ${count(minutes, "minute")}, counted from its end?`;
-    if (isOver && !confirm(question)) return;
+    const correction = { action: "extend", by: `${minutes}m` };
+    if (!(await confirmCorrection(context.id, correction, isOver ? question : undefined))) return;
     await context.change((params) => api.POST("/api/v1/contests/{id}/extend", { params, body: { by: `${minutes}m` } }));
     news.show(`The contest now ends at ${dateAndTime(context.view.endTime)}`, "good");
   }
+
+  async function edit(body: Schemas["ContestBody"], question: string) {
+    if (!(await confirmCorrection(context.id, { contest: body }, question))) return;
+    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body }));
+  }
+
+  const publish = () =>
+    edit({ scoreboardVisibility: "everyone" }, "Show the scoreboard to everybody who can view the contest?");
+  const upgrade = () => edit({ scoringVersion: 2 }, "Use the current scoring rules? This cannot be undone.");
 
   async function remove() {
     if (!confirm(`Delete ${contest.name} with its teams and clarifications? This cannot be undone.`)) return;
@@ -89,6 +103,18 @@
       <span class="muted">{action.effect}</span>
     </div>
   {/each}
+  {#if isOver && contest.scoreboardVisibility !== "everyone"}
+    <div class="action">
+      <button aria-disabled={acting.busy} onclick={() => acting.run(publish)}>Publish results</button>
+      <span class="muted">Shows the hidden scoreboard. Final results stay final.</span>
+    </div>
+  {/if}
+  {#if contest.scoringVersion === 1 && !contest.finalisedAt}
+    <div class="action">
+      <button aria-disabled={acting.busy} onclick={() => acting.run(upgrade)}>Update scoring</button>
+      <span class="muted">This contest keeps the rules of an older release. You see any difference first.</span>
+    </div>
+  {/if}
   {#if !contest.finalisedAt}
     <form class="action" onsubmit={(event) => acting.run(extend, event)}>
       <button aria-disabled={acting.busy}>Extend</button>

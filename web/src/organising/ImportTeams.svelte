@@ -24,6 +24,7 @@
     hidden: "Hidden",
     icpcId: "ICPC id",
     label: "Label",
+    extraTime: "Extra time",
   };
   let sheet = $state<Schemas["SheetPreview"]>();
   /** The row that the organiser has entered. */

@@ -6,6 +6,7 @@
   import { sentence } from "../server/api";
   import Audit from "./Audit.svelte";
   import Check from "./Check.svelte";
+  import Confirmation from "./Confirmation.svelte";
   import Control from "./Control.svelte";
   import ImportTeams from "./ImportTeams.svelte";
   import Problems from "./Problems.svelte";
@@ -57,6 +58,7 @@
             {#each context.warnings as warning, at (at)}<p>{sentence(warning)}</p>{/each}
           </section>{/if}{/key}
       <shown.page {contest} {context} />
+      <Confirmation {context} />
     </div>
   </div>
 {:else}<Absent />{/if}

@@ -1,6 +1,7 @@
 <!-- The past intervals that do not count as contest time. -->
 <script lang="ts">
   import type { ContestContext } from "../contest/context.svelte";
+  import { confirmCorrection } from "../jury/corrections.svelte";
   import Failure from "../parts/Failure.svelte";
   import { length, moment } from "../parts/format";
   import Input from "../parts/Input.svelte";
@@ -12,13 +13,14 @@
   const { pauses } = $derived(context.view);
   const saving = new Action();
   let added = $state({ from: "", until: "" });
-  const save = (pauses: Schemas["ContestPause"][]) =>
-    context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body: { pauses } }));
 
-  async function add() {
-    await save([...pauses, { from: zoned(added.from), until: zoned(added.until) }]);
+  async function save(pauses: Schemas["ContestPause"][]) {
+    if (!(await confirmCorrection(context.id, { contest: { pauses } }))) return;
+    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body: { pauses } }));
     added = { from: "", until: "" };
   }
+
+  const add = () => save([...pauses, { from: zoned(added.from), until: zoned(added.until) }]);
 </script>
 
 <section class="card stack">

@@ -3,6 +3,7 @@
   import { lastWarnings } from "../authoring/managed.svelte";
   import { colourOf } from "../contest/colours";
   import type { TabProps } from "../contest/tabs";
+  import { confirmCorrection } from "../jury/corrections.svelte";
   import Failure from "../parts/Failure.svelte";
   import { collate } from "../parts/format";
   import Table from "../parts/Table.svelte";
@@ -55,7 +56,8 @@
         .join();
     const question =
       "The contest has started. Added problems are visible at once, and removed ones no longer count. Go on?";
-    if (contest.phase !== "before" && ids(rows) !== ids(contest.problems) && !confirm(question)) return;
+    const text = contest.phase !== "before" && ids(rows) !== ids(contest.problems) ? question : undefined;
+    if (!(await confirmCorrection(context.id, { contest: { problems: rows } }, text))) return;
     await form.save((params) => api.PATCH("/api/v1/contests/{id}", { params, body: { problems: rows } }));
   }
 </script>

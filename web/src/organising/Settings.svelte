@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { TabProps } from "../contest/tabs";
+  import { confirmCorrection } from "../jury/corrections.svelte";
   import { api } from "../server/api";
   import { ContestForm } from "./form.svelte";
   import Save from "./Save.svelte";
@@ -14,6 +15,7 @@
   async function save() {
     const { changed } = form;
     if (contest.phase === "before" && changed.startTime && !mayStartAt(changed.startTime)) return;
+    if (!(await confirmCorrection(context.id, { contest: bodyOf(changed, form.values) }))) return;
     await form.save((params) => api.PATCH("/api/v1/contests/{id}", { params, body: bodyOf(changed, form.values) }));
   }
 </script>

@@ -4,6 +4,7 @@
   import type { ContestContext } from "../contest/context.svelte";
   import Logo from "../contest/Logo.svelte";
   import { parseLength } from "../contest/phase";
+  import { confirmCorrection } from "../jury/corrections.svelte";
   import Choice from "../parts/Choice.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -77,6 +78,7 @@
         .map((name) => name.trim())
         .filter(Boolean),
     };
+    if (!(await confirmCorrection(context.id, id ? { team: { ...body, id } } : { addTeam: body }))) return;
     const isSaved = await form.save((params) =>
       id
         ? api.PATCH("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params), body })
@@ -116,7 +118,8 @@
     context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }), ANY);
 
   async function remove() {
-    if (!confirm(`Remove ${team?.name}? Its submissions are kept, and count again if you add this team again.`)) return;
+    const question = `Remove ${team?.name}? Its submissions are kept, and count again if you add this team again.`;
+    if (!(await confirmCorrection(context.id, { removeTeam: id }, question))) return;
     await edited.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params) }));
     onclose();
   }
