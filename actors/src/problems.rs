@@ -357,7 +357,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     // A stray settings file must not hide the packages beside it.
     let mut inside = std::fs::read_dir(dir).into_iter().flatten().flatten();
     if let Some(message) = foreign_advice(dir)
-        && !inside.any(|it| packages::is_package(&it.path()))
+        && !inside.any(|it| packages::has_settings(&it.path()))
     {
         let (root, code) = (dir.to_owned(), FOREIGN);
         broken.push(BrokenPackage {
@@ -367,7 +367,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
         });
         return Vec::new();
     }
-    if packages::is_package(dir) {
+    if packages::has_settings(dir) {
         return vec![dir.to_owned()];
     }
     let entries = match std::fs::read_dir(dir) {
@@ -385,7 +385,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     paths.sort();
     let (paths, skipped): (Vec<_>, Vec<_>) = paths
         .into_iter()
-        .partition(|it| packages::is_package(it) && formats::detect(it).is_none());
+        .partition(|it| packages::has_settings(it) && formats::detect(it).is_none());
     for root in skipped {
         if let Some((code, message)) = skip_reason(&root) {
             broken.push(BrokenPackage {
@@ -421,7 +421,13 @@ fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
         );
         return Some(("package_misnamed", message));
     }
-    let deeper = inside().find(|entry| packages::is_package(&entry.path()))?;
+    if packages::is_package(path) {
+        // Serving it could publish a draft, or a problem that was withdrawn by removing the file.
+        let message =
+            format!("{shown} is not served without a problem.yaml: add one, or upload it");
+        return Some(("package_misnamed", message));
+    }
+    let deeper = inside().find(|entry| packages::has_settings(&entry.path()))?;
     let message = format!(
         "{} is one directory too deep: add {shown} to the problem directories",
         deeper.path().display()

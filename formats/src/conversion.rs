@@ -57,7 +57,7 @@ pub struct Converted {
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,
-    /// What was not used. Call [`Origin::refuse_leftovers`] unless the user has waived them.
+    /// What was not used. The caller must apply [`Origin::check`].
     pub origin: Origin,
 }
 
@@ -84,7 +84,7 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
         source.warn("", message);
     }
     problem.time_limit.get_or_insert(DEFAULT_TIME_LIMIT);
-    let possible = leftovers::possible_losses(&problem);
+    let possible = leftovers::possible_losses(&source, format, &problem);
     let mut plan = writer::write(problem, &source, target, options.max_bytes)?;
     if !plan.makes_files() && !options.validates_given_tests {
         plan = BuildPlan::default();

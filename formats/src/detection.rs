@@ -7,7 +7,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::MARKERS;
-use judging::packages::{PackageError, is_package, plain};
+use judging::packages::{PackageError, has_groups, has_settings, is_package, plain};
 
 use super::model::Problem;
 use super::olympiad::programs;
@@ -166,7 +166,7 @@ pub fn find(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
         if !found.is_empty() || level.len() > MAX_DIRS {
             return found;
         }
-        level.retain(|dir| !is_package(dir) && !has_groups(dir));
+        level.retain(|dir| !is_package(dir));
         level = level.iter().flat_map(|dir| subdirectories(dir)).collect();
         level.sort();
     }
@@ -198,14 +198,10 @@ pub fn is_fps(start: &[u8]) -> bool {
     text.trim_start().starts_with('<') && name == Some("fps")
 }
 
-fn has_groups(dir: &Path) -> bool {
-    dir.join("data/secret").is_dir() || dir.join("data/sample").is_dir()
-}
-
 /// A legacy package needs no `problem.yaml`, but it needs a source for its time limit.
 fn is_kattis(dir: &Path) -> bool {
     let has = |name: &str| dir.join(name).exists();
-    has_groups(dir) && (is_package(dir) || has(".timelimit") || has("submissions/accepted"))
+    has_groups(dir) && (has_settings(dir) || has(".timelimit") || has("submissions/accepted"))
 }
 
 /// Old CMS tasks keep their settings outside their directory. As a plain folder, such a task would
@@ -223,7 +219,7 @@ fn has_cms_rules(dir: &Path) -> bool {
         || Source::open(dir, &[]).is_ok_and(|it| programs::find(&it, &PROGRAMS).is_some());
     let has_rules =
         has("gen/GEN") || has("gen/cases.gen") || has("input/input0.txt") && has_program();
-    has_rules && !is_package(dir) && !has_groups(dir)
+    has_rules && !is_package(dir)
 }
 
 fn is_hydro(source: &Source) -> bool {

@@ -12,6 +12,7 @@ mod solutions;
 #[cfg(test)]
 mod tests;
 
+use judging::packages::report::Resemblance;
 use serde_json::Value;
 
 use self::data::Files;
@@ -36,6 +37,9 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
     init::check_keys(&root, init::ROOT_KEYS)?;
     // A refusal is more useful than a complaint about missing data.
     checkers::refuse_module(&root)?;
+    if root.mentions("checker") {
+        source.explicit.borrow_mut().push(Resemblance::Checker);
+    }
     let archive = root
         .text("archive")?
         .map(|path| source.data_archive(&path))

@@ -10,6 +10,8 @@ mod subtasks;
 #[cfg(test)]
 mod tests;
 
+use judging::packages::report::Resemblance;
+
 use self::config::{Kind, TestData};
 use super::model::{Expected, Problem, Solution};
 use super::nodes::Result;
@@ -20,6 +22,16 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
     let document = data.config()?;
     let config = document.root();
     let kind = config::kind(&config)?;
+    for (key, part) in [
+        ("checker_type", Resemblance::Checker),
+        ("cases", Resemblance::Settings),
+        ("subtasks", Resemblance::Settings),
+    ] {
+        source
+            .explicit
+            .borrow_mut()
+            .extend(config.value(key).map(|_| part));
+    }
     let mut problem = Problem {
         time_limit: Some(config::time(&config)?.unwrap_or(config::DEFAULT_TIME)),
         memory_bytes: Some(config::memory(&config)?.unwrap_or(config::DEFAULT_MEMORY_BYTES)),

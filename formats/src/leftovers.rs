@@ -12,8 +12,13 @@ use crate::source::Source;
 const MATERIALS: &str = "statement statements statement-sections testo att attachments public \
     editorial solution solutions std gen validator";
 
-/// Returns what a leftover of this problem could be a missing part of.
-pub(crate) fn possible_losses(problem: &Problem) -> Vec<Resemblance> {
+/// Returns what a leftover of this problem could be a missing part of. Explicit settings outrank
+/// the name of a file.
+pub(crate) fn possible_losses(
+    source: &Source,
+    format: SourceFormat,
+    problem: &Problem,
+) -> Vec<Resemblance> {
     let judging = &problem.judging;
     let has_checker =
         judging.checker.is_some() || judging.interactor.is_some() || problem.manager.is_some();
@@ -22,9 +27,12 @@ pub(crate) fn possible_losses(problem: &Problem) -> Vec<Resemblance> {
         .tests
         .iter()
         .any(|it| matches!(it.input, Input::Generated(_)));
-    let mut possible = vec![Resemblance::Settings];
+    let explicit = source.explicit.borrow();
+    let lists_everything = matches!(format, SourceFormat::Dmoj | SourceFormat::Polygon);
+    let mut possible = Vec::from_iter((!lists_everything).then_some(Resemblance::Settings));
     possible.extend((!has_checker).then_some(Resemblance::Checker));
     possible.extend((!is_built).then_some(Resemblance::Tests));
+    possible.retain(|it| !explicit.contains(it));
     possible
 }
 
@@ -51,7 +59,8 @@ fn is_tooling(format: SourceFormat, file: &Leftover) -> bool {
     match format {
         SourceFormat::Polygon => {
             const FILES: &str = "scripts doall.sh doall.bat wipe.sh wipe.bat files/olymp.sty \
-                files/problem.tex files/tutorial.tex files/statements.ftl";
+                files/problem.tex files/tutorial.tex files/statements.ftl files/tests \
+                files/towin.exe statements statement-sections stresses tags";
             file.is_in(FILES) || file.is_in("solutions") && file.path.ends_with(".desc")
         }
         SourceFormat::Tps => file.is_in("scripts tests/gen_summary"),

@@ -71,10 +71,20 @@ pub(crate) fn read(source: &Source) -> Result<Problem, PackageError> {
     if source.is_file(CMS_SETTINGS) {
         source.warn(CMS_SETTINGS, "its scores and settings for CMS are not used");
     }
+    package.account_for(&package.root);
     Ok(problem)
 }
 
 impl Package<'_> {
+    /// Marks the files that the descriptor lists, such as the copies and binaries of programs. It
+    /// says what each is for, so none is a leftover.
+    fn account_for(&self, element: &Element) {
+        if let Some(Ok(Some(file))) = element.get("path").map(|it| self.source.find(it)) {
+            self.source.mark_used(&file);
+        }
+        element.children.iter().for_each(|it| self.account_for(it));
+    }
+
     fn check_supported(&self) -> Result<(), PackageError> {
         if self.root.name != "problem" || self.root.first("judging").is_none() {
             return Err(self.error("is not from Polygon: it has no <problem> with <judging>"));

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::{is_dispensable, is_echo};
 use judging::packages::leftovers::{self, Leftover};
+use judging::packages::report::Resemblance;
 use judging::packages::tree::{Dir, Entry, Tree};
 use judging::packages::{Leniency, PackageError, PackageWarning};
 use judging::{text, yaml};
@@ -45,6 +46,8 @@ pub struct Source {
     members: RefCell<Vec<String>>,
     /// The paths of the files that the problem's own settings leave out.
     excused: RefCell<HashSet<String>>,
+    /// What the problem's settings decide, so that no unused file can be a missing part of it.
+    pub(crate) explicit: RefCell<Vec<Resemblance>>,
 }
 
 impl Source {
@@ -63,6 +66,7 @@ impl Source {
             used: RefCell::default(),
             members: RefCell::default(),
             excused: RefCell::default(),
+            explicit: RefCell::default(),
         })
     }
 

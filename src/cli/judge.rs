@@ -22,7 +22,6 @@ use gavel_service::{Caller, Draft, off_here};
 use judging::drafts::{Body, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
-use judging::packages::is_package;
 use judging::packages::report::ProblemReport;
 use judging::submissions::SourceFile;
 use serde::Serialize;
@@ -190,12 +189,7 @@ fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Locat
         validating: Validating::WhileBuilding,
     };
     let located = opening.locate(&args.problem, scratch);
-    let located = located.map_err(|refusal| anyhow!(refusal.message))?;
-    if !is_package(&located.root) {
-        let shown = args.problem.display();
-        bail!("{shown} is not a problem package: it has no problem.yaml");
-    }
-    Ok(located)
+    located.map_err(|refusal| anyhow!(refusal.message))
 }
 
 fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {

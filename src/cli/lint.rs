@@ -10,8 +10,10 @@ use gavel_config::layers::{self, Sources};
 use gavel_config::units::{Span, parse_span};
 use gavel_server::system::{definitions, linking_to};
 use judging::packages::archives::{Bounds, is_archive, unpack_file};
-use judging::packages::report::ProblemReport;
-use judging::packages::{Deviation, Leniency, ProblemPackage, lint, load_with, plain};
+use judging::packages::report::{Origin, ProblemReport};
+use judging::packages::{
+    Deviation, Leniency, ProblemPackage, has_settings, is_package, lint, load_with, plain,
+};
 use sandboxes::root::Host;
 use serde::Serialize;
 use statements::{ConverterError, Job, Statements};
@@ -140,7 +142,9 @@ impl<'a> Linter<'a> {
     fn directory(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
         let mut problems = Vec::from_iter(formats::find(dir).into_iter().map(|it| it.0));
         if problems.is_empty() {
-            if !plain::is_plain(dir) {
+            let takes_options = self.args.plain.sets_rules() || self.args.time_limit.is_some();
+            let is_completed = takes_options && is_package(dir) && !has_settings(dir);
+            if !is_completed && !plain::is_plain(dir) {
                 return self.package(dir);
             }
             problems.push(dir.to_owned());
@@ -164,10 +168,19 @@ impl<'a> Linter<'a> {
             !self.args.plain.sets_rules(),
             only_for_plain_folders(dir).message
         );
+        let mut deviations = lint(dir, &self.leniency)?;
         if let Ok(package) = load_with(dir, &self.leniency) {
+            let origin = Origin::of_package(&package)?;
+            if let Err(error) = origin.check(&name_of(dir), &self.args.plain.waiver()) {
+                deviations.push(Deviation {
+                    file: name_of(dir).into(),
+                    rule: error.code(),
+                    message: error.to_string(),
+                });
+            }
             let located = Located {
                 root: dir.to_owned(),
-                origin: None,
+                origin: Some(origin),
                 converted: None,
             };
             self.show(
@@ -175,7 +188,7 @@ impl<'a> Linter<'a> {
                 &PendingReport::new(self.tools.clone(), &located).finish(&package)?,
             );
         }
-        Ok(lint(dir, &self.leniency)?)
+        Ok(deviations)
     }
 
     /// Converts and loads a problem without building its tests, and prints its report.
@@ -211,8 +224,8 @@ impl<'a> Linter<'a> {
         }
         let package = load_with(&located.root, &Leniency::default())?;
         self.show(&package, &pending.finish(&package)?);
-        if let Some(origin) = located.origin.filter(|_| !self.args.plain.ignore_leftovers) {
-            origin.refuse_leftovers(&name)?;
+        if let Some(origin) = located.origin {
+            origin.check(&name, &self.args.plain.waiver())?;
         }
         if missing.is_empty() {
             return Ok(());

@@ -11,10 +11,14 @@ use std::time::Duration;
 use actors::in_full;
 use formats::Converted;
 use gavel_config::units::{Size, parse_size, parse_span};
+use judging::definitions::Editor;
 use judging::packages::plain::{self, Options};
-use judging::packages::report::Origin;
-use judging::packages::{FILE_NAME_RULE, PackageError, archives, is_file_name, is_package};
+use judging::packages::report::{Origin, Waiver};
+use judging::packages::{
+    self, FILE_NAME_RULE, Leniency, PackageError, archives, has_settings, is_file_name, is_package,
+};
 use judging::validation::Tolerance;
+use serde_json::json;
 
 use super::built_in;
 
@@ -47,9 +51,12 @@ pub(super) struct PlainArgs {
     /// Drops the points of a scored problem, so that a submission must pass every test
     #[arg(long)]
     pass_fail: bool,
-    /// Accepts unused files that look like tests, settings or a checker, and joins folders of tests
+    /// Accepts all unused and missing files of a problem, and joins folders of tests
     #[arg(long)]
-    pub(super) ignore_leftovers: bool,
+    ignore_leftovers: bool,
+    /// Accepts this unused or missing file or directory of a problem; may be repeated
+    #[arg(long, value_name = "PATH")]
+    waive: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -101,7 +108,7 @@ impl From<PackageError> for OpenError {
 /// The directory of a package.
 pub(super) struct Located {
     pub(super) root: PathBuf,
-    /// Set if it was converted, from a plain folder or from another system.
+    /// Set if it was converted, from a folder without settings or from another system.
     pub(super) origin: Option<Origin>,
     /// Set if it came from another system. The package is then unfinished.
     pub(super) converted: Option<Converted>,
@@ -111,12 +118,8 @@ impl Opening {
     /// Returns the package for `problem`, which is written below `scratch` if necessary. Blocks.
     pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, OpenError> {
         let located = self.locate_with_leftovers(problem, scratch)?;
-        if let Some(origin) = located
-            .origin
-            .as_ref()
-            .filter(|_| !self.args.ignore_leftovers)
-        {
-            origin.refuse_leftovers(&name_of(problem))?;
+        if let Some(origin) = &located.origin {
+            origin.check(&name_of(problem), &self.args.waiver())?;
         }
         Ok(located)
     }
@@ -150,6 +153,9 @@ impl Opening {
             let why = built_in::why_no_package(problem);
             let message = format!("{shown} is not a problem package: {why}");
             return Err(refusal("package_not_found", message));
+        }
+        if !has_settings(&dir) {
+            return self.add_settings(&dir, linked, scratch);
         }
         if self.args.sets_rules()
             || self.args.pass_fail
@@ -222,6 +228,53 @@ impl Opening {
         })
     }
 
+    /// Copies a package without settings, and gives it the options of a plain folder.
+    fn add_settings(
+        &self,
+        dir: &Path,
+        linked: &[PathBuf],
+        scratch: &Path,
+    ) -> Result<Located, OpenError> {
+        let leniency = Leniency {
+            linked: linked.to_vec(),
+            ..Leniency::default()
+        };
+        let (package, args) = (packages::load_with(dir, &leniency)?, &self.args);
+        let default = package
+            .lacks_time_limit()
+            .then_some(plain::DEFAULT_TIME_LIMIT);
+        let compares = args.compare.is_some() || args.tolerance.is_some();
+        let settings = json!({
+            "limits": {
+                "time_limit": self.time_limit.or(default).map(|it| it.as_secs_f64()),
+                "memory": args.memory_limit.map(|it| it.div_ceil(1 << 20)),
+            },
+            "validator_flags": compares.then(|| args.validator_flags().join(" ")),
+            "input_file": args.input_file,
+            "output_file": args.output_file,
+        });
+        let (members, parent) = (
+            packages::members(dir, &leniency)?,
+            scratch.join("completed"),
+        );
+        let root = parent.join(name_of(dir));
+        fs::create_dir_all(parent)
+            .and_then(|()| Editor::copy(&members, &root, false))
+            .and_then(|()| fs::write(root.join("problem.yaml"), settings.to_string()))
+            .map_err(|error| {
+                refusal(
+                    "package_unreadable",
+                    format!("failed to copy {}: {error}", dir.display()),
+                )
+            })?;
+        self.add_solutions(&root)?;
+        Ok(Located {
+            root,
+            origin: Some(Origin::of_package(&package)?),
+            converted: None,
+        })
+    }
+
     fn add_solutions(&self, root: &Path) -> Result<(), OpenError> {
         for solution in &self.solutions {
             add_solution(root, solution).map_err(|error| {
@@ -234,6 +287,10 @@ impl Opening {
 }
 
 impl PlainArgs {
+    pub(super) fn waiver(&self) -> Waiver {
+        Waiver::new(self.ignore_leftovers, &self.waive.join(","))
+    }
+
     /// Whether an option is given that only a plain folder takes.
     pub(super) fn sets_rules(&self) -> bool {
         let limits = Self {
@@ -241,6 +298,7 @@ impl PlainArgs {
             build_time_limit: self.build_time_limit,
             pass_fail: self.pass_fail,
             ignore_leftovers: self.ignore_leftovers,
+            waive: self.waive.clone(),
             ..Self::default()
         };
         *self != limits

@@ -138,8 +138,14 @@ fn declared(
 ) -> Result<Option<Content>, PackageError> {
     let mut all = package.root.all("statements/statement").into_iter();
     let found = all.find(|it| it.get("language") == Some(language) && it.get("type") == Some(kind));
-    let path = found.and_then(|it| it.get("path"));
-    path.map_or(Ok(None), |path| package.source.find(path))
+    let Some(path) = found.and_then(|it| it.get("path")) else {
+        return Ok(None);
+    };
+    let file = package.source.find(path)?;
+    if file.is_none() {
+        package.source.warn(path, "is missing and is left out");
+    }
+    Ok(file)
 }
 
 /// Adds the `files` that `text` shows to `used`, and returns the text with their new names. These

@@ -136,7 +136,10 @@ fn leftovers_and_unknown_keys_are_named_in_every_format() {
         (6, ("data.yml", ""), "data.yml (looks like settings)"),
     ] {
         let (origin, _) = imported(&[PAIRS, FORMATS[format], &[file]].concat()).unwrap();
-        let message = origin.refuse_leftovers("p").unwrap_err().to_string();
+        let message = origin
+            .check("p", &Default::default())
+            .unwrap_err()
+            .to_string();
         assert!(message.contains(expected), "{message}");
     }
     for base in &FORMATS[1..] {

@@ -1,29 +1,36 @@
 //! Reads `domjudge-problem.ini` (DOMjudge manual, "Problem format"). Only the name and the time
-//! limit are used.
+//! limit are used. An import reports the other keys that affect judging.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::error::PackageError;
 use super::time_limits::parse_seconds;
 use super::tree::Tree;
 
+/// The name of the file.
+pub(super) const INI_FILE: &str = "domjudge-problem.ini";
+
+/// Keys that affect judging in DOMjudge, and that only `problem.yaml` can set here.
+const UNAPPLIED: [&str; 4] = [
+    "memlimit",
+    "outputlimit",
+    "special_compare_args",
+    "validator_flags",
+];
 /// Keys that do not affect judging. They come from current and older versions of DOMjudge, and from
 /// tools that write the file.
-const KNOWN: [&str; 14] = [
+const KNOWN: [&str; 10] = [
     "allow_judge",
     "allow_submit",
     "color",
     "externalid",
-    "memlimit",
-    "outputlimit",
     "points",
     "probid",
     "short-name",
     "shortname",
     "special_compare",
-    "special_compare_args",
     "special_run",
-    "validator_flags",
 ];
 
 /// `domjudge-problem.ini`: lines `key = 'value'`.
@@ -31,12 +38,14 @@ const KNOWN: [&str; 14] = [
 pub(super) struct Ini {
     pub(super) name: Option<String>,
     pub(super) time_limit: Option<Duration>,
+    /// The values of the other keys that affect judging.
+    pub(super) unapplied: BTreeMap<String, String>,
 }
 
 impl Ini {
     pub(super) fn read(tree: &Tree) -> Result<Self, PackageError> {
         let mut ini = Self::default();
-        let Some(file) = tree.find_file(&tree.top(), "domjudge-problem.ini")? else {
+        let Some(file) = tree.find_file(&tree.top(), INI_FILE)? else {
             return Ok(ini);
         };
         for line in tree.text(&file)?.lines() {
@@ -59,10 +68,14 @@ impl Ini {
                     })?;
                     ini.time_limit = Some(limit);
                 }
-                key @ ("special_run" | "special_compare") if !value.is_empty() => tree.warn(
-                    &file.path,
-                    format!("{key} names a program of a DOMjudge server; the package's own validators are used instead"),
-                ),
+                key @ ("special_run" | "special_compare") if !value.is_empty() => {
+                    let message = "names a program of a DOMjudge server, which is not used";
+                    tree.warn(&file.path, format!("{key} {message}"));
+                    ini.unapplied.insert(key.to_owned(), value.to_owned());
+                }
+                key if UNAPPLIED.contains(&key) => {
+                    ini.unapplied.insert(key.to_owned(), value.to_owned());
+                }
                 key if KNOWN.contains(&key) => {}
                 key => tree.warn(&file.path, format!("unknown key \"{key}\"")),
             }

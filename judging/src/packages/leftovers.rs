@@ -3,6 +3,7 @@
 //! **Invariants**: a file is used, known to be harmless, or a leftover. No file outside the problem
 //! and its linked directories is read.
 
+mod declared;
 mod kattis;
 
 use std::collections::HashSet;
@@ -26,9 +27,15 @@ const DOCUMENTS: &str = "md pdf tex typ html htm doc docx odt rtf png jpg jpeg g
 const PROGRAMS: &str = "h hpp dpr exe jar class o pyc";
 const ARCHIVES: &str = "zip gz tgz tar xz bz2 zst rar 7z";
 /// The words in the paths of programs that take part in judging.
-const CHECKERS: &str = "check checker checkers chk spj interactor interact manager grader scorer \
-    judge judger compare comparator correttore verifier evaluator";
-/// The number of bytes of a source in which the calls of a testlib checker are sought.
+const CHECKERS: &str = "checker checkers chk spj interactor interact manager grader scorer \
+    comparator correttore verifier evaluator";
+/// The words that authors use both for those and for the scripts that test their solutions.
+const CHECKERS_OR_SCRIPTS: &str = "check judge judger compare";
+/// What a source has that follows the protocol of a checker.
+const PROTOCOLS: [&str; 5] = ["exit(42", "exit 42", "argv[3]", "$3", "judge_output"];
+/// What a script has that starts solutions, which a checker never does.
+const LAUNCHES: [&str; 6] = ["subprocess", "system(", "popen", "g++", " ./", "\n./"];
+/// The number of bytes of a source that are searched for these.
 const SNIFFED_BYTES: u64 = 64 << 10;
 
 /// A file that is neither used nor known to be harmless.
@@ -112,6 +119,10 @@ impl Leftover {
     /// Returns what it looks like in a format whose settings say which files count.
     #[must_use]
     pub fn resemblance(&self) -> Option<Resemblance> {
+        self.resemblance_beside(true)
+    }
+
+    fn resemblance_beside(&self, has_settings: bool) -> Option<Resemblance> {
         let extension = self.extension();
         // Running a solution by hand leaves an `input.txt` behind.
         let is_test = is_input(&self.path) && self.name() != "input.txt";
@@ -120,7 +131,8 @@ impl Leftover {
         } else if has(SETTINGS, &extension) {
             Some(Resemblance::Settings)
         } else {
-            self.is_checker().then_some(Resemblance::Checker)
+            self.is_checker(has_settings)
+                .then_some(Resemblance::Checker)
         }
     }
 
@@ -131,7 +143,7 @@ impl Leftover {
         let has_role = self.has_word("in input inputs test tests case cases expected");
         let is_data = self.has_number() || has_role || has(ARCHIVES, &extension);
         let names_rules = self.has_word("config limit limits timelimit subtasks scores points");
-        self.resemblance().or(match () {
+        self.resemblance_beside(false).or(match () {
             () if is_known => None,
             () if names_rules => Some(Resemblance::Settings),
             () => is_data.then_some(Resemblance::Tests),
@@ -173,19 +185,33 @@ impl Leftover {
         is_source(self.name()) || has(PROGRAMS, &self.extension())
     }
 
-    fn is_checker(&self) -> bool {
-        let is_named = self.has_word(CHECKERS) || self.path.starts_with("output_validator");
-        if is_named {
-            return self.is_program() || !self.name().contains('.');
+    /// A script with an ambiguous name counts by what it does. If that is unclear, it counts only
+    /// in a problem without settings, which has no other way to name a checker.
+    fn is_checker(&self, has_settings: bool) -> bool {
+        let is_bare = !self.name().contains('.');
+        if !self.is_program() && !is_bare {
+            return false;
         }
+        if self.has_word(CHECKERS) || self.path.starts_with("output_validator") {
+            return true;
+        }
+        let is_named = self.has_word(CHECKERS_OR_SCRIPTS);
         let mut start = Vec::new();
-        if let Some(real) = self.real.as_ref().filter(|_| is_source(self.name())) {
+        if let Some(real) = self
+            .real
+            .as_ref()
+            .filter(|_| is_named || is_source(self.name()))
+        {
             // A source that cannot be read is still named in the report.
             let _ =
                 fs::File::open(real).and_then(|it| it.take(SNIFFED_BYTES).read_to_end(&mut start));
         }
         let text = String::from_utf8_lossy(&start);
-        text.contains("registerTestlibCmd") || text.contains("registerInteraction")
+        let says = |words: &[&str]| words.iter().any(|it| text.contains(it));
+        let is_script = text.starts_with("#!") || has("py sh", &self.extension());
+        let is_for_testing = !text.contains('\0') && says(&LAUNCHES)
+            || has_settings && is_script && !says(&PROTOCOLS);
+        says(&["registerTestlibCmd", "registerInteraction"]) || is_named && !is_for_testing
     }
 }
 

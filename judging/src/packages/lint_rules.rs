@@ -3,7 +3,7 @@
 /// Returns the rule code for a loader warning by matching its text. Keep this table in sync with
 /// the messages.
 pub(super) fn rule_of(message: &str) -> &'static str {
-    const RULES: [(&str, &str); 42] = [
+    const RULES: [(&str, &str); 43] = [
         ("Windows line endings", "line_endings"),
         ("is ignored because of its name", "file_name"),
         ("gives a key twice", "duplicate_key"),
@@ -21,6 +21,7 @@ pub(super) fn rule_of(message: &str) -> &'static str {
         ("a name that is not UTF-8", "file_name"),
         ("has no input file", "missing_input"),
         ("is missing", "missing"),
+        ("contains no testcase", "missing_testcase"),
         ("contains no statement", "missing_statement"),
         ("requires format 2025-09", "other_format"),
         ("is not a key of this format", "other_format"),

@@ -182,10 +182,21 @@ fn warn_of_encodings(tree: &Tree, testcases: &[Testcase]) {
     }
 }
 
-/// Returns whether a directory is a problem package rather than a directory of packages. A package
-/// has `problem.yaml` or `domjudge-problem.ini`.
+/// Returns whether a directory is a problem package. A legacy package needs no settings.
 #[must_use]
 pub fn is_package(dir: &Path) -> bool {
+    has_settings(dir) || has_groups(dir)
+}
+
+/// Returns whether a directory has `data/sample` or `data/secret`.
+#[must_use]
+pub fn has_groups(dir: &Path) -> bool {
+    dir.join("data/secret").is_dir() || dir.join("data/sample").is_dir()
+}
+
+/// Returns whether a directory has `problem.yaml` or `domjudge-problem.ini`.
+#[must_use]
+pub fn has_settings(dir: &Path) -> bool {
     let mut metadata = ["problem.yaml", "domjudge-problem.ini"].iter();
     metadata.any(|name| dir.join(name).is_file())
 }

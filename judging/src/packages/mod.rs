@@ -65,7 +65,7 @@ pub use groups::{
     StaticValidation, TestGroup, VerdictMode,
 };
 pub use lint::{Deviation, lint};
-pub use load::{is_package, load, load_with};
+pub use load::{has_groups, has_settings, is_package, load, load_with};
 pub use named_files::{FILE_NAME_RULE, MAX_BYTES as MAX_NAMED_FILE_BYTES, is_file_name};
 pub use package::{
     About, Format, IncludedFiles, InputValidatorArgs, JurySubmission, MAX_SUBMISSION_BYTES,

@@ -22,6 +22,8 @@ pub(super) use self::names::is_input;
 pub use self::scanning::KEPT;
 use self::scanning::{Folder, Pair};
 use super::error::PackageError;
+use super::extended::EXTENDED_VERSION;
+use super::limits::STDERR_KEY;
 use super::load::is_package;
 use super::report::Origin;
 use super::tree::{Leniency, Tree};
@@ -72,9 +74,7 @@ impl Options {
 /// conversion reports the cause.
 #[must_use]
 pub fn is_plain(dir: &Path) -> bool {
-    // A legacy package needs no `problem.yaml`.
-    let has_groups = ["data/secret", "data/sample"].map(|group| dir.join(group).is_dir());
-    if !dir.is_dir() || is_package(dir) || has_groups.contains(&true) {
+    if !dir.is_dir() || is_package(dir) {
         return false;
     }
     let folder = Tree::open(dir, &Leniency::kept()).and_then(|tree| Folder::scan(&tree));
@@ -168,7 +168,7 @@ fn write_group(
 }
 
 fn problem_yaml(options: &Options, largest_answer: u64) -> String {
-    let mut yaml = "problem_format_version: 2025-09\n".to_owned();
+    let mut yaml = format!("problem_format_version: {EXTENDED_VERSION}\n");
     for (key, text) in [
         ("name", &options.name),
         ("input_file", &options.input_file),
@@ -181,7 +181,8 @@ fn problem_yaml(options: &Options, largest_answer: u64) -> String {
     let seconds = options.time_limit.as_secs_f64();
     // A correct output may have more white space or more digits than the answer.
     let output = (2 * largest_answer).div_ceil(MIB).max(MIN_OUTPUT_MIB);
-    yaml += &format!("limits:\n  time_limit: {seconds}\n  output: {output}\n");
+    yaml +=
+        &format!("limits:\n  time_limit: {seconds}\n  output: {output}\n  {STDERR_KEY}: false\n");
     if let Some(bytes) = options.memory_bytes {
         yaml += &format!("  memory: {}\n", bytes.div_ceil(MIB));
     }

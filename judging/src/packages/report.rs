@@ -12,7 +12,7 @@ use super::{PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit, V
 const MAX_LISTED: usize = 1000;
 /// The number of names in a message.
 const MAX_NAMED: usize = 20;
-const WAIVER: &str = "pass --ignore-leftovers (ignoreLeftovers=true)";
+const WAIVE_ALL: &str = "--ignore-leftovers (ignoreLeftovers=true)";
 
 /// What an unused file looks like, if judging without it could give wrong verdicts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -35,9 +35,50 @@ pub struct Unused {
     /// The key, if the rest of the file is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// Set if an upload with this file needs `ignoreLeftovers`.
+    /// Set if an upload with this file needs `waive` or `ignoreLeftovers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub looks_like: Option<Resemblance>,
+}
+
+/// A part of the judging that a problem declares and does not contain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Absent {
+    /// Where it belongs in the problem.
+    pub path: String,
+    /// What declares it.
+    pub reason: String,
+}
+
+/// The findings that the user accepts, although they could change verdicts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Waiver {
+    /// Whether all are accepted.
+    pub all: bool,
+    /// Files and directories. Each may begin with the name of the problem.
+    pub paths: Vec<String>,
+}
+
+impl Waiver {
+    /// Reads paths that are separated by commas.
+    #[must_use]
+    pub fn new(all: bool, paths: &str) -> Self {
+        let paths = paths.split(',').map(|it| it.trim_start_matches("./"));
+        let paths = paths.filter(|it| !it.is_empty()).take(MAX_LISTED);
+        Self {
+            all,
+            paths: paths.map(str::to_owned).collect(),
+        }
+    }
+
+    fn covers(&self, problem: &str, path: &str) -> bool {
+        let name = problem.rsplit('~').next().unwrap_or(problem);
+        let (short, long) = (Path::new(path), Path::new(name).join(path));
+        self.all
+            || self
+                .paths
+                .iter()
+                .any(|it| short.starts_with(it) || it != name && long.starts_with(it))
+    }
 }
 
 /// What is known about the original of a package.
@@ -48,6 +89,9 @@ pub struct Origin {
     pub format: String,
     /// What has no effect. Files that look like a part of the problem come first.
     pub unused: Vec<Unused>,
+    /// What it declares and does not contain.
+    #[serde(default)]
+    pub absent: Vec<Absent>,
     /// The directories of a plain folder whose tests became one problem.
     pub joined: Vec<String>,
     /// Whether those directories are named like problems instead of groups of tests.
@@ -78,6 +122,9 @@ pub struct ProblemReport {
     pub unused: Vec<Unused>,
     /// Their number, including those that the list has no room for.
     pub unused_count: usize,
+    /// The parts that are declared and missing. An upload needs a waiver for each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent: Vec<Absent>,
     /// The languages, modules and headers that the jury's programs need and the machine lacks.
     pub missing_tools: Vec<String>,
 }
@@ -105,6 +152,12 @@ impl Unused {
     }
 }
 
+impl Absent {
+    fn describe(&self) -> String {
+        format!("{} ({})", self.path, self.reason)
+    }
+}
+
 impl Origin {
     /// Combines unused files with the unknown keys that `warnings` name.
     #[must_use]
@@ -122,19 +175,36 @@ impl Origin {
     ///
     /// # Errors
     /// [`PackageError::Rule`] naming the files or directories.
-    pub fn refuse_leftovers(&self, name: &str) -> Result<(), PackageError> {
-        let suspects = self.unused.iter().filter(|it| it.looks_like.is_some());
-        let suspects = Vec::from_iter(suspects.map(Unused::describe));
-        let rule = if !suspects.is_empty() {
+    pub fn check(&self, name: &str, waiver: &Waiver) -> Result<(), PackageError> {
+        let counts = |path: &str| !waiver.covers(name, path);
+        let absent = self.absent.iter().filter(|it| counts(&it.path));
+        let suspects = self
+            .unused
+            .iter()
+            .filter(|it| it.looks_like.is_some() && counts(&it.path));
+        let causes = [
+            (
+                "these parts are missing",
+                Vec::from_iter(absent.map(Absent::describe)),
+            ),
+            (
+                "these files would not be used",
+                Vec::from_iter(suspects.map(Unused::describe)),
+            ),
+        ];
+        let causes = causes.iter().filter(|(_, all)| !all.is_empty());
+        let causes =
+            Vec::from_iter(causes.map(|(what, all)| format!("{what}: {}", list(all, all.len()))));
+        let rule = if !causes.is_empty() {
             format!(
-                "verdicts could be wrong, because these files would not be used: {}; make them a \
-                 part of the problem, remove them, or {WAIVER}",
-                list(&suspects, suspects.len())
+                "verdicts could be wrong, because {}; correct the problem, accept a path with \
+                 --waive PATH (waive=PATH), or accept all with {WAIVE_ALL}",
+                causes.join(", and ")
             )
-        } else if self.may_be_several {
+        } else if self.may_be_several && self.joined.iter().any(|it| counts(it)) {
             format!(
-                "these folders look like different problems: {}; import each by itself, or \
-                 {WAIVER} to join their tests",
+                "these folders look like different problems: {}; import each by itself, or pass \
+                 {WAIVE_ALL} to join their tests",
                 list(&self.joined, self.joined.len())
             )
         } else {
@@ -149,9 +219,12 @@ impl Origin {
     /// Returns warnings about the files. Unknown keys have their own.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let files = self.unused.iter().filter(|it| it.key.is_none());
+        let files = self
+            .unused
+            .iter()
+            .filter(|it| it.key.is_none() || it.looks_like.is_some());
         let files = Vec::from_iter(files.map(Unused::describe));
-        findings(&files, files.len(), &self.joined)
+        findings(&self.absent, &files, files.len(), &self.joined)
     }
 }
 
@@ -180,6 +253,7 @@ impl ProblemReport {
             joined_folders: distinct(origin.joined.iter().cloned()),
             unused: origin.unused.iter().take(MAX_LISTED).cloned().collect(),
             unused_count: origin.unused.len(),
+            absent: origin.absent.iter().take(MAX_LISTED).cloned().collect(),
             missing_tools: distinct(missing_tools.into_iter()),
         }
     }
@@ -190,6 +264,7 @@ impl ProblemReport {
         while most > 0 && serde_json::to_vec(&*self).is_ok_and(|json| json.len() > bytes) {
             most /= 2;
             self.unused.truncate(most);
+            self.absent.truncate(most);
             self.comparisons.truncate(most);
             self.missing_tools.truncate(most);
             self.time_limits_ms.truncate(most);
@@ -215,7 +290,12 @@ impl ProblemReport {
             list(&self.comparisons, self.comparisons.len())
         )];
         let unused = Vec::from_iter(self.unused.iter().map(Unused::describe));
-        lines.extend(findings(&unused, self.unused_count, &self.joined_folders));
+        lines.extend(findings(
+            &self.absent,
+            &unused,
+            self.unused_count,
+            &self.joined_folders,
+        ));
         if !self.missing_tools.is_empty() {
             lines.push(format!("not installed: {}", self.missing_tools.join(", ")));
         }
@@ -223,8 +303,10 @@ impl ProblemReport {
     }
 }
 
-fn findings(unused: &[String], count: usize, joined: &[String]) -> Vec<String> {
+fn findings(absent: &[Absent], unused: &[String], count: usize, joined: &[String]) -> Vec<String> {
+    let absent = Vec::from_iter(absent.iter().map(Absent::describe));
     let all = [
+        ("missing", &absent[..], absent.len()),
         ("not used", unused, count),
         ("folders joined into one problem", joined, joined.len()),
     ];

@@ -63,6 +63,9 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     if data.testcases.is_empty() {
         return Err(no_testcases(tree.misnamed_in(&dir)));
     }
+    if data.testcases.iter().all(|it| it.is_sample) && tree.find_dir(&dir, "secret")?.is_some() {
+        tree.warn(&dir.path.join("secret"), "contains no testcase");
+    }
     Ok((data.groups, data.testcases))
 }
 

@@ -233,7 +233,7 @@ impl Service {
             ImportSource::Upload(upload) => match upload.head(contests::sheets::MAX_BYTES + 1)? {
                 bytes if !bytes.starts_with(b"PK") => bytes,
                 _ => {
-                    let bundle = self.unpack_bundle(caller, upload, options.problems)?;
+                    let bundle = self.unpack_bundle(caller, upload, options.problems.clone())?;
                     return Ok((Import::of_package(&bundle.root, overrides), Some(bundle)));
                 }
             },

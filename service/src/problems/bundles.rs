@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use actors::problems::Staged;
 use judging::definitions::{Editor, ProblemBody, Visibility};
 use judging::ids::ProblemId;
+use judging::packages::report::Origin;
 use judging::packages::{self, Leniency, archives};
 
 use super::quota::disk_bytes;
@@ -93,9 +94,13 @@ impl Service {
         };
         let source_format = source.source_format();
         let (incoming, is_package) = (self.problems.library.incoming()?, source.is_package());
-        let (warnings, origin) =
-            self.write_version(source, None, &incoming.path().join(id.as_str()))?;
-        let (staged, current) = (Staged::read(&incoming, id)?, self.problems.library.get(id));
+        let current = self.problems.library.get(id);
+        let (warnings, origin) = self.write_version(
+            source,
+            current.as_deref(),
+            &incoming.path().join(id.as_str()),
+        )?;
+        let staged = Staged::read(&incoming, id)?;
         if current
             .as_ref()
             .is_some_and(|it| it.hash == staged.package.hash)
@@ -134,7 +139,7 @@ impl Service {
                 id.clone(),
                 (path, &bundle.root),
                 settings,
-                bundle.choices,
+                &bundle.choices,
                 room,
             )?
         } else {
@@ -146,12 +151,12 @@ impl Service {
                     name,
                     file_name,
                     settings,
-                    choices: bundle.choices,
+                    choices: bundle.choices.clone(),
                     left_out: None,
                 });
             }
             let dir = archive.rename_after(id)?;
-            self.convert_dir(id.clone(), (&dir, &dir), settings, bundle.choices, room)?
+            self.convert_dir(id.clone(), (&dir, &dir), settings, &bundle.choices, room)?
         };
         let left = room.saturating_sub(disk_bytes(&problem.package()));
         bundle.left.bytes = bundle.left.bytes.min(left);
@@ -170,6 +175,8 @@ impl Bundle {
             };
             packages::check_attachments(path, &leniency).map_err(broken)?;
             let members = packages::members(path, &leniency).map_err(broken)?;
+            let lost = Origin::of_copy(path, &leniency, &members).map_err(broken)?;
+            self.choices.check(&lost, path)?;
             let entries = self.left.entries.checked_sub(members.len());
             self.left.entries = entries.ok_or(archives::ArchiveError::TooMuch {
                 what: "entries",

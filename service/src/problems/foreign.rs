@@ -106,7 +106,7 @@ impl Service {
                 name,
                 dir,
                 settings: settings.clone(),
-                choices,
+                choices: choices.clone(),
                 archive: Arc::clone(&archive),
                 left_out: left_out.clone(),
             };
@@ -138,7 +138,7 @@ impl Service {
                 id,
                 (&dir, &top),
                 problem.settings,
-                problem.choices,
+                &problem.choices,
                 max_bytes,
             )?;
             converted.warnings.extend(problem.left_out);
@@ -153,7 +153,7 @@ impl Service {
         id: ProblemId,
         (dir, top): (&Path, &Path),
         settings: Box<ProblemBody>,
-        choices: ImportChoices,
+        choices: &ImportChoices,
         max_bytes: u64,
     ) -> Result<ConvertedProblem, Refusal> {
         let options = Options {

@@ -7,33 +7,30 @@ use std::sync::Arc;
 use actors::judge::Environment;
 use actors::judge::tools::{self, Tools};
 use judging::packages::plain;
-use judging::packages::report::{Origin, ProblemReport};
+use judging::packages::report::{Origin, ProblemReport, Waiver};
 
 use super::sources::broken;
 use super::{PendingVersion, ProblemError, blocking};
 use crate::{Refusal, Service};
 
 /// How the problems of an archive are imported.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImportChoices {
     /// Whether points are dropped, so that a submission must pass every test.
     pub pass_fail: bool,
-    /// Whether unused files that look like tests, settings or a checker are accepted.
-    pub ignore_leftovers: bool,
+    /// The unused and missing parts that are accepted.
+    pub waiver: Waiver,
 }
 
 impl ImportChoices {
-    /// Refuses the leftovers of the problem in `dir` unless they are waived.
-    pub(super) fn check(self, origin: &Origin, dir: &Path) -> Result<(), Refusal> {
-        if self.ignore_leftovers {
-            return Ok(());
-        }
+    /// Refuses the problem in `dir` for findings that are not waived.
+    pub(super) fn check(&self, origin: &Origin, dir: &Path) -> Result<(), Refusal> {
         let name = dir.file_name().unwrap_or_default().to_string_lossy();
-        origin.refuse_leftovers(&name).map_err(broken)
+        origin.check(&name, &self.waiver).map_err(broken)
     }
 
     /// Examines the package in `root`, or converts the plain folder there. Blocks.
-    pub(super) fn examine(self, root: &Path) -> Result<Origin, Refusal> {
+    pub(super) fn examine(&self, root: &Path) -> Result<Origin, Refusal> {
         let origin = if plain::is_plain(root) {
             plain::convert(root, plain::DEFAULT_TIME_LIMIT)
         } else {

@@ -222,7 +222,7 @@ impl Service {
             }
             Source::Archive {
                 archive,
-                settings,
+                mut settings,
                 left_out,
                 choices,
                 ..
@@ -230,11 +230,7 @@ impl Service {
                 warnings.extend(left_out);
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
                 packages::check_attachments(root, &Leniency::kept()).map_err(broken)?;
-                if plain::is_plain(root) {
-                    let note =
-                        "a plain folder has no time limit, so it is 1 s; set it with timeLimitMs";
-                    warnings.extend(settings.time_limit_ms.is_none().then(|| note.to_owned()));
-                }
+                warnings.extend(default_time_limit(root, &mut settings)?);
                 origin = Some(choices.examine(root)?);
                 apply(settings, archive.unpacked())?;
             }
@@ -249,6 +245,22 @@ impl Service {
         warnings.extend(origin.iter().flat_map(Origin::warnings));
         Ok((warnings, origin))
     }
+}
+
+/// Gives a folder without settings the default time limit if it has no other. Returns a warning.
+fn default_time_limit(root: &Path, settings: &mut ProblemBody) -> Result<Option<String>, Refusal> {
+    if settings.time_limit_ms.is_some() || packages::has_settings(root) {
+        return Ok(None);
+    }
+    if !plain::is_plain(root) {
+        if !packages::load(root).map_err(broken)?.lacks_time_limit() {
+            return Ok(None);
+        }
+        settings.time_limit_ms = Some(plain::DEFAULT_TIME_LIMIT.as_millis() as u32);
+    }
+    Ok(Some(
+        "a plain folder has no time limit, so it is 1 s; set it with timeLimitMs".to_owned(),
+    ))
 }
 
 /// Whether a body has a field that is stored in the package.

@@ -43,9 +43,12 @@ pub(crate) struct ContestArgs {
     /// Lets packages replace different problems with the same ids
     #[arg(long)]
     replace_problems: bool,
-    /// Accepts problems with unused files that look like tests, settings or a checker
+    /// Accepts all unused and missing files of a problem
     #[arg(long)]
     ignore_leftovers: bool,
+    /// Accepts this unused or missing file or directory of a problem; may be repeated
+    #[arg(long, value_name = "PATH")]
+    waive: Vec<String>,
     /// A directory outside the package into which its links may lead
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
@@ -103,6 +106,10 @@ impl ContestArgs {
             (
                 "ignoreLeftovers",
                 self.ignore_leftovers.then(|| true.to_string()),
+            ),
+            (
+                "waive",
+                Some(self.waive.join(",")).filter(|it| !it.is_empty()),
             ),
             ("replaceProblems", Some(self.replace_problems.to_string())),
         ]);

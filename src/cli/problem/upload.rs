@@ -5,6 +5,7 @@ use std::io::{BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use judging::packages::report::{Origin, Waiver};
 use judging::packages::{self, Leniency, archives};
 use serde_json::{Map, Value, json};
 
@@ -49,9 +50,12 @@ pub(crate) struct Args {
     /// Drops the points of another system's problem, so that a submission must pass every test
     #[arg(long)]
     pass_fail: bool,
-    /// Accepts unused files that look like tests, settings or a checker, and joins folders of tests
+    /// Accepts all unused and missing files of a problem, and joins folders of tests
     #[arg(long)]
     ignore_leftovers: bool,
+    /// Accepts this unused or missing file or directory of a problem; may be repeated
+    #[arg(long, value_name = "PATH")]
+    waive: Vec<String>,
     /// A directory outside the package into which its links may lead
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
@@ -85,6 +89,10 @@ impl Args {
             ("inputFile", json!(self.input_file)),
             ("outputFile", json!(self.output_file)),
             ("forkServer", json!(self.fork_server)),
+            (
+                "waive",
+                json!(Some(self.waive.join(",")).filter(|it| !it.is_empty())),
+            ),
             ("passFail", json!(self.pass_fail.then_some(true))),
             (
                 "ignoreLeftovers",
@@ -114,7 +122,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
     let mut settings = args.settings();
     let response = if path.is_dir() || archives::is_archive(&path) {
         let file = if path.is_dir() {
-            pack(&path, name, &args.linked)
+            pack(&path, name, args)
         } else {
             Ok(File::open(&path)?)
         };
@@ -152,9 +160,9 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
 }
 
 /// Packs a directory into a temporary file. The server decides which of its files count.
-fn pack(dir: &Path, name: &str, linked: &[PathBuf]) -> anyhow::Result<File> {
+fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     let leniency = Leniency {
-        linked: linked.to_vec(),
+        linked: args.linked.clone(),
         ..Leniency::kept()
     };
     let echo = tempfile::NamedTempFile::new()?;
@@ -164,9 +172,12 @@ fn pack(dir: &Path, name: &str, linked: &[PathBuf]) -> anyhow::Result<File> {
         packages::check_attachments(dir, &leniency)?;
     }
     let members = if is_native && !packages::plain::is_plain(dir) {
-        packages::members(dir, &leniency)?
+        let members = packages::members(dir, &leniency)?;
+        let waiver = Waiver::new(args.ignore_leftovers, &args.waive.join(","));
+        Origin::of_copy(dir, &leniency, &members)?.check(name, &waiver)?;
+        members
     } else {
-        foreign::members(dir, linked, echo.path())?
+        foreign::members(dir, &args.linked, echo.path())?
     };
     let mut file = tempfile::tempfile()?;
     packages::pack(&members, name, BufWriter::new(&file))?;

@@ -16,6 +16,7 @@ use gavel_service::paging::PageQuery;
 use gavel_service::problems::{ImportChoices, trial};
 use gavel_service::{Caller, Scope};
 use judging::ids::ContestId;
+use judging::packages::report::Waiver;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -51,8 +52,10 @@ pub(crate) struct ContestQuery {
     tenant: Option<String>,
     /// Whether a package may replace a different problem that is not in this contest.
     replace_problems: Option<bool>,
-    /// Accepts problems with unused files that look like tests, settings or a checker.
+    /// Accepts all unused and missing files of a problem.
     ignore_leftovers: Option<bool>,
+    /// Accepts only these unused or missing files and directories, separated by commas.
+    waive: Option<String>,
 }
 
 /// How teams are imported.
@@ -113,7 +116,10 @@ pub(crate) async fn contest(
         without_accounts: query.accounts == Some(false),
         passwords: query.passwords.unwrap_or_default(),
         problems: ImportChoices {
-            ignore_leftovers: query.ignore_leftovers == Some(true),
+            waiver: Waiver::new(
+                query.ignore_leftovers == Some(true),
+                query.waive.as_deref().unwrap_or_default(),
+            ),
             pass_fail: false,
         },
         replace_problems: query.replace_problems == Some(true),

@@ -22,6 +22,7 @@ use gavel_service::problems::{
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
+use judging::packages::report::Waiver;
 use judging::reserve::CheckedFile;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -67,9 +68,11 @@ pub(crate) struct UploadQuery {
     fork_server: Option<bool>,
     /// Drops the points of another system's problem, so that a submission must pass every test.
     pass_fail: Option<bool>,
-    /// Accepts unused files that look like tests, settings or a checker, and joins the folders of
-    /// a plain archive into one problem.
+    /// Accepts all unused and missing files, and joins the folders of a plain archive into
+    /// one problem.
     ignore_leftovers: Option<bool>,
+    /// Accepts only these unused or missing files and directories, separated by commas.
+    waive: Option<String>,
 }
 
 impl From<UploadQuery> for ProblemBody {
@@ -118,7 +121,10 @@ pub(crate) async fn upload(
 ) -> Result<HttpResponse, ApiError> {
     let choices = ImportChoices {
         pass_fail: query.pass_fail == Some(true),
-        ignore_leftovers: query.ignore_leftovers == Some(true),
+        waiver: Waiver::new(
+            query.ignore_leftovers == Some(true),
+            query.waive.as_deref().unwrap_or_default(),
+        ),
     };
     let (service, settings) = (system.service(), ProblemBody::from(query.into_inner()));
     let view = if bodies::is_of_type(&request, "application/json") {

@@ -3,9 +3,12 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use super::declared::Declarations;
 use super::{Leftover, has};
 use crate::packages::report::{Origin, Resemblance};
-use crate::packages::{PackageError, ProblemPackage, SCORING_FILE, Validation};
+use crate::packages::{
+    Leniency, Member, MemberKind, PackageError, ProblemPackage, SCORING_FILE, Validation,
+};
 
 /// The parts of the format that are read as a whole, or that only the jury's own tools need.
 const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json submissions.json \
@@ -20,7 +23,7 @@ const SETTINGS: &str = "testdata.yaml test_group.yaml gavel.yaml";
 const OF_TESTCASE: &str = "yaml hint desc interaction out statement download png jpg jpeg svg pdf";
 
 impl Origin {
-    /// Finds what a loaded package does not use. Blocks.
+    /// Finds what a loaded package does not use, and what it lacks. Blocks.
     ///
     /// # Errors
     /// [`PackageError`] if a directory cannot be listed.
@@ -36,8 +39,37 @@ impl Origin {
             let is_settings = has(SETTINGS, it.name()) && it.path.contains('/');
             !(it.is_in(KNOWN) || is_settings || describes_test || is_scoring)
         });
-        let unused = found.iter().map(|it| it.reported(resemblance(package, it)));
-        Ok(Self::new("kattis", unused.collect(), &package.warnings))
+        let declared = Declarations::read(package)?;
+        let unused = found
+            .iter()
+            .map(|it| it.reported(resemblance(&declared, it)));
+        let unused = unused.chain(declared.unapplied_keys());
+        Ok(Self {
+            absent: declared.absent(&found)?,
+            ..Self::new("kattis", unused.collect(), &package.warnings)
+        })
+    }
+
+    /// Finds the tests in `dir` that a copy of its `members` lacks, such as dangling links. Blocks.
+    ///
+    /// # Errors
+    /// [`PackageError`] if a directory cannot be listed.
+    pub fn of_copy(
+        dir: &Path,
+        leniency: &Leniency,
+        members: &[Member],
+    ) -> Result<Self, PackageError> {
+        let copied: HashSet<_> = members
+            .iter()
+            .filter_map(|it| match &it.kind {
+                MemberKind::File { real, .. } => Some(real.as_path()),
+                MemberKind::Directory => None,
+            })
+            .collect();
+        let mut lost = super::find(dir, &leniency.linked, |it| copied.contains(it))?;
+        lost.retain(|it| it.is_in("data/secret") && it.extension() == "in");
+        let lost = lost.iter().map(|it| it.reported(Some(Resemblance::Tests)));
+        Ok(Self::new("kattis", lost.collect(), &[]))
     }
 }
 
@@ -64,13 +96,7 @@ fn used_files(package: &ProblemPackage) -> HashSet<&Path> {
     used
 }
 
-fn resemblance(package: &ProblemPackage, file: &Leftover) -> Option<Resemblance> {
-    let path = Path::new(&file.path);
-    // The format itself says that files with such names are no part of a package.
-    let is_misnamed = package.misnamed.iter().any(|it| path.starts_with(it));
-    if is_misnamed || file.name().starts_with('-') {
-        return None;
-    }
+fn resemblance(declared: &Declarations<'_>, file: &Leftover) -> Option<Resemblance> {
     file.resemblance().filter(|kind| match kind {
         Resemblance::Tests => file.is_in("data tests testdata secret"),
         // A package may keep the settings of the system that it was converted from.
@@ -78,7 +104,7 @@ fn resemblance(package: &ProblemPackage, file: &Leftover) -> Option<Resemblance>
         Resemblance::Checker => {
             let is_prominent = !file.path.contains('/')
                 || file.is_in("output_validator output_validators checker");
-            is_prominent && matches!(package.validation, Validation::Default(_))
+            is_prominent && !declared.decides_validation()
         }
     })
 }

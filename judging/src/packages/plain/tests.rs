@@ -237,7 +237,7 @@ fn leftovers_that_could_change_verdicts_are_refused() {
         ("sol2.cpp, day1.pdf, notes.txt", ""),
     ] {
         let origin = convert(folder(&format!("1.in, 1.out, {paths}")).path(), LIMIT).unwrap();
-        let refusal = origin.refuse_leftovers("p").err();
+        let refusal = origin.check("p", &Default::default()).err();
         let refusal = refusal.map(|it| it.to_string()).unwrap_or_default();
         assert!(refusal.contains(expected), "{paths}: {refusal}");
         assert_eq!(refusal.is_empty(), expected.is_empty(), "{refusal}");

@@ -1,0 +1,207 @@
+//! Compares what the settings of a Kattis package declare with what it contains.
+//!
+//! **Invariant**: loading does not depend on this module, so stored packages are judged as before.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use serde_json::{Map, Value};
+
+use super::Leftover;
+use crate::packages::ini::{INI_FILE, Ini};
+use crate::packages::report::{Absent, Resemblance, Unused};
+use crate::packages::tree::{Dir, Tree};
+use crate::packages::{PackageError, ProblemPackage, Validation};
+use crate::yaml;
+
+const SECRET: &str = "data/secret";
+/// How a file begins whose content Git LFS has not downloaded.
+const LFS_POINTER: &[u8] = b"version https://git-lfs.";
+
+/// A package with its settings as they are written.
+pub(super) struct Declarations<'a> {
+    package: &'a ProblemPackage,
+    tree: Tree,
+    metadata: Value,
+    ini: BTreeMap<String, String>,
+}
+
+impl<'a> Declarations<'a> {
+    pub(super) fn read(package: &'a ProblemPackage) -> Result<Self, PackageError> {
+        let tree = Tree::open(&package.root, &package.leniency)?;
+        Ok(Self {
+            package,
+            metadata: read_yaml(&tree, &tree.top(), "problem.yaml")?,
+            ini: Ini::read(&tree)?.unapplied,
+            tree,
+        })
+    }
+
+    /// Whether it has an output validator, or says that it needs none.
+    pub(super) fn decides_validation(&self) -> bool {
+        self.has_validator() || self.validation() == "default"
+    }
+
+    /// Returns the keys of DOMjudge's file that would change how the problem is judged.
+    pub(super) fn unapplied_keys(&self) -> impl Iterator<Item = Unused> {
+        let (limits, testcases) = (&self.package.limits, &self.package.testcases);
+        let differs = move |kib: &str, key: &str, bytes: u64| {
+            self.metadata["limits"][key].is_null() && kib.parse() != Ok(bytes >> 10)
+        };
+        let lost = self
+            .ini
+            .iter()
+            .filter(move |(key, value)| match key.as_str() {
+                "special_compare" | "special_run" => false,
+                _ if value.is_empty() => false,
+                "memlimit" => differs(value, "memory", limits.memory_bytes),
+                "outputlimit" => differs(value, "output", limits.output_bytes),
+                _ => testcases.iter().all(|it| it.validator_flags.is_empty()),
+            });
+        lost.map(|(key, _)| Unused {
+            path: INI_FILE.to_owned(),
+            key: Some(key.clone()),
+            looks_like: Some(Resemblance::Settings),
+        })
+    }
+
+    /// Returns the declared parts that it lacks.
+    pub(super) fn absent(&self, leftovers: &[Leftover]) -> Result<Vec<Absent>, PackageError> {
+        let validators = match self.package.format.is_legacy() {
+            true => "output_validators",
+            false => "output_validator",
+        };
+        let mut all = Vec::from_iter(self.absent_validator().map(|it| absent(validators, &it)));
+        all.extend(self.absent_tests(leftovers)?.map(|it| absent(SECRET, &it)));
+        for group in &self.package.groups {
+            let path = format!("data/{}", group.name);
+            if group.name.starts_with("secret/")
+                && group.items.is_empty()
+                && self.has_group_settings(&path)
+            {
+                all.push(absent(&path, "the group has settings, but no testcase"));
+            }
+        }
+        for it in &self.package.testcases {
+            for (file, bytes, extension) in [
+                (&it.input, it.input_bytes, "in"),
+                (&it.answer, it.answer_bytes, "ans"),
+            ] {
+                if (100..200).contains(&bytes)
+                    && fs::read(file).is_ok_and(|it| it.starts_with(LFS_POINTER))
+                {
+                    all.push(absent(
+                        &format!("data/{}.{extension}", it.name),
+                        "it is only a Git LFS pointer",
+                    ));
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    fn absent_validator(&self) -> Option<String> {
+        // `compare` and `run` are the default programs of DOMjudge.
+        for (key, default, is_there) in [
+            ("special_compare", "compare", self.has_validator()),
+            ("special_run", "run", self.package.kind.interactive),
+        ] {
+            if let Some(name) = self.ini.get(key).filter(|it| *it != default && !is_there) {
+                return Some(format!("{key} in {INI_FILE} names {name:.100}"));
+            }
+        }
+        let is_wanted = self.validation().starts_with("custom")
+            || !self.metadata["validator_convention"].is_null();
+        if is_wanted && !self.decides_validation() {
+            return Some("problem.yaml asks for a validator".to_owned());
+        }
+        let mut warnings = self.package.warnings.iter();
+        let name = warnings
+            .find_map(|it| it.message.split_once("there is no output validator "))?
+            .1;
+        Some(format!("a test group names {name:.100}"))
+    }
+
+    fn absent_tests(&self, leftovers: &[Leftover]) -> Result<Option<String>, PackageError> {
+        let (tree, testcases) = (&self.tree, self.package.testcases.iter());
+        let found = testcases
+            .filter(|it| !it.is_sample && it.static_validation.is_none())
+            .count() as u64;
+        let generators = tree.find_dir(&tree.top(), "generators")?;
+        if let Some(dir) = &generators {
+            let all = read_yaml(tree, dir, "generators.yaml")?;
+            let secret = entries(&all["data"]).filter(|(name, _)| *name == "secret");
+            let listed = secret
+                .map(|(_, group)| count_tests(group))
+                .fold(0, u64::saturating_add);
+            if listed > found {
+                return Ok(Some(format!(
+                    "it has {found} of the {listed} tests in generators/generators.yaml"
+                )));
+            }
+        }
+        // A small exercise may consist of its samples. It has no trace of other tests then.
+        let is_expected = generators.is_some()
+            || !self.package.input_validators.is_empty()
+            || leftovers.iter().any(|it| it.is_in("data"))
+            || self.package.root.join(SECRET).exists() && !self.has_group_settings(SECRET);
+        Ok((found == 0 && is_expected).then(|| "only the samples would be judged".to_owned()))
+    }
+
+    fn has_group_settings(&self, dir: &str) -> bool {
+        let dir = self.package.root.join(dir);
+        dir.join("testdata.yaml").exists() || dir.join("test_group.yaml").exists()
+    }
+
+    fn has_validator(&self) -> bool {
+        matches!(self.package.validation, Validation::Custom { .. })
+    }
+
+    fn validation(&self) -> String {
+        let text = yaml::text(&self.metadata["validation"]).unwrap_or_default();
+        text.trim().to_ascii_lowercase()
+    }
+}
+
+fn absent(path: &str, reason: &str) -> Absent {
+    Absent {
+        path: path.to_owned(),
+        reason: reason.to_owned(),
+    }
+}
+
+/// A file that is missing or invalid declares nothing.
+fn read_yaml(tree: &Tree, dir: &Dir, name: &str) -> Result<Value, PackageError> {
+    let text = tree
+        .find_file(dir, name)?
+        .and_then(|it| tree.text(&it).ok());
+    Ok(text.and_then(|it| yaml::parse_untrusted(&it).ok()).into())
+}
+
+/// Returns the members of `data` in `generators.yaml`, which is a map or a list of maps.
+fn entries(data: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    let maps = data
+        .as_array()
+        .map_or(std::slice::from_ref(data), Vec::as_slice);
+    maps.iter().filter_map(Value::as_object).flat_map(Map::iter)
+}
+
+/// Counts the tests that a group of `generators.yaml` lists, without those of other groups that it
+/// includes.
+fn count_tests(group: &Value) -> u64 {
+    let each = entries(&group["data"]).map(|(name, entry)| match entry {
+        Value::Null => u64::from(!name.is_empty()),
+        Value::String(_) => 1,
+        _ if ["copy", "generate", "in", "input"]
+            .iter()
+            .all(|it| entry[it].is_null()) =>
+        {
+            count_tests(entry)
+        }
+        _ => match &entry["count"] {
+            Value::Array(values) => values.len() as u64,
+            count => yaml::whole(count).unwrap_or(1),
+        },
+    });
+    each.fold(0, u64::saturating_add)
+}
