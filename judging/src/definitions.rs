@@ -19,7 +19,7 @@ mod tests;
 
 pub use body::{
     Checker, CheckerConvention, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody,
-    Solution, TestcaseBody, Visibility, parse,
+    Solution, TestcaseBody, Visibility, parse, read_json,
 };
 pub use editor::{Edit, Editor, SourceName};
 pub use effects::Requested;

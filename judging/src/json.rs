@@ -7,11 +7,14 @@
 //! **Invariant:** besides the bytes of its strings, a value takes at most [`ALLOWANCE`] plus twice
 //! the size of the document.
 
+mod compact;
+
 use std::fmt;
 
 use serde::de::{self, DeserializeOwned, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
+use self::compact::Compact;
 use crate::text::strip_bom;
 
 /// The overhead that a document of any size may have. The largest valid run, with 1000 files and
@@ -67,10 +70,27 @@ pub fn parse(text: &[u8]) -> Result<Value, JsonError> {
 /// # Errors
 /// [`JsonError`].
 pub fn parse_within(text: &[u8], allowance: usize) -> Result<Parsed<Value>, JsonError> {
-    let mut meter = Meter::new(text, allowance);
+    parse_with_texts(text, allowance, &[])
+}
+
+/// Like [`parse_within`], but a value under one of `keys` becomes a string with its JSON text,
+/// unless it is null. It can then have any number of items.
+///
+/// # Errors
+/// [`JsonError`].
+pub fn parse_with_texts(
+    text: &[u8],
+    allowance: usize,
+    keys: &'static [&'static str],
+) -> Result<Parsed<Value>, JsonError> {
+    let mut meter = Meter {
+        text_keys: keys,
+        ..Meter::new(text, allowance)
+    };
     Ok(Parsed {
         value: meter.parse(text, Place::Inside)?,
-        overhead_bytes: meter.used,
+        // A number such as 1e15 grows when it is written out.
+        overhead_bytes: meter.used + meter.text_bytes.saturating_sub(text.len()),
     })
 }
 
@@ -168,6 +188,9 @@ struct Meter {
     strings: usize,
     most_strings: usize,
     is_exceeded: bool,
+    /// The keys whose values stay text, and the size of those texts.
+    text_keys: &'static [&'static str],
+    text_bytes: usize,
 }
 
 impl Meter {
@@ -178,6 +201,8 @@ impl Meter {
             strings: 0,
             most_strings: (BATCH_ALLOWANCE + RATIO * text.len()) / STRING_BYTES,
             is_exceeded: false,
+            text_keys: &[],
+            text_bytes: 0,
         }
     }
 
@@ -298,7 +323,17 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
                 Place::Batch(take) if key == "items" => Place::Items(&mut **take),
                 _ => Place::Inside,
             };
-            all.insert(key, entries.next_value_seed(Builder { meter, place })?);
+            let value = if meter.text_keys.contains(&key.as_str()) {
+                let mut text = Vec::new();
+                entries.next_value_seed(Compact(&mut text))?;
+                text.shrink_to_fit();
+                meter.text_bytes += text.len();
+                let text = String::from_utf8(text).map_err(de::Error::custom)?;
+                Some(text).filter(|it| it != "null").into()
+            } else {
+                entries.next_value_seed(Builder { meter, place })?
+            };
+            all.insert(key, value);
             count += 1;
         }
         Ok(Value::Object(all))
@@ -376,6 +411,18 @@ mod tests {
         let error = from_value::<Vec<u64>>(json!([long])).unwrap_err();
         assert!(error.to_string().len() < 2000);
         assert_eq!(from_value::<[String; 1]>(json!([long])).unwrap(), [long]);
+    }
+
+    #[test]
+    fn a_value_that_stays_text_has_no_overhead() {
+        let value = json!([vec![7; 100_000], [], {}, {"a": "\né", "b": [null, true, -2.5]}]);
+        let text = format!("{:#}", json!([{"args": value}, {"args": null}]));
+        let parsed = parse_with_texts(text.as_bytes(), 0, &["args"]).unwrap();
+        assert_eq!(
+            parsed.value,
+            json!([{"args": value.to_string()}, {"args": null}])
+        );
+        assert!(parsed.overhead_bytes < 2000);
     }
 
     proptest::proptest! {

@@ -7,6 +7,10 @@ use utoipa::ToSchema;
 
 use super::error::{DefinitionError, invalid};
 use crate::functions::Signature;
+use crate::json::{self, JsonError, Parsed};
+
+/// The memory for the values of a problem: 2 KiB for each of 5,000 testcases.
+const JSON_ALLOWANCE: usize = 10 << 20;
 
 /// A problem, or the fields of one that change.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, ToSchema)]
@@ -144,9 +148,11 @@ pub struct TestcaseBody {
     pub output: Option<String>,
     /// The arguments, in a function problem.
     #[schema(value_type = Option<Vec<Value>>)]
-    pub args: Option<Vec<Value>>,
+    #[serde(default, deserialize_with = "array_text")]
+    pub args: Option<String>,
     /// The expected result, in a function problem.
-    pub expected: Option<Value>,
+    #[schema(value_type = Option<Value>)]
+    pub expected: Option<String>,
     /// Whether everyone who may read the problem sees it. A sample earns no points.
     pub sample: Option<bool>,
     /// The name of its group, if the problem has groups.
@@ -193,7 +199,16 @@ impl ExpectedVerdict {
     }
 }
 
-/// Converts JSON into a body.
+/// Reads the text of a body. `args` and `expected` stay JSON text, because a tree of their numbers
+/// would take 30 times their size.
+///
+/// # Errors
+/// [`JsonError`].
+pub fn read_json(text: &[u8]) -> Result<Parsed<Value>, JsonError> {
+    json::parse_with_texts(text, JSON_ALLOWANCE, &["args", "expected"])
+}
+
+/// Converts the result of [`read_json`] into a body.
 ///
 /// # Errors
 /// [`DefinitionError::Field`] with the path of the first field that is wrong or unknown.
@@ -206,6 +221,13 @@ pub fn parse<T: DeserializeOwned>(json: Value) -> Result<T, DefinitionError> {
         // The reason may quote a value of any length.
         invalid(field, format!("{:.400}", error.into_inner().to_string()))
     })
+}
+
+fn array_text<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
+    match Option::<String>::deserialize(value)? {
+        Some(text) if !text.starts_with('[') => Err(D::Error::custom("must be an array")),
+        text => Ok(text),
+    }
 }
 
 /// Tells a null from an absent field.

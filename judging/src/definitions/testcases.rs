@@ -262,7 +262,7 @@ impl Editor<'_> {
                 ));
             }
         }
-        let args = body.args.as_ref().map(|args| format!("{}\n", json!(args)));
+        let args = body.args.as_ref().map(|args| format!("{args}\n"));
         let expected = body.expected.as_ref().map(|value| format!("{value}\n"));
         let names = if is_function {
             ["args", "expected"]

@@ -15,6 +15,7 @@ fn source_name(language: &str) -> Option<(String, String)> {
 }
 
 fn create(root: &Path, body: Value) -> Result<ProblemPackage, String> {
+    let body = read_json(body.to_string().as_bytes()).unwrap().value;
     let written = parse(body).and_then(|body| Editor::create(root, body, &source_name));
     written.map_err(|error| error.to_string())?;
     Ok(packages::load(root).unwrap())

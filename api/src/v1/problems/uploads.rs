@@ -39,8 +39,6 @@ use crate::v1::submissions::intake::Archive;
 
 /// The number of chunks buffered between network and disk. A faster client has to wait.
 const PIECES: usize = 16;
-/// The memory for the values of a problem: 2 KiB for each of 5,000 testcases.
-const JSON_ALLOWANCE: usize = 10 << 20;
 
 /// The settings of an archive. They override those in a package, and complete a plain folder.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -189,7 +187,7 @@ pub(crate) async fn read_json<T: DeserializeOwned>(
     }
     let (json, reservation) = bodies::read(request, body, system.max_problem_json)
         .await?
-        .parse(|it| judging::json::parse_within(it, JSON_ALLOWANCE))?;
+        .parse(definitions::read_json)?;
     Ok((
         definitions::parse(json).map_err(Refusal::from)?,
         reservation,
