@@ -43,7 +43,7 @@ pub enum Kept {
     /// The complete output.
     #[default]
     Whole,
-    /// Only the beginning.
+    /// Only the beginning, or an excerpt of standard error.
     Cut,
     /// Nothing, because the output has expired.
     Expired,

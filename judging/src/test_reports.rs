@@ -130,7 +130,7 @@ impl TestReport {
                 suite: start(&test.suite, MAX_NAME_BYTES),
                 status: test.status,
                 time_ms: time_ms.map(f64::round),
-                message: start(test.message.trim(), MAX_MESSAGE_BYTES),
+                message: both_ends(test.message.trim(), MAX_MESSAGE_BYTES),
             });
         }
     }
@@ -154,6 +154,16 @@ impl TestCounts {
 
 fn start(text: &str, bytes: usize) -> String {
     text[..text.floor_char_boundary(bytes)].to_owned()
+}
+
+/// Some frameworks print the failed assertion first, and others last.
+fn both_ends(text: &str, bytes: usize) -> String {
+    const GAP: &str = "\n[... left out ...]\n";
+    if text.len() <= bytes {
+        return text.to_owned();
+    }
+    let half = (bytes - GAP.len()) / 2;
+    start(text, half) + GAP + &text[text.ceil_char_boundary(text.len() - half)..]
 }
 
 fn millis(seconds: &str) -> Option<f64> {

@@ -27,3 +27,5 @@ pub mod root;
 pub mod sandbox;
 pub mod trusted;
 pub mod workspace;
+
+pub use runner::excerpt;

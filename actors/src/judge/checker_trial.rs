@@ -9,6 +9,7 @@ use std::time::Duration;
 use judging::checkers::Points;
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::Decision;
+use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::Captured;
 
 use super::environment::Environment;
@@ -97,7 +98,7 @@ pub(super) async fn warning(
         let is_blank = matches!(&files.answer, Answer::Bytes(it) if it.trim_ascii().is_empty());
         describe(&right, &wrong, is_blank, package.function.is_some())
     };
-    Ok(finding.map(|it| format!("on {}, {it:.1000}", testcase.name)))
+    Ok(finding.map(|it| format!("on {}, {}", testcase.name, text_excerpt(&it, 1000))))
 }
 
 /// Prefers a small secret testcase whose answer is more than a line break.

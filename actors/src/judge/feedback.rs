@@ -13,6 +13,7 @@ use judging::validators::{
     DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS, SCORE, SCORE_MULTIPLIER,
     TEAM_MESSAGE,
 };
+use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::Captured;
 use sandboxes::sandbox::{CollectedFile, WantedFile};
 
@@ -82,7 +83,7 @@ impl Feedback {
         }
         let text = |name: &str, cap| {
             let (_, bytes) = contents.get(name)?;
-            Some(cut(String::from_utf8_lossy(bytes).trim_end(), cap).to_owned())
+            Some(text_excerpt(String::from_utf8_lossy(bytes).trim_end(), cap))
         };
         let non_empty = |name, cap| text(name, cap).filter(|text| !text.is_empty());
         let texts = [JUDGE_MESSAGE, TEAM_MESSAGE, SCORE, SCORE_MULTIPLIER].into_iter();
@@ -154,9 +155,4 @@ impl Feedback {
         self.attachments.extend(later.attachments);
         self.traces.extend(later.traces);
     }
-}
-
-/// Truncates `text` to at most `bytes` bytes at a character boundary.
-pub(super) fn cut(text: &str, bytes: usize) -> &str {
-    &text[..text.floor_char_boundary(bytes)]
 }

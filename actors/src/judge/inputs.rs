@@ -7,6 +7,7 @@ use judging::checkers::TestlibRole;
 use judging::evidence::{Evidence, Exit};
 use judging::packages::{FUNCTION_FILE, ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
+use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{BackendError, Sandbox, in_full};
 
@@ -192,8 +193,7 @@ fn refusal(
     if !stopped && evidence.exit == Exit::Code(accepts) {
         return Ok(None);
     }
-    let mut message = outcome.stderr;
-    message.truncate(OUTPUT_BYTES as usize);
+    let mut message = excerpt(&outcome.stderr, OUTPUT_BYTES as usize);
     if message.is_empty() {
         message = outcome.stdout.start(OUTPUT_BYTES).unwrap_or_default();
     }

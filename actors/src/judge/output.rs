@@ -12,6 +12,7 @@ use judging::invisible::{Invisible, SEARCHED_BYTES};
 use judging::judgements::Attachment;
 use judging::outputs::{STDERR, STDOUT, attach};
 use judging::validation::{Comparison, Flags, Preset, compare, compare_readers};
+use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::{Captured, Outcome, Stop};
 
 use crate::problems::{Answer, OpenTestcase};
@@ -74,7 +75,7 @@ pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> 
     let stdout = outcome.stdout.start(most - for_errors)?;
     let is_cut =
         (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
-    let stderr = outcome.stderr[..for_errors as usize].to_vec();
+    let stderr = excerpt(&outcome.stderr, for_errors as usize);
     Ok(vec![
         attach(STDOUT, stdout, is_cut),
         attach(STDERR, stderr, for_errors < outcome.stderr_len),

@@ -8,6 +8,7 @@ use std::cell::Cell;
 use judging::judgements::Attachment;
 use judging::outputs::{FOR_JURY, OF_VALIDATOR, RETURN_VALUE, STDERR, STDOUT, attach};
 use judging::submissions::Submission;
+use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::{Captured, Outcome, Stop};
 
 use crate::admission::max_min;
@@ -43,11 +44,11 @@ impl Trace {
     }
 
     pub(super) fn stderr(outcome: &Outcome) -> Self {
-        let kept = &outcome.stderr[..outcome.stderr.len().min(VALIDATOR_FILE_BYTES as usize)];
+        let kept = excerpt(&outcome.stderr, VALIDATOR_FILE_BYTES as usize);
         Self {
             name: STDERR.to_owned(),
-            content: Captured::of_bytes(kept.to_vec()),
             is_cut: (kept.len() as u64) < outcome.stderr_len,
+            content: Captured::of_bytes(kept),
         }
     }
 
@@ -172,7 +173,10 @@ impl TraceBudget {
             self.large_left.set(self.large_left.get() - used);
         }
         let kept = traces.into_iter().zip(shares).filter_map(|(trace, bytes)| {
-            let content = trace.content.start(bytes as u64).ok()?;
+            let content = match trace.name.ends_with(STDERR) {
+                true => excerpt(&trace.content.bytes().ok()?, bytes),
+                false => trace.content.start(bytes as u64).ok()?,
+            };
             let is_cut = trace.is_cut || (bytes as u64) < trace.content.len;
             Some(attach(&[FOR_JURY, &trace.name].concat(), content, is_cut))
         });

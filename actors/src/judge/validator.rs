@@ -9,6 +9,7 @@ use std::sync::Arc;
 use judging::checkers::{Convention, Printed, Protocol};
 use judging::packages::Testcase;
 use judging::validators::{self, Decision, FEEDBACK_FILES};
+use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::{Captured, Outcome};
 use sandboxes::sandbox::{
     BackendError, CollectLimits, Content, Limits, Run, Sandbox, WORK_DIR, WantedFile, in_full,
@@ -16,7 +17,7 @@ use sandboxes::sandbox::{
 
 use super::calling::INTERACTOR_OUTPUT;
 use super::evidence::evidence;
-use super::feedback::{Feedback, MESSAGE_BYTES, cut, wanted};
+use super::feedback::{Feedback, MESSAGE_BYTES, wanted};
 use super::jury::JuryProgram;
 use super::pass::Turn;
 use super::traces::Trace;
@@ -346,13 +347,13 @@ pub(super) async fn conclude(
         let decision = validators::decide_as(&called, &evidence);
         if decision == Decision::Reject && feedback.judge_message.is_none() {
             // Many validators give their reason only on standard error.
-            let reason = cut(printed.stderr.trim(), MESSAGE_BYTES);
-            feedback.judge_message = (!reason.is_empty()).then(|| reason.to_owned());
+            let reason = text_excerpt(printed.stderr.trim(), MESSAGE_BYTES);
+            feedback.judge_message = (!reason.is_empty()).then_some(reason);
         }
         return Ok((explained(decision, &outcome.stderr, &feedback), feedback));
     };
     (feedback.is_of_checker, feedback.points) = (true, checked.points);
-    let message = cut(&checked.message, MESSAGE_BYTES).to_owned();
+    let message = text_excerpt(&checked.message, MESSAGE_BYTES);
     let written = feedback
         .judge_message
         .take()
@@ -372,7 +373,7 @@ fn explained(decision: Decision, stderr: &[u8], feedback: &Feedback) -> Decision
     ] {
         if !text.is_empty() {
             reason.push_str(": ");
-            reason.push_str(cut(text, MESSAGE_BYTES));
+            reason.push_str(&text_excerpt(text, MESSAGE_BYTES));
         }
     }
     Decision::JudgeError(reason)

@@ -8,6 +8,7 @@
 //! The daemon and the runner are built together from this code, and the runner is embedded in the
 //! daemon, so their versions always match.
 
+pub mod excerpt;
 pub mod filter;
 pub mod frames;
 pub mod machine;

@@ -148,7 +148,7 @@ pub(crate) fn disown(output: RawFd) -> Result<()> {
     sys::check(unsafe { libc::fcntl(output, libc::F_SETOWN, 0) }).map(drop)
 }
 
-/// Captures standard error up to a limit and discards the rest, so that excessive output neither
+/// Captures an excerpt of standard error and discards the rest, so that excessive output neither
 /// blocks nor kills the program. The writing end is at [`ERRORS`].
 pub(crate) struct StandardError {
     reader: OwnedFd,
@@ -221,8 +221,7 @@ impl StandardError {
                 Ok(count) => {
                     self.written += count as u64;
                     self.search.feed(&self.buffer[..count]);
-                    let room = self.cap - self.kept.len();
-                    self.kept.extend_from_slice(&self.buffer[..count.min(room)]);
+                    runner::excerpt::gather(&mut self.kept, &self.buffer[..count], self.cap);
                 }
                 Err(error)
                     if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
@@ -243,6 +242,7 @@ impl StandardError {
     /// Returns the captured bytes and the total size. All writers must have exited.
     pub(crate) fn finish(&mut self) -> Result<(Vec<u8>, u64)> {
         while !self.drain()? {}
-        Ok((std::mem::take(&mut self.kept), self.written))
+        let kept = std::mem::take(&mut self.kept);
+        Ok((runner::excerpt::finish(kept, self.cap), self.written))
     }
 }

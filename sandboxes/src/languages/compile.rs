@@ -13,6 +13,7 @@ use super::entry;
 use super::plans::CompilePlan;
 use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
+use crate::excerpt::text_excerpt;
 use crate::link::directories::with_standard_box;
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{
@@ -300,21 +301,8 @@ impl CompileReport {
         }
         self.message
             .push_str(&text.replace(&format!("{BOX_DIR}/"), ""));
-        truncate(&mut self.message, most);
+        self.message = text_excerpt(&self.message, most);
         Ok(())
-    }
-}
-
-/// Truncates the message at a character boundary and appends a note.
-fn truncate(message: &mut String, most: usize) {
-    const NOTE: &str = "\n[... the rest is left out]\n";
-    if message.len() > most && !message.ends_with(NOTE) {
-        let mut end = most.saturating_sub(NOTE.len());
-        while !message.is_char_boundary(end) {
-            end -= 1;
-        }
-        message.truncate(end);
-        message.push_str(NOTE);
     }
 }
 

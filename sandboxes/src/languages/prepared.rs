@@ -238,7 +238,7 @@ async fn carry_out(
 }
 
 pub(super) fn failed(command: &str, outcome: &Outcome) -> PrecompileError {
-    let shorten = |text: &str| text.chars().take(300).collect();
+    let shorten = |text: &str| crate::excerpt::text_excerpt(text, 600);
     PrecompileError::Command {
         command: shorten(command),
         end: format!("{:?} {:?}", outcome.stop, outcome.exit),

@@ -44,8 +44,8 @@ pub struct Bench<'a> {
 /// when a slot becomes free.
 pub const AHEAD: usize = 2;
 
-/// The number of lines shown from a long message, such as compiler output.
-const REASON_LINES: usize = 12;
+/// How much of a message for staff a warning quotes.
+const REASON_BYTES: usize = 2000;
 
 /// The verification of one package.
 pub struct PackageVerifier<'a> {
@@ -345,14 +345,13 @@ impl<'a> PackageVerifier<'a> {
         let Some(reason) = &report.staff_message else {
             return;
         };
-        let beginning = reason.lines().take(REASON_LINES).collect::<Vec<_>>();
-        let beginning = beginning.join("\n");
+        let quoted = sandboxes::excerpt::text_excerpt(reason.trim_end(), REASON_BYTES);
         if report.verdict != Verdict::Je {
-            warnings.push(format!("{}: {beginning}", jury.name));
-        } else if reason.contains('\n') && !warnings.contains(&beginning) {
+            warnings.push(format!("{}: {quoted}", jury.name));
+        } else if reason.contains('\n') && !warnings.contains(&quoted) {
             // The result line shows only the first line of the message. Warn once, because the same
             // package program fails for every submission.
-            warnings.push(beginning);
+            warnings.push(quoted);
         }
     }
 

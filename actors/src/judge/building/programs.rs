@@ -7,6 +7,7 @@ use formats::plan;
 use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::future::{join_all, try_join3};
 use judging::packages::{TimeLimit, Validation};
+use sandboxes::excerpt::text_excerpt;
 use sandboxes::languages::{CompileBounds, EntryKind, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::{Content, Limits};
 use tokio::sync::OnceCell;
@@ -192,7 +193,7 @@ impl Builder<'_> {
         let artifact = match built {
             Build::Ready(artifact, _) => artifact,
             Build::Failed(report) => {
-                let quoted = &report.message[..report.message.floor_char_boundary(COMPILER_BYTES)];
+                let quoted = text_excerpt(&report.message, COMPILER_BYTES);
                 return Err(BuildFailure::Problem(format!("does not compile: {quoted}")));
             }
         };

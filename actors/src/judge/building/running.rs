@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::sync::Arc;
 
+use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
 use sandboxes::sandbox::{FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, WantedFile};
 
@@ -61,19 +62,9 @@ impl Runnable {
             (None, Exit::Code(code)) => format!("exited with code {code}"),
             (None, Exit::Signal(signal)) => format!("was killed by signal {signal}"),
         };
-        if outcome.stderr_len > limits.stderr_bytes {
-            // The end is lost, and a piece from the middle would mislead.
-            let start = &outcome.stderr[..outcome.stderr.len().min(QUOTED_BYTES)];
-            return Err(BuildFailure::Problem(format!(
-                "{how} after writing {} to standard error, which begins: {}",
-                size(outcome.stderr_len),
-                String::from_utf8_lossy(start).trim()
-            )));
-        }
-        // The reason for a failure is usually printed last.
-        let end = &outcome.stderr[outcome.stderr.len().saturating_sub(QUOTED_BYTES)..];
+        let quoted = excerpt(&outcome.stderr, QUOTED_BYTES);
         Err(BuildFailure::Problem(
-            match String::from_utf8_lossy(end).trim() {
+            match String::from_utf8_lossy(&quoted).trim() {
                 "" => how,
                 printed => format!("{how}: {printed}"),
             },

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::grading::{GraderCall, GraderReply};
 use judging::rules::SignalName;
+use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{BackendError, Sandbox, in_full};
 
@@ -106,9 +107,6 @@ fn stderr(outcome: &Outcome) -> String {
     let message = message.trim();
     match message.is_empty() {
         true => String::new(),
-        false => format!(
-            ": {}",
-            &message[..message.floor_char_boundary(STDERR_BYTES)]
-        ),
+        false => format!(": {}", text_excerpt(message, STDERR_BYTES)),
     }
 }

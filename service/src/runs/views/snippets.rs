@@ -93,6 +93,10 @@ impl SnippetView {
 impl Outputs {
     /// Shortens each output to at most `bytes` and marks it as truncated.
     pub(crate) fn truncate(&mut self, bytes: usize) {
+        if let Some(text) = self.stderr.as_mut().filter(|it| it.len() > bytes) {
+            *text = sandboxes::excerpt::text_excerpt(text, bytes);
+            self.stderr_truncated = Some(true);
+        }
         let streams = [
             (
                 &mut self.stdout,
