@@ -6,6 +6,7 @@ mod conda;
 mod copying;
 mod headers;
 mod jars;
+mod losses;
 mod npm;
 mod pip;
 mod recipes;
@@ -70,6 +71,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let directory = config.environments();
     let store = EnvironmentStore::open(&directory)
         .with_context(|| format!("failed to open {}", directory.display()))?;
+    let old = store.read()?.environments;
     let done = match args.command {
         Command::Add(add) => adding::run(&add, &config, &store),
         Command::List if args.place.json => Ok(()),
@@ -78,13 +80,21 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Remove { name } => remove(&store, &name),
         Command::Export { names } => return export(&store, &names),
     };
+    let new = store.read()?.environments;
+    if new != old {
+        losses::warn(
+            &gavel_server::system::definitions(&config)?,
+            &store,
+            &old,
+            &new,
+        );
+    }
     if let Err(error) = store.sweep() {
         anstream::eprintln!("warning: failed to delete unused builds: {error}");
     }
     done?;
     if args.place.json {
-        let all = store.read()?.environments;
-        let recipes = Vec::from_iter(all.iter().map(|it| &it.recipe));
+        let recipes = Vec::from_iter(new.iter().map(|it| &it.recipe));
         anstream::println!("{}", json!({"environments": recipes}));
     }
     Ok(ExitCode::SUCCESS)
