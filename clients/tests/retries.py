@@ -1,15 +1,17 @@
-"""Checks how each client treats 429 and Retry-After, against a mock on the loopback interface.
+"""Checks how each client treats 429, Retry-After and timeouts, against a mock on the loopback interface.
 
 The TypeScript library must have been compiled into its directory `dist`.
 """
 
 import asyncio
 import json
+import socket
 import subprocess
 import time
 from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -84,12 +86,31 @@ def check(url: str, client: Callable[[str, str], object], case: str) -> None:
     assert second - first >= PAUSES[case], (path, seen)
 
 
+def check_timeouts(is_listening: bool) -> None:
+    """The server either refuses connections, or never responds."""
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        if is_listening:
+            server.listen()
+        url = f"http://127.0.0.1:{server.getsockname()[1]}"
+        waits: list[Callable[[], object]] = [
+            lambda: Gavel(url).wait("1", timeout=1),
+            lambda: asyncio.run(AsyncGavel(url).wait("1", timeout=1)),
+        ]
+        for wait in waits:
+            began = time.monotonic()
+            with suppress(TimeoutError):
+                wait()
+            assert time.monotonic() - began < 10
+
+
 def main() -> None:
     server = ThreadingHTTPServer(("127.0.0.1", 0), Mock)
     Thread(target=server.serve_forever, daemon=True).start()
     url, clients = f"http://127.0.0.1:{server.server_port}", [blocking, asynchronous, typescript]
     with ThreadPoolExecutor(6) as pool:
         checks = [pool.submit(check, url, it, case) for case in [*PAUSES, "long"] for it in clients]
+        checks += [pool.submit(check_timeouts, it) for it in (False, True)]
     for done in checks:
         done.result()
 

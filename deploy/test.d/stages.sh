@@ -458,6 +458,7 @@ check_client-lints() {
   eslint --config web/eslint.config.js clients/typescript/src clients/tests
   tsc --project clients/typescript --typeRoots web/node_modules/@types
   no_proxy=127.0.0.1 PYTHONPATH=clients/python python3 -B clients/tests/retries.py
+  clients/consumers
 }
 
 # The web UI's format, lints and types. The API's types are generated from the built program.

@@ -2,6 +2,7 @@
 
 from asyncio import sleep
 from collections.abc import AsyncIterator
+from math import inf
 from time import monotonic
 from typing import Any, Self, Unpack, cast
 
@@ -28,6 +29,8 @@ PAGE_SIZE = 100
 WAIT_SECONDS = 20
 # A server that is stopping does not wait.
 POLL_PAUSE_SECONDS = 0.2
+# The time for the response to a request that waits until its deadline.
+GRACE_SECONDS = 0.5
 MAX_MESSAGE_BYTES = 256 << 20
 
 
@@ -43,8 +46,8 @@ class AsyncGavel:
     ):
         self._url = url.rstrip("/")
         self._credentials = {"Authorization": f"Bearer {token}"} if token else {}
-        limits = httpx.Timeout(timeout, pool=None)
-        self._http = httpx.AsyncClient(headers=self._credentials, timeout=limits)
+        self._http = httpx.AsyncClient(headers=self._credentials)
+        self._timeout = timeout
         self._retry_seconds = retry_seconds
         self._wait = min(WAIT_SECONDS, timeout / 2)
 
@@ -218,11 +221,18 @@ class AsyncGavel:
         self, method: str, path: str, body: object = None, **options: Unpack[Options]
     ) -> httpx.Response:
         """Sends JSON or bytes to a path below `/api/v1/`, and returns a successful response."""
+        return await self._send(method, path, body, options, inf)
+
+    async def _send(
+        self, method: str, path: str, body: object, options: Options, deadline: float
+    ) -> httpx.Response:
         request = arguments(method, f"{self._url}/api/v1/{path}", body, options)
         retries = Retries(self._retry_seconds)
         while True:
+            left = max(0, deadline - monotonic()) + GRACE_SECONDS
+            limits = httpx.Timeout(min(self._timeout, left), pool=None if left == inf else left)
             try:
-                response = await self._http.request(**request)
+                response = await self._http.request(**request, timeout=limits)
                 if response.is_success:
                     return response
                 error = error_of(response)
@@ -233,7 +243,11 @@ class AsyncGavel:
                 httpx.ProxyError,
             ) as cause:
                 error = ApiError(0, {"message": f"the server cannot be reached: {cause!r}"})
-            await sleep(retries.pause_after(error))
+            is_late = error.status == 0 and monotonic() >= deadline
+            pause = 0 if is_late else retries.pause_after(error)
+            if monotonic() + pause >= deadline:
+                raise TimeoutError(f"{path} is not done in time: {error}") from error
+            await sleep(pause)
 
     async def _pages(self, path: str, query: dict[str, QueryValue]) -> AsyncIterator[Any]:
         while True:
@@ -248,7 +262,8 @@ class AsyncGavel:
         deadline = monotonic() + timeout
         while True:
             options["query"] = {"wait": max(0, min(self._wait, deadline - monotonic()))}
-            view = await self.request("GET" if body is None else "POST", path, body, **options)
+            method = "GET" if body is None else "POST"
+            view = (await self._send(method, path, body, options, deadline)).json()
             if view["status"] == "done":
                 return view
             if body is not None:

@@ -4,15 +4,15 @@ import { ApiError, pages, sleep, Transport, type TransportOptions } from "./http
 import { Scoreboard, type BoardTopic, type Standings } from "./scoreboard.js";
 import type * as T from "./types.js";
 
-type Query = Record<string, string | number | boolean | undefined>;
+type Query = Record<string, string | number | boolean | null | undefined>;
 
 export interface RequestOptions {
   /** Your id for this write, which makes it safe to repeat after your own crash. The default is random. */
-  idempotencyKey?: string;
+  idempotencyKey?: string | null;
   /** The user on whose behalf a service acts. */
-  user?: string;
+  user?: string | null;
   /** The ETag that the resource must still have. */
-  ifMatch?: string;
+  ifMatch?: string | null;
   query?: Query;
   /** Ends retries and waiting, for example `AbortSignal.timeout(60_000)`. */
   signal?: AbortSignal;
@@ -131,8 +131,9 @@ export class Gavel {
   }
 
   /** Reads the tenant's verdicts and rejudges, oldest first. Store each page's `resumeCursor` for the next call. */
-  verdictPages(after?: string): AsyncGenerator<T.VerdictPage> {
-    return pages((cursor) => this.request<T.VerdictPage>("GET", "verdicts", undefined, { query: { cursor } }), after);
+  verdictPages(after?: string | null): AsyncGenerator<T.VerdictPage> {
+    const read = (cursor?: string) => this.request<T.VerdictPage>("GET", "verdicts", undefined, { query: { cursor } });
+    return pages(read, after ?? undefined);
   }
 
   /** Yields the standings at once and after changes, and reconnects by itself. A slow reader skips states. */
@@ -184,7 +185,7 @@ export class Gavel {
   async send(method: string, path: string, body?: unknown, options: RequestOptions = {}): Promise<Response> {
     const url = new URL(`${this.#url}/api/v1/${path}`);
     for (const [name, value] of defined(options.query ?? {})) url.searchParams.set(name, value);
-    const isFile = body instanceof Blob || body instanceof Uint8Array;
+    const isFile = body instanceof Blob || ArrayBuffer.isView(body);
     const headers = defined({
       Authorization: this.#token && `Bearer ${this.#token}`,
       "Content-Type": isFile ? "application/octet-stream" : "application/json",
@@ -223,5 +224,6 @@ function segment(id: string): string {
 }
 
 function defined(values: Query): [string, string][] {
-  return Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
+  const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
+  return given.map(([name, value]) => [name, String(value)]);
 }

@@ -14,7 +14,7 @@ export class ApiError extends Error {
   constructor(
     message: string,
     readonly status: number,
-    options?: ErrorOptions,
+    options?: { cause?: unknown },
   ) {
     super(message, options);
   }
@@ -57,7 +57,10 @@ export class Transport {
   /** Like the global `fetch`, with retries. All attempts of a write have the same idempotency key. */
   readonly fetch = async (request: Request): Promise<Response> => {
     const { retryMs = 120_000 } = this.options;
-    if (retryMs === 0) return fetch(request).catch((cause) => Promise.reject(failure(request, cause)));
+    if (retryMs === 0) {
+      const sent = this.options.timeoutMs ? this.#attempt(request, await request.blob()) : fetch(request);
+      return sent.catch((cause) => Promise.reject(failure(request, cause)));
+    }
     if (!["GET", "HEAD"].includes(request.method) && !request.headers.has("Idempotency-Key")) {
       request.headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-"));
     }
@@ -107,6 +110,7 @@ export async function* pages<Page extends { nextCursor?: string | null }>(
 /** Waits, or ends early if the signal is aborted. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
     const end = () => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", end);
