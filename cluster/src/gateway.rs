@@ -37,7 +37,9 @@ pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
 pub use listed::{ToolchainMismatch, Versions, is_same_version};
 pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
-pub use members::{Announcement, FUNCTION_SHAPES, Members, Peer, SCORING_2, TESTCASE_SELECTION};
+pub use members::{
+    Announcement, FUNCTION_NAMES, FUNCTION_SHAPES, Members, Peer, SCORING_2, TESTCASE_SELECTION,
+};
 pub use peer_checks::PeerChecks;
 pub use reconciling::RECORD_BUCKETS;
 pub use records::StreamRecords;

@@ -16,6 +16,7 @@ mod values;
 
 pub use self::compare::{DEFAULT_TOLERANCE, Difference, compare};
 pub use self::reader::{Mismatch, shortened};
+pub use self::reserved::escaped;
 pub use self::results::ResultType;
 pub use self::signature::{
     Driver, IgnoreOrder, MAX_NAME_BYTES, MAX_PARAMETERS, Method, Parameter, Signature,

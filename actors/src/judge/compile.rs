@@ -19,6 +19,10 @@ use super::jury;
 use crate::compile_cache::Build;
 use crate::pool::{PoolBounds, SlotLease};
 
+/// How often the driver of a function is adapted to the compiler's errors. Go stops after ten
+/// errors, so each of its automatic imports may need a round.
+const MAX_ADAPTATIONS: usize = 24;
+
 /// The result of compiling a submission.
 pub(super) enum Compiled {
     Ready {
@@ -29,7 +33,7 @@ pub(super) enum Compiled {
     Failed(CompileReport),
 }
 
-/// Compiles a submission.
+/// Compiles a submission. A function is compiled again while the errors change its driver.
 pub(super) async fn compile(
     env: &Environment,
     package: &ProblemPackage,
@@ -37,21 +41,38 @@ pub(super) async fn compile(
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
 ) -> Result<Compiled, JudgingFailure> {
-    let sources = with_driver(
-        env.pools.catalogue(),
-        package,
-        toolchain.language(),
-        sources_of(submission),
-    )?;
-    let sources = included(env, package, sources, &toolchain)?;
+    let (catalogue, language) = (env.pools.catalogue(), toolchain.language());
     let bounds = compile_bounds(package, lease.pool().bounds());
-    match build(env, &toolchain, &sources, &bounds, lease).await? {
-        Build::Failed(report) => Ok(Compiled::Failed(report)),
-        Build::Ready(artifact, report) => Ok(Compiled::Ready {
-            artifact,
-            toolchain,
-            report,
-        }),
+    let (mut messages, mut spent, mut failed) = (Vec::new(), Duration::ZERO, None);
+    loop {
+        let sources = with_driver(
+            catalogue,
+            package,
+            language,
+            sources_of(submission),
+            &messages,
+        )
+        .await?;
+        let sources = included(env, package, sources, &toolchain)?;
+        if let Some((_, report)) = failed.filter(|(tried, _)| *tried == sources) {
+            return Ok(Compiled::Failed(report));
+        }
+        let report = match build(env, &toolchain, &sources, &bounds, lease).await? {
+            Build::Failed(report) => report,
+            Build::Ready(artifact, report) => {
+                return Ok(Compiled::Ready {
+                    artifact,
+                    toolchain,
+                    report,
+                });
+            }
+        };
+        spent += report.cpu;
+        if package.function.is_none() || messages.len() == MAX_ADAPTATIONS || spent >= bounds.cpu {
+            return Ok(Compiled::Failed(report));
+        }
+        messages.push(report.message.clone());
+        failed = Some((sources, report));
     }
 }
 

@@ -11,7 +11,7 @@ use std::io;
 use std::sync::Arc;
 
 use judging::functions::{
-    Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, find_result,
+    Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, escaped, find_result,
 };
 use judging::judgements::Attachment;
 use judging::outputs::{RETURN_VALUE, attach};
@@ -52,7 +52,7 @@ pub fn starter_code(
     if let Some(driver) = own_driver(catalogue, signature, language) {
         return Some(driver.starter.clone());
     }
-    let starter = templates.starter(&prototype(signature));
+    let starter = templates.starter(&prototype(signature, &templates.keywords));
     let failed = |error: &_| tracing::warn!(language = language.id, %error, "failed to generate starter code");
     starter.inspect_err(failed).ok()
 }
@@ -95,12 +95,14 @@ fn own_driver<'a>(
     own.or_else(|| signature.drivers.get(language.function_like.as_ref()?))
 }
 
-/// Adds the driver to the one file of a submission. Other problems keep their sources.
-pub(super) fn with_driver(
+/// Adds the driver to the one file of a submission. Other problems keep their sources. `messages`
+/// are those of the compilations that have failed so far.
+pub(super) async fn with_driver(
     catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
     sources: Sources,
+    messages: &[String],
 ) -> Result<Sources, JudgingFailure> {
     let Some(signature) = &package.function else {
         return Ok(sources);
@@ -115,11 +117,24 @@ pub(super) fn with_driver(
         return Err(failed("it needs function templates and one source file"));
     };
     let driver = own_driver(catalogue, signature, language);
-    let prototype = Prototype {
+    let mut prototype = Prototype {
         driver: driver.map(|it| (it.prelude.clone(), it.source.clone())),
-        ..prototype(signature)
+        priority_queue_version: package.priority_queue_version,
+        ..prototype(signature, &templates.keywords)
     };
-    let program = templates.program(&prototype, &solution.content);
+    let (templates, solution, messages) = (
+        templates.clone(),
+        solution.content.clone(),
+        messages.to_vec(),
+    );
+    let bytes = solution.len() + messages.iter().map(String::len).sum::<usize>();
+    let program = sized(bytes as u64, move || {
+        for message in &messages {
+            templates.learn(&mut prototype, message);
+        }
+        templates.program(&prototype, &solution)
+    });
+    let program = program.await.map_err(|error| failed(&error.to_string()))?;
     Ok(Sources {
         dialect: sources.dialect,
         cache_scope: sources.cache_scope,
@@ -127,22 +142,31 @@ pub(super) fn with_driver(
     })
 }
 
-fn prototype(signature: &Signature) -> Prototype {
-    let methods = signature.methods.iter();
+fn prototype(signature: &Signature, keywords: &str) -> Prototype {
+    let methods = signature.methods.iter().map(|it| Prototype {
+        name: it.escaped(keywords),
+        ..callable(&it.name, &it.parameters, it.returns, keywords)
+    });
     Prototype {
-        methods: Vec::from_iter(methods.map(|it| callable(&it.name, &it.parameters, it.returns))),
+        methods: methods.collect(),
         changed: signature.changed(),
         long_as_number: signature.long_as_number,
-        ..callable(&signature.name, &signature.parameters, signature.returns)
+        ..callable(
+            &signature.name,
+            &signature.parameters,
+            signature.returns,
+            keywords,
+        )
     }
 }
 
-fn callable(name: &str, parameters: &[Parameter], returns: Type) -> Prototype {
+fn callable(name: &str, parameters: &[Parameter], returns: Type, keywords: &str) -> Prototype {
     let parameters = parameters
         .iter()
-        .map(|it| (it.name.clone(), it.r#type.to_string()));
+        .map(|it| (escaped(keywords, &it.name), it.r#type.to_string()));
     Prototype {
-        name: name.to_owned(),
+        name: escaped(keywords, name),
+        key: name.to_owned(),
         parameters: parameters.collect(),
         returns: returns.to_string(),
         ..Prototype::default()

@@ -40,6 +40,10 @@ pub const FUNCTION_SHAPES: &str = "function-shapes";
 /// The entry by which a gateway says that it has version 2 of the scoring rules.
 pub const SCORING_2: &str = "scoring-2";
 
+/// The entry by which a process says that it escapes reserved names in a function's signature, and
+/// knows `priority_queue_version`.
+pub const FUNCTION_NAMES: &str = "function-names";
+
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]

@@ -56,6 +56,9 @@ pub struct ProblemBody {
     pub function: Option<Signature>,
     /// Makes a function problem one with input and output.
     pub remove_function: Option<bool>,
+    /// The version of `@datastructures-js/priority-queue` that a function in JavaScript or
+    /// TypeScript gets: 5 or 6. A new problem gets 6, and a new version keeps that of the last.
+    pub priority_queue_version: Option<u8>,
     /// Groups of testcases with points. They make it a scoring problem.
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
 use super::testcases::moves;
-use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage};
+use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage, QUEUE_KEY};
 use crate::reserve::{self, CheckedFile};
 use crate::{text, yaml};
 
@@ -105,6 +105,31 @@ impl<'a> Editor<'a> {
             Edit::RemoveTestcase(number) => editor.remove_testcase(testcase(number)?)?,
         }
         editor.finish()
+    }
+
+    /// Records the library versions of the function problem in `root`, unless it names them. It
+    /// keeps those of its `current` version, so that solutions keep their verdicts. Blocks.
+    ///
+    /// # Errors
+    /// If `problem.yaml` cannot be read or written.
+    pub fn choose_libraries(root: &'a Path, current: Option<&ProblemPackage>) -> io::Result<()> {
+        let current = current.filter(|it| it.function.is_some());
+        let version = current.map_or(Some(6), |it| it.priority_queue_version);
+        if version.is_none() || !root.join(FUNCTION_FILE).exists() {
+            return Ok(());
+        }
+        let mut editor = Self {
+            root,
+            source_name: &|_| None,
+            metadata: read_yaml(&root.join(METADATA))?,
+            is_legacy: false,
+            largest_answer: 0,
+        };
+        if yaml::get(&editor.metadata, QUEUE_KEY).is_some() {
+            return Ok(());
+        }
+        editor.metadata.insert(QUEUE_KEY.into(), version.into());
+        editor.write_yaml(METADATA, &editor.metadata)
     }
 
     /// Copies the members of a package into the new directory `root`. With `links`, files are hard

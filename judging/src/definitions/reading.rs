@@ -45,6 +45,9 @@ pub struct Definition {
     languages: Vec<String>,
     /// Whether Python starts once for a submission and forks for each testcase.
     fork_server: bool,
+    /// The version of JavaScript's priority queues, if a function problem has chosen one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    priority_queue_version: Option<u8>,
     /// The groups, if they have points.
     groups: Vec<Group>,
     /// Present if the package has `scoring.yaml`. Edits cannot add or remove testcases then.
@@ -146,6 +149,7 @@ impl Definition {
             languages: package.languages.clone().unwrap_or_default(),
             output_file: package.output_file.clone(),
             fork_server: package.fork_server,
+            priority_queue_version: package.priority_queue_version,
             groups: groups(package),
             subtasks: package.scoring.as_deref().map(subtasks),
             testcases: (1..).zip(&package.testcases).map(summary).collect(),

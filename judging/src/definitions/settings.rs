@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 use super::body::ProblemBody;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use crate::packages::{FUNCTION_FILE, QUEUE_KEY};
 use crate::yaml;
 
 const MIB: u64 = 1 << 20;
@@ -54,6 +55,18 @@ impl Editor<'_> {
         match body.fork_server {
             Some(true) => drop(self.metadata.insert("fork_server".into(), true.into())),
             Some(false) => drop(self.metadata.remove("fork_server")),
+            None => {}
+        }
+        match body.priority_queue_version {
+            Some(version @ (5 | 6)) if self.path(FUNCTION_FILE).exists() => {
+                drop(self.metadata.insert(QUEUE_KEY.into(), version.into()))
+            }
+            Some(_) => {
+                return Err(invalid(
+                    "priorityQueueVersion",
+                    "must be 5 or 6, in a problem with a function",
+                ));
+            }
             None => {}
         }
         body.statement

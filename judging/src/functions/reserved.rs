@@ -1,5 +1,7 @@
-//! The names that a signature cannot use, because the starter code or the driver would not compile
-//! in one of the bundled languages.
+//! The names that the bundled languages reserve. A language escapes its own keywords, and a
+//! signature cannot use the few names that a driver needs.
+
+use super::signature::{Method, Signature};
 
 const PYTHON: &str = "False None True and as assert async await break class continue def del elif \
     else except finally for from global if import in is lambda nonlocal not or pass raise return \
@@ -53,19 +55,65 @@ fn has(words: &str, name: &str) -> bool {
 }
 
 /// Returns a language in which `name` is reserved.
-pub(super) fn reserved_in(name: &str) -> Option<&'static str> {
-    // Rust gets names in snake case.
+fn reserved_in(name: &str) -> Option<&'static str> {
+    let mut all = ["Python", "JavaScript", "C++", "Java", "Go", "Rust"].into_iter();
+    all.find(|language| is_keyword(language, name))
+}
+
+fn is_keyword(language: &str, name: &str) -> bool {
+    match language {
+        "Python" => has(PYTHON, name),
+        "JavaScript" => has(JAVASCRIPT, name),
+        "C++" => has(CPP, name),
+        "Java" => has(JAVA, name),
+        "Go" => has(GO, name),
+        // Rust gets names in snake case.
+        "Rust" => has(RUST, &name.to_ascii_lowercase()),
+        _ => false,
+    }
+}
+
+/// Returns how a function or parameter is spelled in a language with the keywords of `language`.
+#[must_use]
+pub fn escaped(language: &str, name: &str) -> String {
     let lower = name.to_ascii_lowercase();
-    let languages = [
-        ("Python", has(PYTHON, name)),
-        ("JavaScript", has(JAVASCRIPT, name)),
-        ("C++", has(CPP, name)),
-        ("Java", has(JAVA, name)),
-        ("Go", has(GO, name)),
-        ("Rust", has(RUST, &lower)),
-    ];
-    let found = languages.into_iter().find(|(_, is_reserved)| *is_reserved);
-    found.map(|(language, _)| language)
+    match language {
+        _ if !is_keyword(language, name) => name.to_owned(),
+        "Rust" if !has("crate self super", &lower) => format!("r#{lower}"),
+        _ => format!("{name}_"),
+    }
+}
+
+impl Method {
+    /// Like [`escaped`], for the name of this method.
+    #[must_use]
+    pub fn escaped(&self, language: &str) -> String {
+        let (name, returns) = (self.name.as_str(), self.returns.to_string());
+        let overrides = [("toString", "string"), ("hashCode", "int")].contains(&(name, &returns));
+        let overloads = !self.parameters.is_empty() && name != "wait";
+        match language {
+            // A property may be a keyword, and Go capitalises methods.
+            "JavaScript" | "Go" => name.to_owned(),
+            "Java" if has(OF_OBJECTS, name) && !overrides && !overloads => format!("{name}_"),
+            _ => escaped(language, name),
+        }
+    }
+}
+
+impl Signature {
+    /// Whether it has a name that some language reserves. Gavel 0.3.0 refuses those.
+    #[must_use]
+    pub fn has_reserved_names(&self) -> bool {
+        let methods = || self.methods.iter();
+        let parameters = methods()
+            .flat_map(|it| &it.parameters)
+            .chain(&self.parameters);
+        let mut names = parameters
+            .map(|it| &it.name)
+            .chain(methods().map(|it| &it.name))
+            .chain([&self.name]);
+        names.any(|it| reserved_in(it).is_some()) || methods().any(|it| has(OF_OBJECTS, &it.name))
+    }
 }
 
 /// Whether a function of this name could clash with a driver.
@@ -75,12 +123,14 @@ pub(super) fn is_taken_function_name(name: &str) -> bool {
         || name.to_ascii_lowercase().starts_with("gavel")
 }
 
-/// Whether every object has a method of this name in some language.
+/// Whether this is the name of the constructor in some language.
 pub(super) fn is_taken_method_name(name: &str) -> bool {
-    has(OF_OBJECTS, name) || ["constructor", "New"].contains(&name)
+    name == "constructor" || name.eq_ignore_ascii_case("new")
 }
 
 /// Whether a class of this name could clash with a driver or a standard library.
 pub(super) fn is_unfit_class_name(name: &str) -> bool {
-    has(NOT_FOR_CLASSES, name) || !name.starts_with(|it: char| it.is_ascii_uppercase())
+    has(NOT_FOR_CLASSES, name)
+        || reserved_in(name).is_some()
+        || !name.starts_with(|it: char| it.is_ascii_uppercase())
 }

@@ -294,8 +294,5 @@ fn check_name(name: &str) -> Result<(), String> {
             shortened(name.as_bytes())
         ));
     }
-    match reserved::reserved_in(name) {
-        Some(language) => Err(format!("{name:?} is reserved in {language}")),
-        None => Ok(()),
-    }
+    Ok(())
 }

@@ -45,19 +45,28 @@ fn signatures_are_usable_in_every_language() {
     signature("f", &[("a", "List<List<char[]>>")]).unwrap();
     check("f", &[("a", "void")], "must not be void");
     check("f", &[("a", "List<int>[]")], "unknown type");
-    check("lambda", &[], "name: \"lambda\" is reserved in Python");
+    assert!(signature("lambda", &[]).unwrap().has_reserved_names());
+    assert!(!signature("f", &[]).unwrap().has_reserved_names());
     check("main", &[], "name: \"main\" is reserved");
     check("two sum", &[], "name: \"two sum\" must begin with a letter");
     check(&"a".repeat(65), &[], "at most 64 ASCII letters");
-    for (name, language) in [
-        ("function", "JavaScript"),
-        ("union", "C++"),
-        ("final", "Java"),
-        ("range", "Go"),
-        ("Match", "Rust"),
+    for (name, language, expected) in [
+        ("function", "JavaScript", "function_"),
+        ("union", "C++", "union_"),
+        ("final", "Java", "final_"),
+        ("range", "Go", "range_"),
+        ("Match", "Rust", "r#match"),
+        ("crate", "Rust", "crate_"),
     ] {
-        let expected = format!("parameters[1].name: {name:?} is reserved in {language}");
-        check("f", &[("a", "int"), (name, "int")], &expected);
+        assert!(
+            signature("f", &[(name, "int")])
+                .unwrap()
+                .has_reserved_names()
+        );
+        assert_eq!(
+            [language, "Python"].map(|it| escaped(it, name)),
+            [expected, name]
+        );
     }
     check("f", &[("aB", "int"), ("a_b", "int")], "must differ from");
     check("f", &[("a", "int"); 17], "there are 17, and at most 16");

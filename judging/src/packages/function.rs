@@ -7,12 +7,25 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::error::PackageError;
+use super::fields::Fields;
 use super::package::{ProblemKind, ProblemPackage, Testcase, Validation};
 use super::tree::Tree;
 use crate::functions::{MAX_VALUE_BYTES, Signature};
 
 /// The file that makes a package a function problem.
 pub const FUNCTION_FILE: &str = "function.json";
+
+/// The key of `problem.yaml` that chooses JavaScript's priority queues. It is not a part of the
+/// signature, because older versions refuse a signature with an unknown field.
+pub(crate) const QUEUE_KEY: &str = "priority_queue_version";
+
+pub(super) fn queue_version(fields: &Fields<'_>) -> Result<Option<u8>, PackageError> {
+    match fields.value(QUEUE_KEY).map(crate::yaml::whole) {
+        None => Ok(None),
+        Some(Some(version @ (5 | 6))) => Ok(Some(version as u8)),
+        Some(_) => Err(fields.wrong(QUEUE_KEY, "5 or 6")),
+    }
+}
 
 /// Reads the signature, if the package has one.
 pub(super) fn read(tree: &Tree, kind: ProblemKind) -> Result<Option<Signature>, PackageError> {

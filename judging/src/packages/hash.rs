@@ -96,7 +96,11 @@ impl ProblemPackage {
             Some(function) => bincode::encode_to_vec((all, function), bincode::config::standard()),
             None => bincode::encode_to_vec(all, bincode::config::standard()),
         };
-        encoded.map_or(self.hash, |it| ContentHash::of(&it))
+        // The default adds nothing, so that gateways that do not know the key get the same hash.
+        let queues = self.priority_queue_version.filter(|it| *it == 5);
+        encoded.map_or(self.hash, |it| {
+            ContentHash::of(&[&it, queues.as_slice()].concat())
+        })
     }
 }
 

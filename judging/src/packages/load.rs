@@ -91,6 +91,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         constants: metadata.constants,
         allow_file_writing: metadata.allow_file_writing,
         fork_server: metadata.fork_server,
+        priority_queue_version: metadata.priority_queue_version,
         input_file: metadata.named_files.input,
         output_file: metadata.named_files.output,
         about: metadata.about,

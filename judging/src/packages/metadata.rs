@@ -43,6 +43,7 @@ pub(super) struct Metadata {
     pub(super) constants: BTreeMap<String, String>,
     pub(super) allow_file_writing: bool,
     pub(super) fork_server: bool,
+    pub(super) priority_queue_version: Option<u8>,
     /// Whether the version is a draft. Such packages may still use legacy grading.
     pub(super) is_draft: bool,
     /// Whether the version is [`EXTENDED_VERSION`].
@@ -123,6 +124,7 @@ pub(super) fn read(tree: &Tree, file: Option<&File>) -> Result<Metadata, Package
         allow_file_writing: format.is_legacy()
             || fields.flag("allow_file_writing")?.unwrap_or(false),
         fork_server: fields.flag("fork_server")?.unwrap_or(false),
+        priority_queue_version: super::function::queue_version(&fields)?,
         about: about::read(&fields, format)?,
     };
     fields.warn_unknown();

@@ -59,6 +59,7 @@ pub use communication::{Communication, ProcessIo};
 pub use error::{PackageError, PackageWarning};
 pub use extended::EXTENDED_VERSION;
 pub use files::{Member, MemberKind, content_hash, members};
+pub(crate) use function::QUEUE_KEY;
 pub use function::{FUNCTION_FILE, FunctionCheck};
 pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,

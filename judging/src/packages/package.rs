@@ -96,6 +96,8 @@ pub struct ProblemPackage {
     pub allow_file_writing: bool,
     /// Whether Python starts once for a submission and forks for each testcase.
     pub fork_server: bool,
+    /// The version of JavaScript's priority queues in a function problem, if it has chosen one.
+    pub priority_queue_version: Option<u8>,
     /// The file in which programs find the input instead of on standard input (`input_file`).
     pub input_file: Option<String>,
     /// The file that is judged instead of standard output (`output_file`).

@@ -48,6 +48,15 @@ impl Pattern {
         self.0.is_match(text)
     }
 
+    /// Returns the text of every group of every match.
+    pub(super) fn groups<'t>(&self, text: &'t str) -> Vec<&'t str> {
+        let mut all = Vec::new();
+        for found in self.0.captures_iter(text) {
+            all.extend(found.iter().skip(1).flatten().map(|it| it.as_str()));
+        }
+        all
+    }
+
     /// Whether one of `patterns` is found in `text`.
     pub(super) fn any(patterns: &[Self], text: &str) -> bool {
         patterns.iter().any(|pattern| pattern.is_in(text))

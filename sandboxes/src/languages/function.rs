@@ -5,10 +5,13 @@
 //! value of the environment variable [`MARKER_VARIABLE`], a space, the returned value as JSON, and
 //! another line feed.
 //!
+//! Templates do not guess what a solution defines or uses. If the compiler reports a name as
+//! undefined or as defined twice, the program is generated again with that knowledge.
+//!
 //! **Invariant:** the generated files are ordinary sources, so a compile cache key covers both the
 //! templates and the signature.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::repeat_n;
 
 use minijinja::syntax::SyntaxConfig;
@@ -16,6 +19,7 @@ use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Va
 use serde::{Deserialize, Deserializer};
 
 use super::catalogue::Embedded;
+use super::content_rule::Pattern;
 use super::sources::{SourceFile, Sources};
 
 /// The environment variable with the text that a driver prints before the returned value.
@@ -24,6 +28,9 @@ pub const MARKER_VARIABLE: &str = "GAVEL_MARKER";
 /// Comments and literals in the syntax of C. One that is not closed matches too, which keeps the
 /// search linear.
 const NOT_CODE: &str = r#"//.*|(?s:/\*.*?(\*/|$))|'\\?.'|"(\\.|[^"\\\n])*"?"#;
+
+/// The same for Java and Go, with their text blocks and raw strings.
+const NOT_TOKENS: &str = r#"//[^\r\n]*|(?s:/\*.*?(?:\*/|$)|"""(?:\\.|[^\\])*?(?:"""|\\?$))|`[^`]*`?|'(?:\\.|[^'\\\n])*'?|"(?:\\.|[^"\\\n])*"?"#;
 
 /// How a language supports function problems.
 #[derive(Clone, Debug, Deserialize)]
@@ -37,6 +44,16 @@ pub struct FunctionTemplates {
     /// Whether the templates support all types and shapes, and a problem's own driver.
     #[serde(default)]
     pub extended: bool,
+    /// The language whose keywords are escaped in a signature.
+    #[serde(default)]
+    pub keywords: String,
+    /// The template of further compiler arguments, which are separated by spaces.
+    #[serde(default)]
+    options: String,
+    /// Matches the compiler's errors about undefined names, which are its groups.
+    undefined: Option<Pattern>,
+    /// The same for names that are defined twice.
+    redefined: Option<Pattern>,
     /// The language's names of the types.
     pub types: TypeNames,
     /// The template of the code that a user starts from.
@@ -74,8 +91,10 @@ pub struct TypeNames {
 /// The signature that code is generated for. Types are written like `int` or `string[][]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Prototype {
-    /// The name of the function.
+    /// The name of the function in this language.
     pub name: String,
+    /// Its name in testcases.
+    pub key: String,
     /// The name and type of each parameter.
     pub parameters: Vec<(String, String)>,
     /// The return type.
@@ -88,6 +107,12 @@ pub struct Prototype {
     pub long_as_number: bool,
     /// The prelude and the source of the problem's own driver.
     pub driver: Option<(String, String)>,
+    /// The version of the priority queues, if the problem has chosen one.
+    pub priority_queue_version: Option<u8>,
+    /// The names that the compiler has reported as undefined.
+    pub undefined: BTreeSet<String>,
+    /// The names that it has reported as defined twice.
+    pub redefined: BTreeSet<String>,
 }
 
 /// A template that cannot be rendered. The message names the template and the line.
@@ -124,11 +149,28 @@ impl FunctionTemplates {
                 files.push(SourceFile::new(name, content));
             }
         }
+        let options = render("options", &self.options, context)?;
         Ok(Sources {
+            options: options.split_whitespace().map(str::to_owned).collect(),
             files,
             entry_point: self.entry.clone(),
             ..Sources::default()
         })
+    }
+
+    /// Adds the names that the `message` of a failed compilation reports to `prototype`.
+    pub fn learn(&self, prototype: &mut Prototype, message: &str) {
+        for (pattern, names) in [
+            (&self.undefined, &mut prototype.undefined),
+            (&self.redefined, &mut prototype.redefined),
+        ] {
+            names.extend(
+                pattern
+                    .iter()
+                    .flat_map(|it| it.groups(message))
+                    .map(str::to_owned),
+            );
+        }
     }
 
     /// Renders every template for a signature with the basic types, and returns the first mistake.
@@ -170,7 +212,8 @@ impl FunctionTemplates {
         };
         let methods = prototype.methods.iter().map(|it| {
             let (name, returns) = (it.name.as_str(), describe(&it.returns));
-            context! { name => name, parameters => parameters(it), returns => returns }
+            let key = it.key.as_str();
+            context! { name => name, key => key, parameters => parameters(it), returns => returns }
         });
         let all = prototype.methods.iter().chain([prototype]);
         let types = all.flat_map(|it| it.parameters.iter().map(|it| &it.1).chain([&it.returns]));
@@ -194,6 +237,9 @@ impl FunctionTemplates {
             nodes => Value::from_iter(nodes),
             driver => driver.unwrap_or_else(|| Value::from(false)),
             source => source,
+            priority_queue_version => prototype.priority_queue_version.unwrap_or(0),
+            undefined => Value::from_iter(prototype.undefined.iter().map(String::as_str)),
+            redefined => Value::from_iter(prototype.redefined.iter().map(String::as_str)),
         }
     }
 }
@@ -267,6 +313,7 @@ fn render(name: &str, template: &str, context: Value) -> Result<String, Template
     jinja.add_filter("snake_case", snake_case);
     jinja.add_filter("substitute", substitute);
     jinja.add_filter("code", code);
+    jinja.add_filter("replace_tokens", replace_tokens);
     jinja.add_test("matching", is_matching);
     let rendered = jinja.render_named_str(name, template, context);
     rendered.map_err(failed)
@@ -301,6 +348,26 @@ fn code(text: &str) -> Result<String, Error> {
     substitute(text, NOT_CODE, " ")
 }
 
+/// Replaces the groups of `pattern`, to which comments and literals look like spaces. Lines and
+/// columns stay as they are if the replacement is not longer than a group.
+fn replace_tokens(text: &str, pattern: &str, replacement: &str) -> Result<String, Error> {
+    let blank = |found: &regex_lite::Captures<'_>| " ".repeat(found[0].len());
+    let tokens = regex(NOT_TOKENS)?.replace_all(text, blank);
+    let (mut result, mut done) = (String::new(), 0);
+    for found in regex(pattern)?.captures_iter(&tokens) {
+        if let Some(group) = found.iter().skip(1).flatten().next()
+            && let (Some(before), Some(old)) =
+                (text.get(done..group.start()), text.get(group.range()))
+        {
+            result.extend([before, replacement]);
+            let rest = old.chars().skip(replacement.len());
+            result.extend(rest.map(|it| if it == '\n' { it } else { ' ' }));
+            done = group.end();
+        }
+    }
+    Ok(result + &text[done..])
+}
+
 fn regex(pattern: &str) -> Result<regex_lite::Regex, Error> {
     regex_lite::Regex::new(pattern)
         .map_err(|error| Error::new(ErrorKind::InvalidOperation, error.to_string()))
@@ -332,6 +399,13 @@ files."main.toy" = "use solution; say {{ name }}"
             names.map(snake_case).join(" "),
             "two_sum is_valid_bst to_html_text nums1 n a_b"
         );
+    }
+
+    #[test]
+    fn only_tokens_are_replaced() {
+        let others = "// é a b\n\"a b\" '\\u0041','\"' `\na b` \"\"\"\n\"a b\"\"\" ";
+        let replaced = replace_tokens(&format!("{others}a /* ' */ b"), r"(a)\s+b", "_");
+        assert_eq!(replaced.unwrap(), format!("{others}_ /* ' */ b"));
     }
 
     #[test]

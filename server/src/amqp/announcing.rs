@@ -10,8 +10,8 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_SHAPES, Members,
-    RECORD_BUCKETS, SCORING_2, TESTCASE_SELECTION,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_NAMES, FUNCTION_SHAPES,
+    Members, RECORD_BUCKETS, SCORING_2, TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::rules::presence::Role;
@@ -41,6 +41,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         reads: vec![
             TESTCASE_SELECTION.to_owned(),
             FUNCTION_SHAPES.to_owned(),
+            FUNCTION_NAMES.to_owned(),
             records::REJUDGING.to_owned(),
         ],
         records: None,

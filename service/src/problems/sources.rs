@@ -242,6 +242,7 @@ impl Service {
                 (warnings, origin) = (problem.warnings, problem.origin);
             }
         }
+        Editor::choose_libraries(root, current).map_err(failed)?;
         warnings.extend(origin.iter().flat_map(Origin::warnings));
         Ok((warnings, origin))
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster::gateway::{FUNCTION_SHAPES, SCORING_2, TESTCASE_SELECTION};
+use cluster::gateway::{FUNCTION_NAMES, FUNCTION_SHAPES, SCORING_2, TESTCASE_SELECTION};
 use cluster::rules::presence::Role as MemberRole;
 use judging::submissions::Submission;
 
@@ -45,6 +45,18 @@ impl Service {
         let Some(signature) = package.as_ref().and_then(|it| it.function.as_ref()) else {
             return Ok(());
         };
+        if signature.has_reserved_names()
+            || package
+                .as_ref()
+                .is_some_and(|it| it.priority_queue_version == Some(5))
+        {
+            let older = self.find_lacking(Some(MemberRole::Judgehost), FUNCTION_NAMES);
+            if let Some(member) = older.await? {
+                return Err(Refusal::UpgradeUnfinished(format!(
+                    "{member} does not support this function's names or queues: upgrade it or stop it"
+                )));
+            }
+        }
         let language = self.submissions.catalogue.get(submission.language.as_str());
         let (role, what) = if submission.extras.args.is_some() {
             (None, "custom arguments")

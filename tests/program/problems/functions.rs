@@ -203,3 +203,28 @@ fn verify_judges_the_jury_solutions_and_checks_the_testcases() {
     let expected = "same/data/secret/1.in: argument 1 (value) is missing";
     assert!(text.contains(expected), "{text}");
 }
+
+#[test]
+fn long_lists_are_taken_and_a_long_traceback_names_its_error() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = serve_with(dir.path(), "python3");
+    let (list, parameters) = (
+        vec![7; 200_000],
+        json!([{"name": "value", "type": "int[]"}]),
+    );
+    let body = json!({
+        "id": "same", "timeLimitMs": 20_000,
+        "function": {"name": "sameValue", "parameters": parameters, "returns": "int[]"},
+        "testcases": [{"args": [list], "expected": list, "sample": true}],
+    });
+    assert_eq!(
+        post(server.url(), "/api/v1/problems", &body, &[]).status,
+        201
+    );
+    let run = |body| judge(&server, "same", "python3", &python(body));
+    check(&run("return value"), "AC", "/runs/0/returnValue", "[7,7,");
+    let deep = run("f = lambda n: max(f(i) for i in [n - 1]) if n else [][0]; f(99)");
+    for expected in ["Traceback", "IndexError"] {
+        check(&deep, "RTE", "/runs/0/stderr", expected);
+    }
+}

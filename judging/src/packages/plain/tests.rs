@@ -147,6 +147,7 @@ fn the_package_has_the_settings_and_room_for_the_largest_answer() {
         TimeLimit::Given { limit: LIMIT, .. }
     ));
     assert_eq!(package.limits.output_bytes, 18 << 20);
+    assert!(!package.limits.output_includes_stderr);
     assert!(package.testcases.iter().all(|it| it.flags.case_sensitive));
 
     let dir = folder("1.in, 1.out");

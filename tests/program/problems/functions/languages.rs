@@ -1,6 +1,7 @@
 //! Right, wrong, crashing, printing and malformed solutions in every language that has function
 //! templates. Each is the generated starter code with a body. A missing toolchain fails the test.
 
+mod names;
 mod shapes;
 
 use std::path::Path;
