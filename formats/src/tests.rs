@@ -1,5 +1,6 @@
 //! Tests of what all importers share: detection, access to files, the writer and finishing.
 
+mod absences;
 mod reports;
 mod variants;
 

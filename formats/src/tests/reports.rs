@@ -158,6 +158,68 @@ fn leftovers_and_unknown_keys_are_named_in_every_format() {
     }
 }
 
+#[test]
+fn explicit_settings_outrank_the_name_of_a_file() {
+    let listed = "test_cases: [{in: 1.in, out: 1.out}, {in: 2.in, out: 2.out}]";
+    let floats = format!("{listed}\nchecker: floats");
+    let runs = "import subprocess";
+    for (format, more, is_refused) in [
+        (
+            1,
+            &[
+                ("problem.yaml", "validation: default"),
+                ("output_validators/v.py", ""),
+            ][..],
+            false,
+        ),
+        (
+            1,
+            &[("check", "#!/bin/sh\nmake test"), ("judge.py", runs)],
+            false,
+        ),
+        (1, &[("check.py", "exit(42)")], true),
+        (1, &[("check.cpp", "")], true),
+        (0, &[("judge.py", runs)], false),
+        (0, &[("judge.py", "")], true),
+        (
+            5,
+            &[("init.yml", listed), ("Settings.cfg", ""), ("data.yml", "")],
+            false,
+        ),
+        (5, &[("init.yml", listed), ("checker.cpp", "")], true),
+        (5, &[("init.yml", &floats), ("checker.cpp", "")], false),
+        (
+            6,
+            &[("config.yaml", "checker_type: default"), ("spj.cpp", "")],
+            false,
+        ),
+    ] {
+        let (origin, _) = imported(&[PAIRS, FORMATS[format], more].concat()).unwrap();
+        assert_eq!(
+            origin.check("p", &Default::default()).is_err(),
+            is_refused,
+            "{more:?}"
+        );
+        assert!(
+            origin
+                .unused
+                .iter()
+                .any(|it| it.path == more[more.len() - 1].0)
+        );
+    }
+}
+
+#[test]
+fn an_untouched_polygon_export_has_no_leftovers() {
+    let listed = "><binary path='check.exe'/><copy path='check.cpp'/></checker></assets>";
+    let descriptor = POLYGON.replace("/></assets>", listed);
+    let others = "1.in 1.out check.exe check.cpp tags files/tests/validator-tests/01 \
+        statements/english/problem-properties.json statement-sections/english/tutorial.tex";
+    let mut all = Vec::from_iter(others.split(' ').map(|it| (it, "")));
+    all.push(("problem.xml", &descriptor));
+    assert_eq!(imported(&all).unwrap().0.unused, []);
+}
+
 fn report(config: &str, options: &Options) -> (ProblemReport, u64) {
     let (dir, target) = (
         folder(&[PAIRS, &[("config.yaml", config)]].concat()),

@@ -320,3 +320,36 @@ fn header_libraries_come_from_directories_and_archives() {
         int main() { printf(\"%d\", A + B); }";
     prints(&server, "c", source, "42");
 }
+
+#[test]
+fn a_default_keeps_the_packages_of_the_host_or_names_their_loss() {
+    let (server, dir) = (start("python3"), module_folder(1));
+    let warnings = |line: &str| {
+        let mut command = std::process::Command::new(crate::common::server::GAVEL);
+        command
+            .current_dir(&dir)
+            .args(line.split(' '))
+            .arg("--data")
+            .arg(server.data());
+        let done = command.output().unwrap();
+        assert!(done.status.success(), "{done:?}");
+        String::from_utf8(done.stderr).unwrap()
+    };
+    for line in [
+        "env add own -l py --path modules",
+        "env add both -l py --path modules --default",
+    ] {
+        assert!(!warnings(line).contains("no longer has"), "{line}");
+    }
+    prints(
+        &server,
+        "python3",
+        &format!("import sortedcontainers; {PRINT}"),
+        "1",
+    );
+    let said = warnings("env default own");
+    assert!(
+        said.contains("python3 no longer has") && said.contains("sortedcontainers"),
+        "{said}"
+    );
+}

@@ -108,6 +108,9 @@ impl Check<'_> {
             "no_samples",
             "has no sample",
         );
+        let is_all_public = package.testcases.iter().all(|it| it.is_sample);
+        let what = "is judged only on its samples";
+        add(is_all_public, Warning, "no_secret_tests", what);
         let is_solved = package
             .submissions
             .iter()

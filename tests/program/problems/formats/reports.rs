@@ -114,3 +114,39 @@ fn missing_modules_and_judge_errors_are_no_success() {
         "{output}"
     );
 }
+
+#[test]
+fn every_command_takes_a_package_without_settings_and_a_waiver_of_one_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let (root, solution) = (dir.path().join("bare"), dir.path().join("near.py"));
+    fs::write(&solution, "print(1.01)").unwrap();
+    for name in ["1.in", "1.ans", "big 2.in", "big 2.ans"] {
+        write(&root.join("data/secret"), &[(name, "1")]);
+    }
+    let (solution, waiver) = (
+        solution.to_str().unwrap(),
+        ["--waive", "data/secret/big 2.in"],
+    );
+    for (command, own) in [
+        ("lint", &[][..]),
+        ("judge", &[solution]),
+        ("verify", &["--solution", solution]),
+    ] {
+        let args = [own, &["--tolerance", "0.1", "--time-limit", "20s"]].concat();
+        let (code, _, output) = gavel(command, &root, &args);
+        assert!(
+            code != 0 && output.contains("big 2.in (looks like"),
+            "{output}"
+        );
+        let (code, _, output) = gavel(command, &root, &[&args[..], &waiver].concat());
+        assert_eq!(code, 0, "{output}");
+    }
+    let (server, archive) = (Server::start(Options::default()), zipped(&root, ""));
+    let upload = |waived: &str| {
+        let path = format!("/api/v1/problems?id=bare&waive={waived}");
+        post_bytes(server.url(), &path, &archive, "application/zip", &[])
+    };
+    upload("data/secret/big").refused(422, "package_rule");
+    let stored = upload("other,bare/data/secret/big%202.in").json();
+    assert_eq!(stored["report"]["timeLimitsMs"], json!([1000]), "{stored}");
+}
