@@ -43,7 +43,8 @@ pub(super) async fn compile(
 ) -> Result<Compiled, JudgingFailure> {
     let (catalogue, language) = (env.pools.catalogue(), toolchain.language());
     let bounds = compile_bounds(package, lease.pool().bounds());
-    let (mut messages, mut spent, mut failed) = (Vec::new(), Duration::ZERO, None);
+    let (mut messages, mut spent) = (Vec::new(), Duration::ZERO);
+    let mut failed: Option<(Sources, CompileReport)> = None;
     loop {
         let sources = with_driver(
             catalogue,
