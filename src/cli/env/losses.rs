@@ -36,7 +36,7 @@ pub(super) fn warn(
         }
         let host = definitions
             .get(language)
-            .and_then(host_libraries)
+            .and_then(|it| host_libraries(it))
             .unwrap_or_default();
         let [before, after] = [before, after].map(|it| libraries(it, &host, store));
         let lost = differences(&before, &after);

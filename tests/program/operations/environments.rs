@@ -325,7 +325,7 @@ fn header_libraries_come_from_directories_and_archives() {
 fn a_default_keeps_the_packages_of_the_host_or_names_their_loss() {
     let (server, dir) = (start("python3"), module_folder(1));
     let warnings = |line: &str| {
-        let mut command = std::process::Command::new(crate::common::server::GAVEL);
+        let mut command = Command::new(crate::common::server::GAVEL);
         command
             .current_dir(&dir)
             .args(line.split(' '))
