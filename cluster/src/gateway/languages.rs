@@ -222,13 +222,14 @@ impl ClusterLanguages {
     }
 
     /// Keeps the records up to date and reports mismatches. Runs forever. Every gateway does this,
-    /// because the leader may have an older version.
-    pub async fn record(self: Arc<Self>, records: Records) {
+    /// because the leader may have an older version. One that is behind waits, since it would
+    /// replace recorded toolchains that it has not read.
+    pub async fn record(self: Arc<Self>, records: Records, is_behind: impl Fn() -> bool) {
         let mut away_since = BTreeMap::new();
         let mut reported = BTreeSet::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            if !self.members.are_known() {
+            if !self.members.are_known() || is_behind() {
                 away_since.clear();
                 continue;
             }

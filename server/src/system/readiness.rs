@@ -70,8 +70,10 @@ impl Readiness {
             status.drained = list
                 .as_ref()
                 .is_some_and(|it| it.contains(role, &link.name));
-            status.listed_versions = Some(gateway.languages.table().listed_versions());
-            status.drain_list = list.filter(|_| why_behind(gateway).is_none());
+            let is_current = why_behind(gateway).is_none();
+            let versions = is_current.then(|| gateway.languages.table().listed_versions());
+            status.listed_versions = Some(versions.unwrap_or_default());
+            status.drain_list = list.filter(|_| is_current);
         } else {
             // These fields keep gateways of any version from counting on the judgehost.
             announcement.draining |= status.drained;
@@ -118,7 +120,7 @@ impl Readiness {
     }
 }
 
-fn why_behind(gateway: &Gateway) -> Option<String> {
+pub(super) fn why_behind(gateway: &Gateway) -> Option<String> {
     if gateway.log.lacks_history() {
         return Some("this gateway lacks older events and is waiting for a snapshot".to_owned());
     }

@@ -24,6 +24,7 @@ use workspaces::apps::Apps;
 use workspaces::tunnel;
 
 use super::program_copies::ProgramCopies;
+use super::readiness::why_behind;
 use super::storage::Storage;
 use super::{Launch, System, environments, judging};
 use crate::amqp::{self, ClusterLink, Gateway};
@@ -361,11 +362,12 @@ impl System {
         self.tasks
             .cluster
             .actor("limit-reports", state, report_usage);
-        let state = (Arc::clone(&gateway.languages), storage.records.clone());
+        let state = (gateway.clone(), storage.records.clone());
         self.tasks
             .service
-            .actor("language-records", state, |(languages, records)| {
-                languages.record(records)
+            .actor("language-records", state, |(gateway, records)| {
+                let languages = Arc::clone(&gateway.languages);
+                languages.record(records, move || why_behind(&gateway).is_some())
             });
     }
 
