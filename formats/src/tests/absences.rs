@@ -32,6 +32,17 @@ const VALIDATIONS: [&[(&str, &str)]; 5] = [
     ],
 ];
 
+/// The files of the examples that no settings name. Their formats use them if they are there, or
+/// they replace another copy.
+const OPTIONAL: [&str; 6] = [
+    "cms/answers/cor/correttore.py",
+    "cms/relay/sol/stub.c",
+    "cms/twice/sol/twice.h",
+    "tps/export/graders/stub.py",
+    "tps/export/subtasks/01-small.json",
+    "tps/twice/checker/testlib.h",
+];
+
 fn upload(dir: &Path) -> Result<(), PackageError> {
     Origin::of_package(&packages::load(dir)?)?.check("p", &Waiver::default())
 }
@@ -108,10 +119,7 @@ fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
     converted.origin.check("p", &Waiver::default())?;
     let judging = ["data/secret", "output_validator", "include", "scoring"];
     package.retain(|path, _| judging.iter().any(|it| path.starts_with(it)));
-    Ok((
-        format!("{:?} {:?}", converted.warnings, converted.plan),
-        package,
-    ))
+    Ok((format!("{converted:?}"), package))
 }
 
 #[test]
@@ -133,5 +141,5 @@ fn no_file_of_another_system_is_lost_in_silence() {
             write(name);
         }
     }
-    assert!(silent.is_empty(), "{silent:#?}");
+    assert_eq!(silent, OPTIONAL.map(example));
 }

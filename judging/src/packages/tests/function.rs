@@ -22,7 +22,7 @@ fn the_signature_is_checked_on_loading() {
     let changed = |from, to| SIGNATURE.replace(from, to);
     check("function.json", "{}", "missing field `name`");
     check("function.json", &changed("int", "byte"), "unknown type");
-    check("function.json", &changed("half", "def"), "name: \"def\"");
+    check("function.json", &changed("half", "main"), "name: \"main\"");
     check(
         "problem.yaml",
         "problem_format_version: 2025-09\nname: A\ntype: submit-answer\n",
