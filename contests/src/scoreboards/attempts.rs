@@ -44,7 +44,8 @@ pub(super) struct Worth {
     pub(super) points: Points,
     /// When the points were reached.
     pub(super) at: Option<Timestamp>,
-    /// The submission with which the subtasks reached the full score.
+    /// The submission with which the subtasks reached the full score, or the last one if only
+    /// that counts and it is a solution.
     pub(super) completed: Option<Moment>,
 }
 
@@ -103,6 +104,11 @@ impl Rule {
     /// Whether a submission solves the problem by itself.
     pub(super) fn solves(self, outcome: &Outcome) -> bool {
         self.is_full(self.points(outcome), outcome)
+    }
+
+    /// Whether a later submission can undo a solve, and with it a first solve.
+    pub(super) fn is_revocable(self) -> bool {
+        self.scoring == Scoring::IoiLast && !self.valuation.is_legacy
     }
 
     fn version(self, outcome: &Outcome) -> Version {
@@ -211,6 +217,9 @@ impl Attempts {
             true => outcome.is_some_and(|it| rule.is_full(points, it)),
             false => self.solutions > 0 || completed.is_some(),
         };
+        if rule.is_revocable() {
+            completed = counted.filter(|_| solved);
+        }
         let ignored = match rule.scoring {
             Scoring::Icpc => self.later,
             _ => Counts::default(),

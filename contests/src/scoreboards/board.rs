@@ -41,7 +41,7 @@ struct ProblemColumn {
     rule: Rule,
     /// The solving and the pending attempts of ranked teams, with the team if it is a solving one.
     /// The earliest on its team's clock decides who is first to solve. The flag marks the attempt
-    /// that completes a team's subtasks.
+    /// that completes a team's cell.
     open: BTreeMap<(Duration, Moment, bool), Option<Arc<Team>>>,
     first_to_solve: Option<TeamId>,
     /// The scales of the accepted attempts, in the contest's points.
@@ -268,7 +268,7 @@ impl Board {
             let moment = (clock.elapsed(entry.at), moment, false);
             match &attempt {
                 Some(None) => column.open.insert(moment, None),
-                Some(Some(it)) if rule.solves(it) => {
+                Some(Some(it)) if rule.solves(it) && !rule.is_revocable() => {
                     column.open.insert(moment, Some(Arc::clone(team)))
                 }
                 _ => column.open.remove(&moment),

@@ -234,6 +234,14 @@ impl World {
         points > 0.0 && (is_icpc || !has_scores || points >= Self::scaled(it.problem, 100.0))
     }
 
+    /// Whether only the last of a team's tries counts, and this is an earlier one.
+    fn is_replaced(&self, all: &[Try], one: &Try) -> bool {
+        let compiles = |it: &Try| it.outcome.iter().any(|it| it.verdict != Verdict::Ce);
+        let last = all.iter().rfind(|it| it.team == one.team && compiles(it));
+        self.contest.settings.scoring == Scoring::IoiLast
+            && last.is_some_and(|it| !std::ptr::eq(it, one))
+    }
+
     /// Whether a team has both subtasks with this one of `all` tries.
     fn completes(&self, all: &[Try], last: &Try) -> bool {
         let earlier = all.iter().take_while(|it| !std::ptr::eq(*it, last));
@@ -292,7 +300,7 @@ impl World {
             let team = self.contest.teams.get(&it.team.into());
             team.is_some_and(|team| team.status.is_ranked())
                 && (it.outcome.is_none()
-                    || self.is_full(self.points(it), it)
+                    || self.is_full(self.points(it), it) && !self.is_replaced(&all, it)
                     || self.completes(&all, it))
         });
         let cell = Cell {
