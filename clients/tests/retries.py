@@ -1,4 +1,4 @@
-"""Checks how each client treats 429, Retry-After and timeouts, against a mock on the loopback interface.
+"""Checks how each client treats 429, Retry-After and timeouts, against a mock on loopback.
 
 The TypeScript library must have been compiled into its directory `dist`.
 """

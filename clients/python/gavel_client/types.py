@@ -78,6 +78,7 @@ class ContestBody(TypedDict):
     sampleOutputs: NotRequired[bool | None]
     scoreboardVisibility: NotRequired[ScoreboardVisibility | None]
     scoring: NotRequired[Scoring | None]
+    scoringVersion: NotRequired[int | None]
     startTime: NotRequired[str | None]
     teams: NotRequired[list[TeamBody] | None]
     tenant: NotRequired[str | None]
@@ -181,6 +182,7 @@ class ContestView(TypedDict):
     rulesHtml: NotRequired[str | None]
     sampleOutputs: bool
     scoring: Scoring
+    scoringVersion: NotRequired[int]
     startTime: str
     teamCount: int
     teams: list[Team]
@@ -309,6 +311,8 @@ class ProblemBody(TypedDict):
     name: NotRequired[str | None]
     outputFile: NotRequired[str | None]
     outputLimitBytes: NotRequired[int | None]
+    priorityQueueVersion: NotRequired[int | None]
+    removeFunction: NotRequired[bool | None]
     solutions: NotRequired[list[Solution] | None]
     statement: NotRequired[str | None]
     testcases: NotRequired[list[TestcaseBody] | None]
@@ -323,6 +327,13 @@ class ProblemImportError(TypedDict):
 
 
 Format: TypeAlias = Literal["legacy", "legacy-icpc", "2025-09"]
+
+
+class Absent(TypedDict):
+    path: str
+    reason: str
+
+
 Resemblance: TypeAlias = Literal["tests", "settings", "checker"]
 
 
@@ -333,6 +344,7 @@ class Unused(TypedDict):
 
 
 class ProblemReport(TypedDict):
+    absent: NotRequired[list[Absent]]
     comparisons: list[str]
     format: str
     joinedFolders: list[str]
@@ -493,6 +505,7 @@ class InputResult(TypedDict):
     outcome: str
     signal: NotRequired[int | None]
     wallMs: float
+    withheldMs: NotRequired[float | None]
 
 
 Status: TypeAlias = Literal["queued", "judging", "done"]
@@ -524,6 +537,7 @@ class SnippetView(TypedDict):
     status: Status
     wallMs: NotRequired[float | None]
     warnings: NotRequired[list[str]]
+    withheldMs: NotRequired[float | None]
 
 
 class RunEvent(TypedDict):
@@ -658,6 +672,7 @@ class RunView(TypedDict):
     testcase: str
     verdict: str
     wallMs: float
+    withheldMs: NotRequired[float | None]
 
 
 class SubtaskView(TypedDict):

@@ -201,6 +201,7 @@ export type ContestBody = {
   sampleOutputs?: boolean | null;
   scoreboardVisibility?: ScoreboardVisibility | null;
   scoring?: Scoring | null;
+  scoringVersion?: number | null;
   startTime?: string | null;
   teams?: Array<TeamBody> | null;
   tenant?: string | null;
@@ -279,6 +280,7 @@ export type ContestView = {
   rulesHtml?: string | null;
   sampleOutputs: boolean;
   scoring: Scoring;
+  scoringVersion?: number;
   startTime: string;
   teamCount: number;
   teams: Array<Team>;
@@ -388,6 +390,8 @@ export type ProblemBody = {
   name?: string | null;
   outputFile?: string | null;
   outputLimitBytes?: number | null;
+  priorityQueueVersion?: number | null;
+  removeFunction?: boolean | null;
   solutions?: Array<Solution> | null;
   statement?: string | null;
   testcases?: Array<TestcaseBody> | null;
@@ -400,6 +404,10 @@ export type ProblemImportError = {
   message: string;
 };
 export type Format = "legacy" | "legacy-icpc" | "2025-09";
+export type Absent = {
+  path: string;
+  reason: string;
+};
 export type Resemblance = "tests" | "settings" | "checker";
 export type Unused = {
   key?: string | null;
@@ -407,6 +415,7 @@ export type Unused = {
   path: string;
 };
 export type ProblemReport = {
+  absent?: Array<Absent>;
   comparisons: Array<string>;
   format: string;
   joinedFolders: Array<string>;
@@ -550,6 +559,7 @@ export type InputResult = {
   outcome: string;
   signal?: number | null;
   wallMs: number;
+  withheldMs?: number | null;
 };
 export type Status = "queued" | "judging" | "done";
 export type SnippetView = {
@@ -578,6 +588,7 @@ export type SnippetView = {
   status: Status;
   wallMs?: number | null;
   warnings?: Array<string>;
+  withheldMs?: number | null;
 };
 export type RunEvent = {
   data: SnippetView;
@@ -642,6 +653,7 @@ export type RunView = {
   testcase: string;
   verdict: string;
   wallMs: number;
+  withheldMs?: number | null;
 };
 export type SubtaskView = {
   maxScore?: number | null;
