@@ -345,7 +345,11 @@ impl Reader<'_> {
             }
         }
         self.check_args("compile_needs.env", &language.compile_needs.env, &scalars);
-        let for_runs = [scalars.clone(), prepared].concat();
+        let mut for_runs = [scalars.clone(), prepared].concat();
+        let variants = &language.variants;
+        let lists = variants.iter().flat_map(|it| it.lists.keys());
+        let in_all = lists.filter(|name| variants.iter().all(|it| it.lists.contains_key(*name)));
+        for_runs.extend(in_all.map(String::as_str));
         self.check_args("run.args", &language.run.args, &for_runs);
         self.check_args("run.env", &language.run.env, &scalars);
         self.check_args("version.args", &language.version.args, &scalars);

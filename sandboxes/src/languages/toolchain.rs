@@ -261,7 +261,7 @@ impl Toolchain {
         place: Vec<PlacedFile>,
         memory_bytes: u64,
     ) -> RunPlan {
-        let values = self.values(memory_bytes, entry);
+        let values = self.variant_values(memory_bytes, entry);
         let args = values.fill_all(&self.language.run.args);
         let env = with_common_env(values.fill_all(&self.language.run.env));
         RunPlan {
@@ -286,11 +286,7 @@ impl Toolchain {
             file_bytes: made.most_mib * MIB,
             ..self.compile_limits(&CompileBounds::default())
         };
-        let mut values = self.values(limits.memory_bytes, None);
-        for (name, list) in &self.language.variants[self.variant].lists {
-            let list = values.fill_all(list);
-            values.set_list(name, list);
-        }
+        let values = self.variant_values(limits.memory_bytes, None);
         let env = with_common_env(values.fill_all(&self.language.compile_needs.env));
         let commands = made.commands.iter();
         commands
@@ -434,6 +430,15 @@ impl Toolchain {
             open_files: 1024,
             file_bytes: bounds.output_bytes,
         }
+    }
+
+    fn variant_values(&self, memory_bytes: u64, entry: Option<&str>) -> Values {
+        let mut values = self.values(memory_bytes, entry);
+        for (name, list) in &self.language.variants[self.variant].lists {
+            let list = values.fill_all(list);
+            values.set_list(name, list);
+        }
+        values
     }
 
     pub(super) fn values(&self, memory_bytes: u64, entry: Option<&str>) -> Values {
