@@ -86,10 +86,10 @@ test("a refused edit keeps the input, and a conflict loses neither change", asyn
   const definition = () => server.ask("/api/v1/problems/sum/definition");
   await page.goto(`${server.url}/problems/sum?edit`);
   await field(page, "Name").fill("Mine");
-  await field(page, "Points of small").fill("30");
+  await field(page, "Points").fill("30");
   await field(page, "Time limit (ms)").fill("99999999");
   await button(page, "Save settings").click();
-  await expect(page.getByRole("alert")).toContainText("timeLimitMs: must be 1 to 86400000");
+  await expect(page.getByRole("alert")).toContainText("Time limit (ms) must be 1 to 86400000");
   await field(page, "Time limit (ms)").fill("1500");
 
   await link(page, "Testcases").click();
@@ -299,7 +299,7 @@ test("a design problem with a group is created in the form, and run on custom ar
   await expect(field(page, "Source")).toContainText("def after(self, n: int)");
   await write(page, "class Counter:\n    def after(self, n): return n + 1");
   await button(page, "Run samples").click();
-  await expect(named(page, "Arguments")).toContainText(calls(1n));
+  await expect(named(page, "Arguments")).toContainText("Counter() after(n = 1)");
   await expect(named(page, "Expected")).toContainText("[null, 2]");
   await expect(named(page, "Returned value")).toContainText("[null,2]");
   await look(page, "function-run");

@@ -56,7 +56,7 @@ async function create({ organiser }: People) {
   await named(organiser, "Length").fill("five hours");
   await organiser.getByRole("checkbox", { name: "Python 3" }).check();
   await button(organiser, "Create contest").click();
-  await expect(organiser.getByRole("alert")).toContainText("duration must be like 5h");
+  await expect(organiser.getByRole("alert")).toContainText("Length must be like 5h");
   await look(organiser, "new-contest");
   await named(organiser, "Length").fill("5h");
   await button(organiser, "Create contest").click();

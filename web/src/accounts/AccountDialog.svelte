@@ -112,6 +112,7 @@
       {#if !user}
         <Input
           label="Name"
+          field="name"
           hint="ASCII characters without spaces or “/”"
           required
           maxlength={255}
@@ -121,6 +122,7 @@
         />
         <Input
           label="Password"
+          field="password"
           hint="Leave it empty to have one generated"
           type="password"
           minlength={8}
@@ -138,6 +140,7 @@
       {#if values.role === "team"}
         <Input
           label="Team id"
+          field="team"
           hint={teams.get(values.team)?.name}
           list={teamList}
           required

@@ -28,6 +28,7 @@
   <input hidden autocomplete="username" value={me.name} />
   <Input
     label="Current password"
+    field="oldPassword"
     type="password"
     required
     autocomplete="current-password"
@@ -35,6 +36,7 @@
   />
   <Input
     label="New password"
+    field="newPassword password"
     hint="At least 8 characters"
     type="password"
     required

@@ -1,5 +1,6 @@
 <!-- The name, the parameters and the return type of a function, constructor or method. -->
 <script lang="ts">
+  import Input from "../parts/Input.svelte";
   import type { Schemas } from "../server/api";
 
   interface Props {
@@ -7,9 +8,11 @@
     kind: "Function" | "Class" | "Method";
     /** The id of the list of suggested types. */
     types: string;
+    /** Its path in the request. */
+    path: string;
   }
 
-  let { value = $bindable(), kind, types }: Props = $props();
+  let { value = $bindable(), kind, types, path }: Props = $props();
   let addButton: HTMLElement;
 
   function remove(index: number) {
@@ -19,19 +22,31 @@
 </script>
 
 <div class="fields">
-  <label class="above">{kind} name <input required spellcheck="false" bind:value={value.name} /></label>
+  <Input label="{kind} name" field="{path}.name" required spellcheck="false" bind:value={value.name} />
   {#if kind !== "Class"}
-    <label class="above">
-      Return type <input required list={types} spellcheck="false" bind:value={value.returns} />
-    </label>
+    <Input
+      label="Return type"
+      field="{path}.returns"
+      required
+      list={types}
+      spellcheck="false"
+      bind:value={value.returns}
+    />
   {/if}
 </div>
 {#each value.parameters ?? [] as parameter, index (parameter)}
-  <div class="row">
-    <label>Parameter {index + 1} <input required spellcheck="false" bind:value={parameter.name} /></label>
-    <input
+  <div class="fields">
+    <Input
+      label="Parameter {index + 1}"
+      field="{path}.parameters[{index}].name"
       required
-      aria-label="Type of parameter {index + 1}"
+      spellcheck="false"
+      bind:value={parameter.name}
+    />
+    <Input
+      label="Type of parameter {index + 1}"
+      field="{path}.parameters[{index}].type"
+      required
       list={types}
       spellcheck="false"
       bind:value={parameter.type}

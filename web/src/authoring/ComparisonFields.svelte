@@ -1,5 +1,7 @@
 <!-- Chooses how output is judged: by a comparison or by a checker. -->
 <script lang="ts">
+  import FieldError from "../parts/FieldError.svelte";
+  import Input from "../parts/Input.svelte";
   import LanguageField from "./LanguageField.svelte";
   import { allowsTolerance, LABELS, type Settings } from "./settings";
   import TextField from "./TextField.svelte";
@@ -36,22 +38,23 @@
       <option value="tolerance">Tolerance</option>
       {#if !isArchive}<option value="checker">Checker</option>{/if}
     </select>
+    <FieldError {id} label={LABELS.comparison} field="comparison" />
   </div>
   {#if allowsTolerance(settings)}
-    <label class="above">
-      {LABELS.tolerance}
-      <input
-        type="number"
-        min="0"
-        step="any"
-        placeholder={settings.comparison === "lines" ? "None" : "0.000001"}
-        bind:value={settings.tolerance}
-      />
-    </label>
+    <Input
+      label={LABELS.tolerance}
+      field="tolerance"
+      type="number"
+      min="0"
+      step="any"
+      placeholder={settings.comparison === "lines" ? "None" : "0.000001"}
+      bind:value={settings.tolerance}
+    />
   {:else if settings.comparison === "checker"}
     <LanguageField
       label="Checker language"
       required={Boolean(settings.checker.source)}
+      fileName={checkerFiles[0]}
       bind:value={settings.checker.language}
     />
     <div class="field">
@@ -72,5 +75,11 @@
   {#if checkerFiles.length}
     <p>The current checker is <code>{checkerFiles.join(", ")}</code>. Leave the source empty to keep it.</p>
   {/if}
-  <TextField label="Checker source" rows={8} required={!checkerFiles.length} bind:value={settings.checker.source} />
+  <TextField
+    label="Checker source"
+    field="checker checker.source"
+    rows={8}
+    required={!checkerFiles.length}
+    bind:value={settings.checker.source}
+  />
 {:else if checkerFiles.length}<p class="note warn">Saving removes the current checker.</p>{/if}

@@ -14,36 +14,21 @@
   import { changedFields, hasChanges, LABELS, settingsOf, type Settings } from "./settings";
   import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
+  import TestcaseFields from "./TestcaseFields.svelte";
+  import { bodiesOf, filled, located, newTestcase } from "./testcases";
   import TextField from "./TextField.svelte";
   import VisibilityField from "./VisibilityField.svelte";
 
   const { onsaved }: { onsaved: (problem: Schemas["UploadedView"]) => Promise<void> } = $props();
   const initial = (): Settings => ({ ...settingsOf(), comparison: "tokens" });
-  const emptyTestcase = (sample: boolean) => ({
-    input: "",
-    output: "",
-    sample,
-    group: null as Schemas["TestcaseGroup"] | null,
-  });
   const creating = new Action();
-  const testcases = $state([emptyTestcase(true), emptyTestcase(false)]);
-  const filled = $derived(testcases.filter(({ input, output }) => input || output));
+  let testcases = $state([newTestcase(true), newTestcase(false)]);
   let id = $state("");
   let prefix = $state("");
   let visibility = $state<Schemas["ProblemVisibility"]>("private");
   let settings = $state(initial());
-  let signature = $state<Schemas["FunctionSignature"]>();
-  let addButton: HTMLElement;
-  const examples = $derived(
-    signature?.methods ? ['[["Counter", "add"], [[], [5]]]', "[null, 5]"] : signature && ["[[2, 7, 11], 9]", "[0, 1]"],
-  );
 
-  confirmLeaving(() => filled.length > 0 || Boolean(signature?.name) || hasChanges(settings, initial()));
-
-  function remove(index: number) {
-    testcases.splice(index, 1);
-    addButton.focus();
-  }
+  confirmLeaving(() => filled(testcases).length > 0 || hasChanges(settings, initial()));
 
   async function create() {
     const claim = await claimId(absoluteId(prefix + id.trim(), me.identity?.tenant));
@@ -51,15 +36,12 @@
     const body = {
       ...changedFields(settings),
       id: prefix + id.trim(),
-      function: signature && { ...signature, changes: signature.returns === "void" ? signature.changes : undefined },
-      // Arguments stay text, because parsing would round 64-bit integers.
-      testcases: filled.map(({ group, ...rest }) => ({
-        ...rest,
-        group: rest.sample || !settings.groups.length ? undefined : group?.name,
-      })),
+      testcases: bodiesOf(testcases, settings.groups),
       visibility: claim === "new" ? visibility : undefined,
     };
-    const saved = await save(api.POST("/api/v1/problems", { body }));
+    const saved = await save(api.POST("/api/v1/problems", { body })).catch((error) =>
+      Promise.reject(located(error, testcases, settings.groups)),
+    );
     if ("hash" in saved) await onsaved(remember(saved));
   }
 </script>
@@ -71,54 +53,16 @@
     <LimitFields bind:settings />
     <TextField
       label={LABELS.statement}
+      field="statement"
       rows={10}
       placeholder="Write formulas between dollar signs: $a + b$"
       bind:value={settings.statement}
     />
-    <ComparisonFields bind:settings isFunction={Boolean(signature)} />
+    <ComparisonFields bind:settings isFunction={Boolean(settings.signature)} />
   </div>
-  <SignatureFields bind:signature />
+  <SignatureFields bind:signature={settings.signature} />
   <GroupFields bind:groups={settings.groups} />
-  <section class="card stack">
-    <h2>Testcases</h2>
-    <p class="muted">
-      Samples are shown with the statement, and the other testcases are secret. Empty ones are left out.
-    </p>
-    {#each testcases as testcase, index (testcase)}
-      <fieldset class="stack">
-        <legend>Testcase {index + 1}</legend>
-        <div class="columns">
-          <TextField
-            label={signature ? "Arguments (JSON)" : "Input"}
-            placeholder={examples?.[0]}
-            rows={3}
-            bind:value={testcase.input}
-          />
-          <TextField
-            label={signature ? "Expected value (JSON)" : "Expected output"}
-            placeholder={examples?.[1]}
-            rows={3}
-            bind:value={testcase.output}
-          />
-        </div>
-        <div class="row">
-          <label><input type="checkbox" bind:checked={testcase.sample} /> Sample</label>
-          {#if settings.groups.length && !testcase.sample}
-            <select aria-label="Group" bind:value={testcase.group}>
-              <option value={null}>Choose a group</option>
-              {#each settings.groups as group (group)}<option value={group}>{group.name}</option>{/each}
-            </select>
-          {/if}
-          <button type="button" class="small push" onclick={() => remove(index)}>Remove testcase {index + 1}</button>
-        </div>
-      </fieldset>
-    {/each}
-    <p>
-      <button type="button" bind:this={addButton} onclick={() => testcases.push(emptyTestcase(false))}>
-        Add a testcase
-      </button>
-    </p>
-  </section>
+  <TestcaseFields bind:testcases {settings} />
   <SolutionFields bind:solutions={settings.solutions} />
   <FormFailure of={creating} />
   <p><button class="primary" aria-disabled={creating.busy}>{creating.busy ? "Creating…" : "Create problem"}</button></p>

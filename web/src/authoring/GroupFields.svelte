@@ -1,13 +1,21 @@
-<!-- The test groups of a new problem. -->
+<!-- The test groups of a problem. -->
 <script lang="ts">
-  import type { Schemas } from "../server/api";
+  import Choice from "../parts/Choice.svelte";
+  import Input from "../parts/Input.svelte";
+  import { newGroup, type Group } from "./settings";
 
-  let { groups = $bindable() }: { groups: Schemas["TestcaseGroup"][] } = $props();
-  let addButton: HTMLElement;
+  interface Props {
+    groups: Group[];
+    /** Whether only the points and the scoring can change. */
+    isFixed?: boolean;
+  }
+
+  let { groups = $bindable(), isFixed = false }: Props = $props();
+  let addButton = $state<HTMLElement>();
 
   function remove(index: number) {
     groups.splice(index, 1);
-    addButton.focus();
+    addButton?.focus();
   }
 </script>
 
@@ -15,20 +23,32 @@
   <h2>Groups</h2>
   <p class="muted">Groups of testcases earn points. Without groups, a solution must pass all testcases.</p>
   {#each groups as group, index (group)}
-    <fieldset class="row">
+    <fieldset class="fields">
       <legend>Group {index + 1}</legend>
-      <label>Group name <input required bind:value={group.name} /></label>
-      <label>Points <input type="number" min="0" step="any" required bind:value={group.points} /></label>
-      <select aria-label="Scoring" bind:value={group.scoring}>
-        <option value="all">if all testcases pass</option>
-        <option value="each">a share per testcase</option>
-      </select>
-      <button type="button" class="small push" onclick={() => remove(index)}>Remove group {index + 1}</button>
+      <Input label="Group name" field="groups[{index}].name" required disabled={isFixed} bind:value={group.name} />
+      <Input
+        label="Points"
+        field="groups[{index}].points"
+        type="number"
+        min="0"
+        step="any"
+        required
+        bind:value={group.points}
+      />
+      <Choice
+        label="Scoring"
+        options={[
+          ["all", "All or nothing"],
+          ["each", "Per testcase"],
+        ]}
+        bind:value={group.scoring}
+      />
+      {#if !isFixed}<button type="button" class="small" onclick={() => remove(index)}>
+          Remove group {index + 1}
+        </button>{/if}
     </fieldset>
   {/each}
-  <p>
-    <button type="button" bind:this={addButton} onclick={() => groups.push({ name: "", points: 100, scoring: "all" })}>
-      Add a group
-    </button>
-  </p>
+  {#if !isFixed}<p>
+      <button type="button" bind:this={addButton} onclick={() => groups.push(newGroup())}>Add a group</button>
+    </p>{/if}
 </section>

@@ -8,6 +8,7 @@
 
 <Input
   label="Id"
+  field="id"
   hint="Letters, digits, “_”, “.” and “-”. The id cannot be changed later."
   required
   autocapitalize="off"

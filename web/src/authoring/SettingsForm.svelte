@@ -1,16 +1,22 @@
 <!-- Edits the settings of a problem. Only the fields that the user changed are sent. -->
 <script lang="ts">
-  import { untrack } from "svelte";
+  import { tick, untrack } from "svelte";
+  import Failure from "../parts/Failure.svelte";
   import Text from "../parts/Text.svelte";
-  import { api, type Schemas } from "../server/api";
+  import { api, ApiError, type Schemas } from "../server/api";
+  import { Action } from "../server/requests.svelte";
   import { confirmLeaving } from "../state/address.svelte";
   import { news } from "../state/news.svelte";
   import ComparisonFields from "./ComparisonFields.svelte";
   import EditFailure from "./EditFailure.svelte";
+  import GroupFields from "./GroupFields.svelte";
   import LimitFields from "./LimitFields.svelte";
   import { EditAction, type ManagedProblem } from "./managed.svelte";
   import { changedFields, hasChanges, LABELS, merge, settingsOf, type Settings } from "./settings";
+  import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
+  import TestcaseFields from "./TestcaseFields.svelte";
+  import { bodiesOf, faultyFile, fitsInForm, located, readTestcases, type Testcase } from "./testcases";
   import TextField from "./TextField.svelte";
 
   interface Props {
@@ -25,7 +31,16 @@
   let saved = $state.raw(settingsOf());
   /** The fields that both the user and someone else have changed. */
   let conflicts = $state.raw<(keyof Settings)[]>([]);
-  const isChanged = $derived(hasChanges(settings, saved));
+  /** All testcases, once the user edits them together with the groups or the signature. */
+  let testcases = $state<Testcase[]>();
+  /** The version that they were read from, and their JSON at that time. */
+  let original = $state.raw<{ hash: string; json: string }>();
+  const opening = new Action();
+  const fits = $derived(fitsInForm(definition));
+  const namesOf = ({ groups }: Settings) => JSON.stringify(groups.map(({ key, name }) => [key, name]));
+  const isRegrouped = $derived(namesOf(settings) !== namesOf(saved));
+  const hasEditedTestcases = $derived(JSON.stringify(testcases) !== original?.json);
+  const isChanged = $derived(hasChanges(settings, saved) || hasEditedTestcases);
 
   confirmLeaving(() => isChanged);
 
@@ -35,24 +50,52 @@
       const found = merge(settings, saved, newer);
       conflicts = [...conflicts.filter((key) => !found.includes(key)), ...found];
       saved = newer;
+      if (!hasEditedTestcases) testcases = original = undefined;
     });
   });
 
+  $effect(() => {
+    if (isRegrouped && !testcases) untrack(() => opening.run(openTestcases));
+  });
+
+  async function openTestcases() {
+    const { hash } = definition;
+    const found = await readTestcases(problem.id, definition);
+    if (!testcases && hash === definition.hash) [testcases, original] = [found, { hash, json: JSON.stringify(found) }];
+  }
+
   async function save() {
     if (!isChanged) return news.show("There are no changes to save", "wait");
+    if (isRegrouped && !testcases) await openTestcases();
     const sent = $state.snapshot(settings);
-    await problem.edit(
-      (params) => api.PATCH("/api/v1/problems/{id}", { params, body: changedFields(sent, saved) }),
-      () => ([saved, conflicts] = [sent, []]),
-    );
+    const replaced = isRegrouped || hasEditedTestcases ? testcases : undefined;
+    const question = "The problem has changed since you opened its testcases. Replace them with those in this form?";
+    if (replaced && original?.hash !== definition.hash && !confirm(question)) return;
+    const body = { ...changedFields(sent, saved), testcases: replaced && bodiesOf(replaced, sent.groups) };
+    try {
+      await problem.edit(
+        (params) => api.PATCH("/api/v1/problems/{id}", { params, body }),
+        () => ([saved, conflicts, testcases, original] = [sent, [], undefined, undefined]),
+      );
+    } catch (error) {
+      const file = faultyFile(error);
+      if (replaced || !file || !fits) throw located(error, replaced ?? [], sent.groups);
+      // The testcases do not fit the new signature, so both must change in one version.
+      if (!testcases) await openTestcases();
+      await tick();
+      const index = definition.testcases.findIndex(({ name }) => name === file.name);
+      throw new ApiError(`testcases[${index}].${file.field}: ${file.reason}`, 422);
+    }
   }
 
   function discard() {
+    testcases = original = undefined;
     [settings, conflicts, saving.error, saving.conflict] = [settingsOf(definition), [], "", undefined];
   }
 
   function savedText(key: keyof Settings) {
-    if (key !== "groups") return String(saved[key] ?? "");
+    const value = saved[key] ?? "";
+    if (key !== "groups") return typeof value === "object" ? JSON.stringify(value, null, 2) : String(value);
     return saved.groups.map(({ name, points, scoring }) => `${name}: ${points} points (${scoring})`).join("\n");
   }
 </script>
@@ -60,31 +103,35 @@
 <form class="stack" aria-label="Settings" onsubmit={(event) => saving.run(save, event)}>
   <div class="card stack">
     <LimitFields bind:settings {saved} />
-    <TextField label={LABELS.statement} rows={12} bind:value={settings.statement} />
+    <TextField label={LABELS.statement} field="statement" rows={12} bind:value={settings.statement} />
     {#if definition.statement == null && view.statements?.some(({ language }) => language === "en")}
       <small>
         The current statement cannot be edited here. Leave this field empty to keep it, or enter a replacement.
       </small>
     {/if}
-    <ComparisonFields bind:settings checkerFiles={definition.checkerFiles} isFunction={Boolean(view.function)} />
+    <ComparisonFields bind:settings checkerFiles={definition.checkerFiles} isFunction={Boolean(settings.signature)} />
   </div>
-  {#if settings.groups.length}
-    <section class="card stack">
-      <h2>Groups</h2>
-      {#each settings.groups as group, index (index)}
-        <div class="row">
-          <label>
-            Points of {group.name} <input type="number" min="0" step="any" required bind:value={group.points} />
-          </label>
-          <select aria-label="Scoring of {group.name}" bind:value={group.scoring}>
-            <option value="all">if all testcases pass</option>
-            <option value="each">a share per testcase</option>
-          </select>
-        </div>
-      {/each}
-    </section>
+  <SignatureFields bind:signature={settings.signature} />
+  {#if fits || settings.groups.length}<GroupFields bind:groups={settings.groups} isFixed={!fits} />{/if}
+  {#if testcases}<TestcaseFields bind:testcases {settings} />
+  {:else if fits}
+    <p class="card row">
+      <button type="button" aria-disabled={opening.busy} onclick={() => opening.run(openTestcases)}>
+        Edit all testcases
+      </button>
+      <small>They are then saved together with the signature and the groups.</small>
+    </p>
+  {:else}
+    <p class="muted">
+      The testcases of this problem are too large for this form, or have settings that it cannot show. To add or remove
+      groups, upload a new version.
+    </p>
   {/if}
-  <SolutionFields bind:solutions={settings.solutions} current={definition.solutions} />
+  <Failure of={opening} />
+  <SolutionFields
+    bind:solutions={settings.solutions}
+    current={definition.solutionSources ? [] : definition.solutions}
+  />
   <EditFailure action={saving} {problem} />
   {#if conflicts.length}
     <section class="card stack" aria-label="Conflicts">
@@ -100,9 +147,3 @@
     {#if isChanged}<small>There are unsaved changes.</small>{/if}
   </div>
 </form>
-
-<style>
-  input {
-    width: 7rem;
-  }
-</style>

@@ -1,5 +1,6 @@
 <!-- Chooses whether solutions are programs, functions or classes, and edits their signature. -->
 <script lang="ts">
+  import FieldError from "../parts/FieldError.svelte";
   import type { Schemas } from "../server/api";
   import CallableFields from "./CallableFields.svelte";
 
@@ -40,13 +41,19 @@
     <datalist id="{id}-types">
       {#each [...TYPES, "void"] as value (value)}<option {value}></option>{/each}
     </datalist>
-    <CallableFields kind={signature.methods ? "Class" : "Function"} types="{id}-types" bind:value={signature} />
+    <CallableFields
+      kind={signature.methods ? "Class" : "Function"}
+      types="{id}-types"
+      path="function"
+      bind:value={signature}
+    />
     {#if signature.methods}
       {#each signature.methods as method, index (method)}
         <fieldset class="stack">
           <legend>Method {index + 1}</legend>
           <CallableFields
             kind="Method"
+            path="function.methods[{index}]"
             types="{id}-types"
             bind:value={() => method, (changed) => signature?.methods?.splice(index, 1, changed)}
           />
@@ -60,7 +67,7 @@
       </p>
     {/if}
     <div class="fields">
-      {#if signature.returns === "void"}
+      {#if signature.returns === "void" && !signature.methods}
         <div class="field">
           <label for="{id}-changes">Changed argument</label>
           <select id="{id}-changes" required bind:value={signature.changes}>
@@ -68,6 +75,7 @@
                 {parameter.name}
               </option>{/each}
           </select>
+          <FieldError id="{id}-changes" label="Changed argument" field="function.changes" />
         </div>
       {/if}
       <div class="field">
@@ -77,9 +85,10 @@
           <option value="outer">Any in the outer list</option>
           <option value="all">Any in all lists</option>
         </select>
+        <FieldError id="{id}-order" label="Order of the result" field="function.ignoreOrder" />
       </div>
     </div>
-    <label>
+    <label class="check">
       <input type="checkbox" bind:checked={signature.longAsNumber} /> In JavaScript, a long is a number, not a bigint
     </label>
   {/if}

@@ -1,4 +1,4 @@
-<!-- A list of new reference solutions, each with the verdict that it must get. -->
+<!-- A list of reference solutions, each with the verdict that it must get. -->
 <script lang="ts">
   import { VERDICTS } from "../parts/format";
   import type { Schemas } from "../server/api";
@@ -33,7 +33,7 @@
           </select>
         </div>
       </div>
-      <TextField label="Source" rows={6} required bind:value={solution.source} />
+      <TextField label="Source" field="solutions[{index}].source" rows={6} required bind:value={solution.source} />
       <p><button type="button" class="small" onclick={() => remove(index)}>Remove solution {index + 1}</button></p>
     </fieldset>
   {/each}

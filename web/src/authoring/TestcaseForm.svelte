@@ -4,12 +4,14 @@
 -->
 <script lang="ts">
   import { untrack } from "svelte";
+  import Choice from "../parts/Choice.svelte";
   import Failure from "../parts/Failure.svelte";
   import Text from "../parts/Text.svelte";
-  import { api, unwrap, type Schemas } from "../server/api";
+  import { api, ApiError, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import EditFailure from "./EditFailure.svelte";
   import { EditAction, type ManagedProblem } from "./managed.svelte";
+  import { faultyFile } from "./testcases";
   import TextField from "./TextField.svelte";
 
   interface Props {
@@ -38,11 +40,15 @@
   const texts = $state({ input: "", output: "" });
   /** The stored texts that the user's changes are based on. */
   const original = $state({ input: "", output: "" });
-  let sample = $state(false);
-  let group = $state("");
+  let sample = $state(untrack(() => existing?.sample ?? false));
+  let group = $state(untrack(() => existing?.group ?? ""));
+  const place = $derived({ sample, group: sample ? undefined : group || undefined });
+  const isMoved = $derived(
+    existing !== undefined && (sample !== existing.sample || place.group !== (existing.group ?? undefined)),
+  );
 
   const isEdited = (file: "input" | "output") => texts[file] !== original[file];
-  export const isChanged = () => isEdited("input") || isEdited("output");
+  export const isChanged = () => isEdited("input") || isEdited("output") || isMoved;
 
   $effect.pre(() => {
     const content = stored.value;
@@ -53,21 +59,27 @@
 
   async function save() {
     if (!existing) {
-      const body = { ...texts, sample, group: sample ? undefined : group || undefined };
+      const body = { ...texts, ...place };
       return problem.edit((params) => api.POST("/api/v1/problems/{id}/testcases", { params, body }), onsaved);
     }
     if (!isChanged()) return onsaved();
     const { number } = existing;
-    const body = Object.fromEntries(FILES.filter(([file]) => isEdited(file)).map(([file]) => [file, texts[file]]));
+    const edited = FILES.filter(([file]) => isEdited(file)).map(([file]) => [file, texts[file]] as const);
+    const body = { ...Object.fromEntries(edited), ...(isMoved && place) };
     await problem.edit(
       ({ path, header }) =>
         api.PATCH("/api/v1/problems/{id}/testcases/{number}", { params: { path: { ...path, number }, header }, body }),
       onsaved,
     );
   }
+
+  function refuse(error: unknown) {
+    const file = faultyFile(error);
+    throw file ? new ApiError(`${file.field}: ${file.reason}`, 422) : error;
+  }
 </script>
 
-<form class="card stack" aria-label="Testcase" onsubmit={(event) => saving.run(save, event)}>
+<form class="card stack" aria-label="Testcase" onsubmit={(event) => saving.run(() => save().catch(refuse), event)}>
   <h2 tabindex="-1" {@attach (heading) => heading.focus()}>{existing ? `Testcase ${name}` : "New testcase"}</h2>
   {#if name && !existing}<p class="note warn">The testcase {name} was deleted. Saving adds it as a new one.</p>{/if}
   <Failure of={stored} />
@@ -76,7 +88,7 @@
       {#each FILES as [file, label] (file)}
         {const current = $derived(stored.value?.[file])}
         <div class="stack">
-          <TextField {label} rows={8} bind:value={texts[file]} />
+          <TextField {label} field={file} rows={8} bind:value={texts[file]} />
           {#if stored.value && current == null}
             <small>
               This file is binary or larger than 1 MiB. Download the version to read it. Leave the field empty to keep
@@ -89,14 +101,16 @@
       {/each}
     </div>
   {/if}
-  {#if !existing}
+  {#if !definition.subtasks}
     <div class="row">
       <label><input type="checkbox" bind:checked={sample} /> Sample</label>
       {#if groups.length && !sample}
-        <select aria-label="Group" required bind:value={group}>
-          <option value="">Choose a group</option>
-          {#each groups as name (name)}<option>{name}</option>{/each}
-        </select>
+        <Choice
+          label="Group"
+          field="group"
+          options={[["", "Choose a group"], ...groups.map((name) => [name, name] as const)]}
+          bind:value={group}
+        />
       {/if}
     </div>
   {/if}

@@ -2,17 +2,19 @@
 <script lang="ts">
   import { decode } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
+  import FieldError from "../parts/FieldError.svelte";
   import { Action } from "../server/requests.svelte";
 
   interface Props {
     label: string;
     value: string;
+    field?: string;
     rows?: number;
     required?: boolean;
     placeholder?: string;
   }
 
-  let { label, value = $bindable(), rows = 4, required = false, placeholder }: Props = $props();
+  let { label, field, value = $bindable(), rows = 4, required = false, placeholder }: Props = $props();
   /** A larger text makes the text area unresponsive. */
   const MAX_BYTES = 1 << 20;
   const id = $props.id();
@@ -39,6 +41,7 @@
     <input type="file" hidden bind:this={chooser} onchange={() => opening.run(open)} />
   </div>
   <textarea {id} {rows} {required} {placeholder} spellcheck="false" bind:value></textarea>
+  <FieldError {id} {label} {field} />
   <Failure of={opening} />
 </div>
 

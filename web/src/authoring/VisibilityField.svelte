@@ -4,12 +4,19 @@
   import type { Schemas } from "../server/api";
 
   let { value = $bindable() }: { value: Schemas["ProblemVisibility"] } = $props();
+  const HINTS = {
+    private:
+      "Only staff can read it, until a contest with it starts. If anybody can watch that contest, anybody can then read it.",
+    tenant: "Every account of the tenant can read its statement and samples as soon as you save it.",
+    public:
+      "Every account can read its statement and samples as soon as you save it, and visitors if the server allows that.",
+  };
 </script>
 
 <div class="columns">
   <Choice
     label="Visibility"
-    hint="Teams see a private problem only once its contest has started."
+    hint={HINTS[value]}
     options={[
       ["private", "Private"],
       ["tenant", "Accounts of the tenant"],

@@ -1,5 +1,5 @@
 /** The problem that is being edited, and the requests that change it. */
-import { api, ApiError, byId, sentence, unwrap, type Schemas } from "../server/api";
+import { api, ApiError, byId, prefixed, sentence, unwrap, type Schemas } from "../server/api";
 import { Action } from "../server/requests.svelte";
 import { news } from "../state/news.svelte";
 import { confirmWithUses } from "./uses";
@@ -22,15 +22,8 @@ export function remember(version: Uploaded) {
   return (lastUpload = { ...version, warnings });
 }
 
-/** Adds a prefix to an error, because a field or file name at its start must not be capitalised. */
-export async function save<T>(request: Reply<T>): Promise<T> {
-  try {
-    return await unwrap(request);
-  } catch (error) {
-    if (!(error instanceof ApiError) || !error.status) throw error;
-    throw new ApiError(`not saved: ${error.message}`, error.status);
-  }
-}
+export const save = <T>(request: Reply<T>) =>
+  unwrap(request).catch((error) => Promise.reject(prefixed(error, "not saved")));
 
 /** Asks before a new problem replaces one with the same id. */
 export async function claimId(absoluteId: string): Promise<"new" | "replaced" | "declined"> {

@@ -3,6 +3,17 @@ import type { Schemas } from "../server/api";
 
 const MIB = 2 ** 20;
 
+export interface Group {
+  /** Identifies the group while its name is edited. */
+  key: string;
+  name: string;
+  points: number;
+  scoring: Schemas["GroupScoring"];
+}
+
+let newGroups = 0;
+export const newGroup = (): Group => ({ key: `new ${++newGroups}`, name: "", points: 100, scoring: "all" });
+
 /** An empty field means the server's default, or the value in an uploaded package. */
 export interface Settings {
   name: string;
@@ -15,10 +26,11 @@ export interface Settings {
   statement: string;
   comparison: Schemas["Comparison"] | "checker" | "";
   tolerance: number | null;
-  /** A new checker. The API does not return the source of the current one. */
+  /** An empty source keeps the current checker. */
   checker: Schemas["Checker"];
-  groups: Schemas["TestcaseGroup"][];
-  /** New reference solutions, which replace all current ones. */
+  signature: Schemas["FunctionSignature"] | undefined;
+  groups: Group[];
+  /** A change replaces all reference solutions. */
   solutions: Schemas["Solution"][];
 }
 
@@ -36,13 +48,18 @@ export const LABELS: Record<keyof Settings, string> = {
   comparison: "Comparison",
   tolerance: "Tolerance",
   checker: "Checker",
+  signature: "Signature",
   groups: "Groups",
   solutions: "Reference solutions",
 };
 
 const FIELDS = Object.keys(LABELS) as (keyof Settings)[];
 
-const isEqual = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
+/** A stored checker has no language. The form guesses it from the file's name, which is no edit. */
+const comparable = (settings: Settings, key: keyof Settings) =>
+  JSON.stringify(key === "checker" ? [settings.checker.source, settings.checker.convention] : settings[key]);
+const isEqual = (one: Settings, other: Settings, key: keyof Settings) =>
+  comparable(one, key) === comparable(other, key);
 
 /** Returns the settings of a problem, or empty settings. */
 export function settingsOf(definition?: Schemas["Definition"]): Settings {
@@ -57,9 +74,14 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
     statement: definition?.statement ?? "",
     comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
     tolerance: definition?.tolerance ?? null,
-    checker: { language: "", source: "", convention: null },
-    groups: definition?.groups.map((group) => ({ ...group })) ?? [],
-    solutions: [],
+    checker: { language: "", source: "", convention: null, ...definition?.checkerSource },
+    signature: definition?.function
+      ? { ignoreOrder: null, longAsNumber: false, ...structuredClone(definition.function) }
+      : undefined,
+    groups:
+      definition?.groups.map(({ name, points, scoring }) => ({ key: name, name, points, scoring: scoring ?? "all" })) ??
+      [],
+    solutions: structuredClone(definition?.solutionSources ?? []),
   };
 }
 
@@ -68,8 +90,9 @@ export const allowsTolerance = ({ comparison }: Settings) => comparison === "tol
 /** Returns a request body with only the fields that differ from `saved`. */
 export function changedFields(settings: Settings, saved = settingsOf()): ChangedFields {
   const changed = <Key extends keyof Settings>(key: Key) =>
-    isEqual(settings[key], saved[key]) ? undefined : (settings[key] ?? undefined);
+    isEqual(settings, saved, key) ? undefined : (settings[key] ?? undefined);
   const toBytes = (mib?: number) => mib && Math.round(mib * MIB);
+  const signature = changed("signature");
   const body: ChangedFields = {
     name: changed("name"),
     timeLimitMs: changed("timeLimitMs"),
@@ -79,13 +102,15 @@ export function changedFields(settings: Settings, saved = settingsOf()): Changed
     outputFile: changed("outputFile"),
     forkServer: changed("forkServer"),
     statement: changed("statement"),
-    groups: changed("groups"),
+    function: signature && { ...signature, changes: signature.returns === "void" ? signature.changes : undefined },
+    removeFunction: saved.signature && !settings.signature ? true : undefined,
+    groups: changed("groups")?.map(({ name, points, scoring }) => ({ name, points, scoring })),
     solutions: changed("solutions"),
   };
   const { comparison, checker } = settings;
   const tolerance = allowsTolerance(settings) ? settings.tolerance : null;
   if (comparison === "checker") {
-    if (checker.source) body.checker = checker;
+    if (checker.source && changed("checker")) body.checker = checker;
   } else if (comparison && (changed("comparison") || (allowsTolerance(settings) && tolerance !== saved.tolerance))) {
     body.comparison = comparison;
     // Null removes the saved tolerance.
@@ -102,7 +127,7 @@ export const hasChanges = (settings: Settings, saved?: Settings) =>
  * that both the user and that version changed, which keep the user's value.
  */
 export function merge(settings: Settings, saved: Settings, newer: Settings): (keyof Settings)[] {
-  const edited = FIELDS.filter((key) => !isEqual(settings[key], saved[key]));
+  const edited = FIELDS.filter((key) => !isEqual(settings, saved, key));
   for (const key of FIELDS) if (!edited.includes(key)) Object.assign(settings, { [key]: structuredClone(newer[key]) });
-  return edited.filter((key) => !isEqual(newer[key], saved[key]) && !isEqual(newer[key], settings[key]));
+  return edited.filter((key) => !isEqual(newer, saved, key) && !isEqual(newer, settings, key));
 }

@@ -31,8 +31,15 @@
       contests see those problems.
     </p>
     <div class="columns">
-      <Input label="Name" required maxlength={200} bind:value={values.name} />
-      <Input label="Start" hint={timeZone} type="datetime-local" required bind:value={values.startTime} />
+      <Input label="Name" field="name" required maxlength={200} bind:value={values.name} />
+      <Input
+        label="Start"
+        field="startTime"
+        hint={timeZone}
+        type="datetime-local"
+        required
+        bind:value={values.startTime}
+      />
     </div>
     <label class="check">
       <input type="checkbox" bind:checked={values.teams} /> Copy its {count(original.value.teamCount, "team")}

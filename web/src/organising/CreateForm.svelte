@@ -5,7 +5,7 @@
   import { api, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { confirmLeaving } from "../state/address.svelte";
-  import { bodyOf, explained, mayStartAt, valuesOf } from "./settings";
+  import { bodyOf, explained, mayStartAt, suggestions, valuesOf } from "./settings";
   import SettingsFields from "./SettingsFields.svelte";
 
   const creating = new Action();
@@ -13,6 +13,18 @@
   let tenant = $state<string>();
 
   confirmLeaving(() => JSON.stringify(values) !== JSON.stringify(valuesOf()));
+
+  // A field follows the suggestion until the user changes it.
+  let suggested = suggestions(valuesOf());
+  const edited: Record<string, boolean> = {};
+  $effect(() => {
+    const next = suggestions(values);
+    for (const key of ["freezeDuration", "feedback"] as const) {
+      edited[key] ||= values[key] !== suggested[key];
+      if (!edited[key]) Object.assign(values, { [key]: next[key] });
+    }
+    suggested = next;
+  });
 
   async function create() {
     if (!mayStartAt(values.startTime)) return;

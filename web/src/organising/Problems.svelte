@@ -5,6 +5,7 @@
   import type { TabProps } from "../contest/tabs";
   import { confirmCorrection } from "../jury/corrections.svelte";
   import Failure from "../parts/Failure.svelte";
+  import FieldError from "../parts/FieldError.svelte";
   import { collate } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import { absoluteId, editPath, newProblemPath } from "../problem/ids";
@@ -78,7 +79,16 @@
       {#each rows as row, at (row.id)}
         {const name = $derived(context.summary(row.id)?.name ?? names[row.id] ?? row.id)}
         <tr>
-          <td><input class="label" aria-label="Label of {name}" required maxlength="10" bind:value={row.label} /></td>
+          <td>
+            <input
+              id="label-{at}"
+              class="label"
+              aria-label="Label of {name}"
+              required
+              maxlength="10"
+              bind:value={row.label}
+            /><FieldError id="label-{at}" label="Label" field="problems[{at}].label" />
+          </td>
           <td class="wide">
             {#if me.mayCreateProblems && (me.isOperator || absolute(row.id).startsWith(`${contest.tenant}~`))}
               <a href={editPath(absolute(row.id))}><bdi>{name}</bdi></a>

@@ -8,7 +8,7 @@
   import { api, unwrap, type Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { Reading } from "../server/requests.svelte";
-  import { LABELS, timeZone, type Values } from "./settings";
+  import { LABELS, publicity, timeZone, type Values } from "./settings";
 
   let { values = $bindable(), contest }: { values: Values; contest?: Schemas["ContestView"] } = $props();
   const offered = new Reading(() => unwrap(api.GET("/api/v1/languages")));
@@ -31,8 +31,14 @@
 <section class="card stack">
   <h2>Contest</h2>
   <div class="columns">
-    <Input label={LABELS.name} required maxlength={200} bind:value={values.name} />
-    <Input label={LABELS.formalName} hint="Optional" maxlength={200} bind:value={values.formalName} />
+    <Input label={LABELS.name} field="name" required maxlength={200} bind:value={values.name} />
+    <Input
+      label={LABELS.formalName}
+      field="formalName"
+      hint="Optional"
+      maxlength={200}
+      bind:value={values.formalName}
+    />
   </div>
   <label class="above">
     {LABELS.rules}
@@ -43,7 +49,13 @@
       bind:value={values.rules}></textarea>
   </label>
   <div>
-    <p><label class="check"><input type="checkbox" bind:checked={values.public} /> {LABELS.public}</label></p>
+    <p>
+      <label class="check">
+        <input type="checkbox" bind:checked={values.public} aria-describedby="publicity" />
+        {LABELS.public}
+      </label>
+    </p>
+    <p id="publicity" class={["note", values.public ? "wait" : "muted"]}>{publicity(values)}</p>
     <p>
       <label class="check">
         <input type="checkbox" bind:checked={values.openRegistration} />
@@ -57,20 +69,29 @@
   <div class="columns pairs">
     <Input
       label={LABELS.startTime}
+      field="startTime"
       hint="{timeZone}{distance}"
       type="datetime-local"
       required
       bind:value={values.startTime}
     />
-    <Input label={LABELS.duration} hint="Such as 5h, 90m or 2h30m" required bind:value={values.duration} />
+    <Input
+      label={LABELS.duration}
+      field="duration endTime"
+      hint="Such as 5h, 90m or 2h30m"
+      required
+      bind:value={values.duration}
+    />
     <Input
       label={LABELS.freezeDuration}
+      field="freezeDuration freezeTime"
       hint={hasBegun ? "The freeze has begun, so it cannot move" : "How long before the end. Empty for no freeze."}
       disabled={hasBegun}
       bind:value={values.freezeDuration}
     />
     <Input
       label={LABELS.thawTime}
+      field="thawTime"
       hint="Empty to thaw with a button"
       type="datetime-local"
       bind:value={values.thawTime}
@@ -82,17 +103,20 @@
   <div class="columns pairs">
     <Choice
       label={LABELS.scoreboardVisibility}
+      field="scoreboardVisibility"
       hint={VISIBILITIES[values.scoreboardVisibility].text}
       options={optionsOf(VISIBILITIES)}
       bind:value={values.scoreboardVisibility}
     />
     <Input
       label={LABELS.window}
+      field="window"
       hint="From its own start, such as 3h. Empty if all start together."
       bind:value={values.window}
     />
     <Input
       label={LABELS.maxTries}
+      field="maxTries"
       hint="Empty for no limit"
       type="number"
       min="1"
@@ -111,12 +135,14 @@
   <div class="columns pairs">
     <Choice
       label={LABELS.scoring}
+      field="scoring"
       hint={SCORINGS[values.scoring].text}
       options={optionsOf(SCORINGS)}
       bind:value={values.scoring}
     />
     <Choice
       label={LABELS.feedback}
+      field="feedback"
       hint={FEEDBACKS[values.feedback].text}
       options={optionsOf(FEEDBACKS)}
       bind:value={values.feedback}
@@ -126,6 +152,7 @@
     {#if hasPenalty(values.scoring)}
       <Input
         label={LABELS.penaltyMinutes}
+        field="penaltyMinutes"
         type="number"
         min="0"
         required={Boolean(contest)}
@@ -133,9 +160,23 @@
         bind:value={values.penaltyMinutes}
       />
     {/if}
-    <Input label="Gold medals" type="number" min="0" required bind:value={values.medals.gold} />
-    <Input label="Silver medals" type="number" min="0" required bind:value={values.medals.silver} />
-    <Input label="Bronze medals" type="number" min="0" required bind:value={values.medals.bronze} />
+    <Input label="Gold medals" field="medals.gold" type="number" min="0" required bind:value={values.medals.gold} />
+    <Input
+      label="Silver medals"
+      field="medals.silver"
+      type="number"
+      min="0"
+      required
+      bind:value={values.medals.silver}
+    />
+    <Input
+      label="Bronze medals"
+      field="medals.bronze"
+      type="number"
+      min="0"
+      required
+      bind:value={values.medals.bronze}
+    />
   </div>
   <label class="check"><input type="checkbox" bind:checked={values.sampleOutputs} /> {LABELS.sampleOutputs}</label>
   <label class="check"><input type="checkbox" bind:checked={values.forkServer} /> {LABELS.forkServer}</label>

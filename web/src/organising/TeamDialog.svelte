@@ -128,9 +128,10 @@
 <Dialog title={id ? (team?.name ?? id) : "Add a team"} {onclose}>
   <form class="stack" onsubmit={(event) => form.saving.run(save, event)}>
     <div class="columns">
-      <Input label={LABELS.name} required maxlength={200} bind:value={form.values.name} />
+      <Input label={LABELS.name} field="name" required maxlength={200} bind:value={form.values.name} />
       <Input
         label={LABELS.id}
+        field="id"
         hint={id ? undefined : "Letters, digits, “_”, “.” and “-”"}
         required
         maxlength={36}
@@ -138,29 +139,45 @@
         disabled={Boolean(id)}
         bind:value={form.values.id}
       />
-      <Input label={LABELS.organization} maxlength={200} bind:value={form.values.organization} />
+      <Input label={LABELS.organization} field="organization" maxlength={200} bind:value={form.values.organization} />
       <Input
         label={LABELS.location}
+        field="location"
         hint="Only staff and balloon runners see it."
         maxlength={200}
         bind:value={form.values.location}
       />
-      <Input label={LABELS.groups} hint="Separated by commas" bind:value={form.values.groups} />
+      <Input label={LABELS.groups} field="groups" hint="Separated by commas" bind:value={form.values.groups} />
       <Choice
         label={LABELS.status}
+        field="status"
         hint={STATUSES[form.values.status]}
         options={Object.keys(STATUSES).map((status) => [status, status] as const)}
         bind:value={form.values.status}
       />
-      <Input label={LABELS.icpcId} hint="For results.tsv" maxlength={200} bind:value={form.values.icpcId} />
-      <Input label={LABELS.label} hint="For the ICPC’s tools" maxlength={200} bind:value={form.values.label} />
+      <Input
+        label={LABELS.icpcId}
+        field="icpcId"
+        hint="For results.tsv"
+        maxlength={200}
+        bind:value={form.values.icpcId}
+      />
+      <Input
+        label={LABELS.label}
+        field="label"
+        hint="For the ICPC’s tools"
+        maxlength={200}
+        bind:value={form.values.label}
+      />
       <Input
         label={LABELS.extraTime}
+        field="extraTime"
         hint="Such as 30m. Other teams do not see it."
         bind:value={form.values.extraTime}
       />
       {#if context.view.window}<Input
           label={LABELS.startedAt}
+          field="startedAt"
           hint="If it is empty, the team starts itself."
           type="datetime-local"
           bind:value={form.values.startedAt}

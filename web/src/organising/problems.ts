@@ -11,21 +11,21 @@ export interface Listed {
   points: number | null;
 }
 
-/** Colours that balloons come in, and that are easy to tell apart. */
+/** Colours that balloons come in, and that are easy to tell apart. Red and green mean verdicts. */
 const PALETTE = Object.entries({
-  red: "#e6194b",
-  green: "#3cb44b",
   blue: "#4363d8",
-  yellow: "#ffe119",
   purple: "#911eb4",
-  orange: "#f58231",
   cyan: "#42d4f4",
-  pink: "#fabed4",
   brown: "#9a6324",
-  lime: "#bfef45",
   navy: "#000075",
+  magenta: "#f032e6",
   white: "#ffffff",
   black: "#000000",
+  lavender: "#dcbeff",
+  silver: "#a9a9a9",
+  orange: "#f58231",
+  pink: "#fabed4",
+  yellow: "#ffe119",
 });
 
 export const listedOf = ({ problems }: Schemas["ContestView"]) => ({

@@ -1,7 +1,7 @@
 /** Converts between a contest and the fields of its form. */
 import { lengthOf, parseLength } from "../contest/phase";
 import { length } from "../parts/format";
-import { ApiError, type Schemas } from "../server/api";
+import { prefixed, type Schemas } from "../server/api";
 
 type Contest = Schemas["ContestView"];
 export type Values = ReturnType<typeof valuesOf>;
@@ -25,11 +25,11 @@ export const valuesOf = (contest?: Contest) => ({
   public: contest?.public ?? true,
   startTime: local(contest?.startTime),
   duration: contest ? length(lengthOf(contest)) : "5h",
-  freezeDuration: contest
-    ? contest.freezeTime
-      ? length(Date.parse(contest.endTime) - Date.parse(contest.freezeTime))
-      : ""
-    : "1h",
+  freezeDuration: contest?.freezeTime
+    ? length(Date.parse(contest.endTime) - Date.parse(contest.freezeTime))
+    : contest
+      ? ""
+      : "1h",
   thawTime: local(contest?.thawTime),
   scoring: contest?.scoring ?? "icpc",
   penaltyMinutes: contest?.penaltyMinutes ?? null,
@@ -69,6 +69,24 @@ export const LABELS: Record<keyof Values, string> = {
   virtualParticipation: "Allow virtual participation after the end",
 };
 
+/** Returns the usual freeze and feedback. A freeze of an hour suits only a long contest with one clock. */
+export function suggestions({ duration, window, scoring }: Values): Pick<Values, "freezeDuration" | "feedback"> {
+  const hours = Number(/^\s*(\d+)\s*(h|:\d+:)/.exec(duration)?.[1]);
+  return {
+    freezeDuration: hours >= 2 && !window ? "1h" : "",
+    feedback: scoring.startsWith("ioi") ? "testcase" : "verdict",
+  };
+}
+
+/** Says what becomes public, and when. */
+export function publicity(values: Values) {
+  if (!values.public)
+    return "Visitors without an account see nothing. Only teams and staff can read its private problems, also after the end.";
+  const when = values.window ? "after the end" : "from the start, and after the end";
+  const board = values.scoreboardVisibility === "everyone" ? " They also see the names and results of the teams." : "";
+  return `Visitors without an account see its name, times and rules at once. They can read its problems, even private ones, ${when}.${board}`;
+}
+
 /** Returns the request that sets `changed`. A new start also moves the end and the freeze. */
 export function bodyOf(changed: Partial<Values>, all: Values): Schemas["ContestBody"] {
   const { startTime, thawTime, ...rest } = changed;
@@ -93,8 +111,5 @@ export const mayStartAt = (time: string) =>
     `The start, ${new Date(time).toLocaleString()}, is in the past. The problems will be visible at once. Go on?`,
   );
 
-/** Adds a prefix to a refusal, because the name of a field at its start must not be capitalised. */
 export const explained = <T>(request: Promise<T>) =>
-  request.catch((error: unknown) => {
-    throw error instanceof ApiError && error.status ? new Error(`not created: ${error.message}`) : error;
-  });
+  request.catch((error) => Promise.reject(prefixed(error, "not created")));

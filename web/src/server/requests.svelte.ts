@@ -1,4 +1,6 @@
 /** Reactive request state for components. */
+import { tick } from "svelte";
+import { clearFields, showAtField } from "../parts/fields";
 import { isRetryable, sentence } from "./api";
 import { live } from "./live.svelte";
 
@@ -10,6 +12,7 @@ export class Reading<T> {
   value = $state.raw<T>();
   error = $state("");
   #asked = $state(0);
+  #pending?: Promise<void>;
 
   /** With `every`, also polls that many milliseconds after each response. */
   constructor(read: () => Promise<T>, every?: number) {
@@ -21,7 +24,7 @@ export class Reading<T> {
         [this.value, this.error] = [value, error];
         if (again) setTimeout(() => isWanted && this.again(), again);
       };
-      read().then(
+      this.#pending = read().then(
         (value) => settle(value, "", every),
         (error) =>
           isRetryable(error) ? settle(this.value, sentence(error), 3000) : settle(undefined, sentence(error)),
@@ -33,9 +36,19 @@ export class Reading<T> {
   again() {
     this.#asked += 1;
   }
+
+  /** Reads again, and waits for the response. */
+  async refreshed() {
+    this.again();
+    await tick();
+    await this.#pending;
+  }
 }
 
-/** A user action. Calls are ignored while a previous one is running. */
+/**
+ * A user action. Calls are ignored while a previous one is running. If it submits a form, an error
+ * about one field is shown at that field.
+ */
 export class Action {
   busy = $state(false);
   error = $state("");
@@ -44,10 +57,12 @@ export class Action {
     event?.preventDefault();
     if (this.busy) return;
     [this.busy, this.error] = [true, ""];
+    const form = event?.target instanceof HTMLFormElement ? event.target : undefined;
+    if (form) clearFields(form);
     try {
       await work();
     } catch (error) {
-      this.error = sentence(error);
+      if (!form || !showAtField(form, error)) this.error = sentence(error);
     } finally {
       this.busy = false;
     }
