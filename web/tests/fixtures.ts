@@ -92,6 +92,13 @@ export async function write(page: Page, source: string) {
   await page.keyboard.insertText(source);
 }
 
+/** Acts like a proxy without WebSockets, until the returned function is called. */
+export async function blockWebSockets(page: Page) {
+  let isBlocked = true;
+  await page.routeWebSocket("**/ws", (socket) => (isBlocked ? socket.close() : socket.connectToServer()));
+  return () => (isBlocked = false);
+}
+
 /** Returns axe-core's violations. It is injected once per document, because loading it is slow. */
 async function violations(page: Page) {
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);

@@ -1,7 +1,7 @@
 import type { Page } from "@playwright/test";
 import { execSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { button, expect, link, look, named, test } from "./fixtures";
+import { blockWebSockets, button, expect, link, look, named, test } from "./fixtures";
 import type { Server } from "./server";
 
 const screen = (page: Page, name: string) => named(page, name).locator(".xterm-rows");
@@ -86,4 +86,16 @@ test("a branch is built, and a missing tool and a refused host are explained", a
   await expect(named(page, "standard")).toContainText(`add ${new URL(server.url).host} to workspaces.registries`);
   await expect(page.locator("h1")).toHaveText("Race failed");
   await look(page, "race-failed");
+});
+
+test("a race is followed without WebSockets", async ({ page, visitor }) => {
+  const other = await visitor();
+  await blockWebSockets(other);
+  await other.goto(page.url());
+  await expect(named(other, "standard")).toContainText("needs a WebSocket");
+  await expect(screen(other, "standard")).toContainText("Who builds?");
+  await named(page, "standard").getByRole("textbox").pressSequentially("Ada");
+  await expect(screen(other, "standard")).toContainText("Who builds? Ada");
+  await page.keyboard.press("Enter");
+  await expect(other.locator("h1")).toHaveText("standard wins");
 });

@@ -1,12 +1,34 @@
 /** A window of a scoreboard: live, or as they were at a past moment. */
-import type { BoardTopic, Standings as Live } from "gavel-client";
+import { Scoreboard, type BoardTopic, type Standings as Live } from "gavel-client";
 import type { ContestContext } from "../contest/context.svelte";
-import { api, sentence, unwrap } from "../server/api";
+import { api, isRetryable, sentence, unwrap } from "../server/api";
 import { live } from "../server/live.svelte";
 import { Reading } from "../server/requests.svelte";
 import type { Row } from "./rows";
 
 type Rows = Pick<Live, "rows" | "from" | "teamCount"> & Partial<Pick<Live, "own" | "totals">>;
+
+async function readRows(topic: BoardTopic, at?: string) {
+  const { contestId: id, view, team, from = 1, to = Infinity, group, organization, search } = topic;
+  const query = { view, from, to, group, organization, search, team, at };
+  const board = await unwrap(api.GET("/api/v1/contests/{id}/scoreboard", { params: { path: { id }, query } }));
+  const { rows, range } = board;
+  const teamCount = range?.teamCount ?? rows.length;
+  // The own row is included even if it is outside the window.
+  const own = rows.find((row) => row.teamId === range?.teamId);
+  const isOutside = rows.length > Math.min(to, teamCount) - from + 1;
+  return { ...board, rows: rows.filter((row) => !isOutside || row !== own), own, from, teamCount };
+}
+
+/** Reads over HTTP what a subscription would send. */
+async function readStandings(topic: BoardTopic): Promise<Live> {
+  const params = { path: { id: topic.contestId }, query: { view: topic.view } };
+  const [board, { problems }] = await Promise.all([
+    readRows(topic),
+    unwrap(api.GET("/api/v1/contests/{id}/problems", { params })),
+  ]);
+  return { ...board, totals: problems.map((summary, problem) => ({ ...summary, problem })) };
+}
 
 export class Standings {
   /** The old rows stay until those of a new window arrive. */
@@ -23,22 +45,25 @@ export class Standings {
         this.current = isFirst ? { ...standings, own: this.current?.own } : standings;
         [this.error, isFirst] = ["", false];
       };
-      return live.scoreboard(topic(), show, ({ message }) => (this.error = sentence(message)));
+      const asked = topic();
+      let isWanted = true;
+      const read = () =>
+        readStandings(asked).then(
+          (standings) => isWanted && live.isPolling && ([this.current, this.error] = [standings, ""]),
+          (error) => isWanted && !isRetryable(error) && (this.error = sentence(error)),
+        );
+      const board = new Scoreboard(asked, show, ({ message }) => (this.error = sentence(message)));
+      const end = live.follow(board, { every: 4000, read });
+      return () => {
+        isWanted = false;
+        end();
+      };
     });
     const rules = $derived(JSON.stringify([this.current?.problems, this.current?.scoring, this.current?.freezeNotice]));
     this.past = new Reading(async () => {
       if (!at()) return undefined;
       void rules;
-      const { contestId: id, view, team, from = 1, to = Infinity, group, organization, search } = topic();
-      const query = { view, from, to, group, organization, search, team, at: at() };
-      const { rows, range } = await unwrap(
-        api.GET("/api/v1/contests/{id}/scoreboard", { params: { path: { id }, query } }),
-      );
-      const teamCount = range?.teamCount ?? rows.length;
-      // The own row is included even if it is outside the window.
-      const own = rows.find((row) => row.teamId === range?.teamId);
-      const isOutside = rows.length > Math.min(to, teamCount) - from + 1;
-      return { rows: rows.filter((row) => !isOutside || row !== own), own, from, teamCount };
+      return readRows(topic(), at());
     });
   }
 

@@ -1,4 +1,4 @@
-/** What all pages of a contest share. It follows the contest's changes over the WebSocket. */
+/** What all pages of a contest share. It follows the contest's changes. */
 import { untrack } from "svelte";
 import { Clarifications } from "../clarifications/clarifications.svelte";
 import { api, ApiError, byId, isRetryable, sentence, unwrap, type Schemas } from "../server/api";
@@ -84,11 +84,16 @@ export class ContestContext {
     this.clarifications = new Clarifications(this);
     this.own = new OwnResults(this);
     $effect(() =>
-      live.follow({
-        topic: { contestId: this.id, updates: true },
-        subscribed: () => this.#update(["contest", "clarifications", "balloons"]),
-        hear: (message) => this.#hear(message),
-      }),
+      live.follow(
+        {
+          topic: { contestId: this.id, updates: true },
+          subscribed: () => this.#update(["contest", "clarifications", "balloons"]),
+          hear: (message) => this.#hear(message),
+        },
+        { every: 5000, read: () => Promise.all([this.refresh(), this.clarifications.list.refreshed()]) },
+        { every: 5000, read: () => this.#update(["balloons"]) },
+        { every: 15_000, read: () => this.#update(["problems"]) },
+      ),
     );
     $effect(() => {
       me.contest = this.view;

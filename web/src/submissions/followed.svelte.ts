@@ -50,7 +50,18 @@ export class Followed {
         this.#heard = { ...after(this.#heard ?? {}, message), id: submissionId };
         if (message.type === "verdict" || message.type === "rejudged") this.stored.again();
       };
-      return live.follow({ topic: { submissionId, queue: true }, since: () => seq, hear });
+      const poll = (every: number, isDone: boolean) => ({
+        every,
+        read: () => {
+          if ((this.view?.status === "done") !== isDone) return;
+          // The events of a lost connection are older than the next response.
+          [this.#heard, seq] = [{ id: submissionId }, 0];
+          return this.stored.refreshed();
+        },
+      });
+      const follower = { topic: { submissionId, queue: true }, since: () => seq, hear };
+      // Only the jury changes a finished submission.
+      return live.follow(follower, poll(1000, false), poll(10_000, true));
     });
   }
 

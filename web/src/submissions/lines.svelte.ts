@@ -45,11 +45,14 @@ export class Lines {
       const asked = (this.#filter = filter());
       untrack(() => ([this.all, this.isRead, this.#wanted] = [[], false, wanted]));
       if (!asked) return;
-      const end = live.follow({
-        topic: { contestId: asked.contest, submissions: true },
-        subscribed: () => this.#read(asked),
-        hear: ({ type, payload }) => type === "submission_changed" && this.#hear(payload, asked),
-      });
+      const end = live.follow(
+        {
+          topic: { contestId: asked.contest, submissions: true },
+          subscribed: () => this.#read(asked),
+          hear: ({ type, payload }) => type === "submission_changed" && this.#hear(payload, asked),
+        },
+        { every: 3000, read: () => this.#read(asked) },
+      );
       return () => {
         this.#filter = undefined;
         end();
@@ -89,7 +92,7 @@ export class Lines {
     } catch (error) {
       if (heard !== this.#heard) return;
       [this.error, this.#heard] = [sentence(error), undefined];
-      if (isRetryable(error)) setTimeout(() => filter === this.#filter && this.#read(filter), 3000);
+      if (isRetryable(error) && !live.isPolling) setTimeout(() => filter === this.#filter && this.#read(filter), 3000);
     }
   }
 

@@ -11,6 +11,7 @@
   import { live } from "../server/live.svelte";
   import { Action } from "../server/requests.svelte";
   import Notices from "./Notices.svelte";
+  import { pollWorkspace } from "./polling";
   import State from "./State.svelte";
 
   const { listed, isGenerated }: { listed: Schemas["WorkspaceView"]; isGenerated: boolean } = $props();
@@ -35,10 +36,13 @@
   $effect(() =>
     hasEnded || showsTerminal
       ? undefined
-      : live.follow({
-          topic: { workspaceId: id, terminals: false },
-          hear: ({ type, payload }) => type === "workspace" && payload.id === id && (heard = payload),
-        }),
+      : live.follow(
+          {
+            topic: { workspaceId: id, terminals: false },
+            hear: ({ type, payload }) => type === "workspace" && payload.id === id && (heard = payload),
+          },
+          pollWorkspace(id, (now) => (heard = now)),
+        ),
   );
 </script>
 

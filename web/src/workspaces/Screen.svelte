@@ -7,6 +7,7 @@
   import { api, byId, sentence, unwrap, type Schemas } from "../server/api";
   import { live } from "../server/live.svelte";
   import { news } from "../state/news.svelte";
+  import { pollWorkspace } from "./polling";
   import { openScreen, play, renew } from "./screen";
 
   /** `replays` counts the replay requests. */
@@ -25,6 +26,9 @@
   const failure = $state({ error: "" });
   let parent: HTMLElement;
   let screen: Terminal;
+
+  const readRecording = () =>
+    unwrap(api.GET("/api/v1/workspaces/{id}/recording", { ...byId(workspaceId), parseAs: "text" }));
 
   function resize() {
     const size = fit.proposeDimensions();
@@ -54,18 +58,34 @@
 
   $effect(() => {
     if (hasEnded) return;
-    return live.follow({
-      topic: { workspaceId, binary: true },
-      subscribed: resize,
-      hear({ type, payload }) {
-        if (type === "workspace" && payload.id === workspaceId) changed?.(payload);
-        if (!("workspaceId" in payload) || payload.workspaceId !== workspaceId) return;
-        if (type === "error") news.show(sentence(payload.message), "warn");
-        if (type === "build_bell" && view.jobId) news.announce(workspaceId, `${view.profile} rang the bell`, "good");
-        if (type === "output" && payload.cols) renew(screen, payload.cols, payload.rows);
-        if (type === "output") screen.write(payload.bytes);
+    let [played, isWanted] = [0, true];
+    async function playNewEvents() {
+      const cast = await readRecording().catch(() => "");
+      if (cast && isWanted && live.isPolling) played = await play(screen, cast, false, () => true, played);
+    }
+    const end = live.follow(
+      {
+        topic: { workspaceId, binary: true },
+        subscribed() {
+          played = 0;
+          resize();
+        },
+        hear({ type, payload }) {
+          if (type === "workspace" && payload.id === workspaceId) changed?.(payload);
+          if (!("workspaceId" in payload) || payload.workspaceId !== workspaceId) return;
+          if (type === "error") news.show(sentence(payload.message), "warn");
+          if (type === "build_bell" && view.jobId) news.announce(workspaceId, `${view.profile} rang the bell`, "good");
+          if (type === "output" && payload.cols) renew(screen, payload.cols, payload.rows);
+          if (type === "output") screen.write(payload.bytes);
+        },
       },
-    });
+      pollWorkspace(workspaceId, (now) => changed?.(now)),
+      { every: 3000, read: playNewEvents },
+    );
+    return () => {
+      isWanted = false;
+      end();
+    };
   });
 
   $effect(() => {
@@ -73,7 +93,7 @@
     let isWanted = true;
     const withPauses = replays > 0;
     screen.options.disableStdin = true;
-    untrack(() => unwrap(api.GET("/api/v1/workspaces/{id}/recording", { ...byId(workspaceId), parseAs: "text" })))
+    untrack(readRecording)
       .then((cast) => (isWanted ? play(screen, cast ?? "", withPauses, () => isWanted) : undefined))
       .catch((error) => (failure.error = sentence(error)));
     return () => (isWanted = false);
@@ -81,6 +101,9 @@
 </script>
 
 <div class="frame"><div bind:this={parent}></div></div>
+{#if live.isPolling && !hasEnded}<small>
+    Typing into this terminal needs a WebSocket, which this network does not allow.
+  </small>{/if}
 <Failure of={failure} />
 
 <style>

@@ -40,18 +40,20 @@ export function renew(screen: Terminal, cols: number, rows: number) {
 
 /**
  * Plays an asciicast while `isWanted` returns true. Pauses are skipped, or limited to two seconds.
+ * It continues after the events that were `played`, and returns their new number.
  */
-export async function play(screen: Terminal, cast: string, withPauses: boolean, isWanted: () => boolean) {
+export async function play(screen: Terminal, cast: string, withPauses: boolean, isWanted: () => boolean, played = 0) {
   // The last line is empty or incomplete.
   const [head, ...events] = cast.split("\n").slice(0, -1);
-  if (!head) return;
+  if (!head) return played;
   const { term } = JSON.parse(head) as { term: { cols: number; rows: number } };
-  renew(screen, term.cols, term.rows);
-  for (const line of events) {
+  if (!played) renew(screen, term.cols, term.rows);
+  for (const line of events.slice(played)) {
     const [pause, code, data] = JSON.parse(line) as [number, string, string];
     if (withPauses && pause) await new Promise((done) => setTimeout(done, 1000 * Math.min(2, pause)));
-    if (!isWanted()) return;
+    if (!isWanted()) break;
     if (code === "o") screen.write(data);
     if (code === "r") screen.write("", () => screen.resize(...(data.split("x").map(Number) as [number, number])));
   }
+  return Math.max(played, events.length);
 }
