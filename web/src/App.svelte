@@ -12,8 +12,9 @@
   import { address, current } from "./state/address.svelte";
   import { me } from "./state/me.svelte";
   import { news } from "./state/news.svelte";
+  import { readIdentity, signOut } from "./state/session";
 
-  const identity = new Reading(async () => (me.identity = await unwrap(api.GET("/api/v1/whoami"))));
+  const identity = new Reading(readIdentity);
   const maySubmit = $derived(me.may("submit"));
   const offered = new Reading(async () => (maySubmit ? unwrap(api.GET("/api/v1/profiles")) : undefined));
   const contests = new Reading(async () =>
@@ -21,22 +22,18 @@
   );
   const teamName = $derived(me.teamName(contests.value?.contests ?? []));
   const leaving = new Action();
+  const profiles = $derived(me.isContestant ? [] : (offered.value?.profiles.filter((one) => !one.unavailable) ?? []));
   const links = $derived(
     [
       { href: "/", text: "Contests", shown: true },
       { href: PROBLEM_LIST, text: "Problems", shown: me.mayCreateProblems },
       { href: "/progress", text: "Progress", shown: me.may("submit") },
       { href: "/run", text: "Run", shown: me.may("submit") },
-      { href: "/jobs", text: "Races", shown: offered.value?.profiles.length },
-      { href: "/apps", text: "Apps", shown: offered.value?.profiles.length },
+      { href: "/jobs", text: "Races", shown: profiles.some((one) => one.races) },
+      { href: "/apps", text: "Apps", shown: profiles.some((one) => one.app) },
       { href: "/system", text: "System", shown: me.may("admin") },
     ].filter((link) => link.shown),
   );
-
-  async function signOut() {
-    await unwrap(api.DELETE("/api/v1/session"));
-    location.assign("/");
-  }
 
   function skip(event: Event) {
     event.preventDefault();
@@ -62,6 +59,12 @@
 {/if}
 <main id="main" class="stack" tabindex="-1">
   <Failure of={identity} /><Failure of={leaving} />
+  {#if me.hasExpired && address.pathname !== "/sign-in"}
+    <p class="note warn row" role="alert">
+      <span><b>Your session has expired.</b> The programs that you wrote are kept.</span>
+      <SignInLink text="Sign in again" />
+    </p>
+  {/if}
   {#if me.identity}{#key me.key}<Pages offered={offered.value} />{/key}{/if}
 </main>
 <div class="toasts stack" role="status" aria-label="Notifications">

@@ -18,6 +18,7 @@ test("the subtasks of scoring.yaml appear in a verdict and in the editor", async
   await expect(page.getByText("all: 35 / 70")).toBeVisible();
   await expect(page.locator(".verdict.warn")).toContainText("Partly correct, 65 / 100");
   await expect(page.getByRole("list", { name: "Subtasks" })).toContainText("secret/2: the output is wrong");
+  await expect(page.getByText("Best score 65")).toBeVisible();
   await look(page, "partial score");
   await page.goto(`${server.url}/problems/parts?edit`);
   await link(page, "Testcases").click();

@@ -19,11 +19,11 @@
   const tries = $derived(
     cell.numPending ? `${cell.numJudged} + ${cell.numPending} tries` : count(cell.numJudged, "try", "tries"),
   );
-  const figure = $derived(cell.score ? points(cell.score) : cell.solved ? `${cell.time}` : "");
+  const figure = $derived(cell.score != null ? points(cell.score) : cell.solved ? `${cell.time}` : "");
   const spoken = $derived(
     [
       outcome,
-      cell.score && `${figure} points`,
+      cell.score != null && `${figure} points`,
       cell.time != null && `minute ${cell.time}`,
       tries,
       cell.isPrivate && "hidden from others",

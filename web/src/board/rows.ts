@@ -19,8 +19,11 @@ export function collated(rows: Row[]) {
 export const headsOf = (scoring: Schemas["Scoring"]) =>
   scoring === "icpc" ? ["Solved", "Penalty"] : scoring === "atcoder" ? ["Score", "Time"] : ["Score"];
 
-/** Returns a row's figures for those columns. */
-export const figuresOf = (row: Row) =>
-  row.score == null
-    ? [`${row.numSolved}`, `${row.totalTime}`]
-    : [points(row.score), ...(row.totalSeconds == null ? [] : [stopwatch(row.totalSeconds)])];
+const isAbsent = (row: Row) => !row.score && row.problems.every((cell) => !cell.numJudged && !cell.numPending);
+
+/** Returns a row's figures for those columns. A team that submitted nothing has no score. */
+export function figuresOf(row: Row) {
+  if (row.score == null) return [`${row.numSolved}`, `${row.totalTime}`];
+  const figures = [points(row.score), ...(row.totalSeconds == null ? [] : [stopwatch(row.totalSeconds)])];
+  return isAbsent(row) ? figures.map(() => "–") : figures;
+}

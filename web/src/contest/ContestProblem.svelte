@@ -2,6 +2,7 @@
 <script lang="ts">
   import Absent from "../parts/Absent.svelte";
   import Problem from "../problem/Problem.svelte";
+  import { me } from "../state/me.svelte";
   import type { TabProps } from "./tabs";
 
   const { contest, context, part }: TabProps = $props();
@@ -11,5 +12,6 @@
 
 {#if problem && id}{#key id}<Problem {id} entry={{ context, problem, label: part }} />{/key}
 {:else if contest.phase === "before" && !context.isStaff}<Absent why="The problems open when the contest starts" />
+{:else if !contest.seesProblems && !me.name}<Absent why="Sign in to see the problems" />
 {:else if !contest.seesProblems}<Absent why="The problems open when your clock starts" />
 {:else}<Absent />{/if}

@@ -1,7 +1,7 @@
 <!-- A CodeMirror editor bound to a draft. -->
 <script lang="ts">
   import { setDiagnostics } from "@codemirror/lint";
-  import { Compartment, type Extension } from "@codemirror/state";
+  import { Compartment, Transaction, type Extension } from "@codemirror/state";
   import { EditorView } from "@codemirror/view";
   import { onMount } from "svelte";
   import type { Schemas } from "../server/api";
@@ -21,16 +21,24 @@
   let view: EditorView;
 
   onMount(() => {
-    const keep = EditorView.updateListener.of(
-      (update) => update.docChanged && draft.write(update.state.doc.toString()),
-    );
+    const keep = EditorView.updateListener.of(({ transactions, state }) => {
+      // Writing back what another tab wrote could replace that tab's next change.
+      if (transactions.some((one) => one.docChanged && !one.annotation(Transaction.remote)))
+        draft.write(state.doc.toString());
+    });
     view = new EditorView({
       parent,
-      doc: draft.source.value,
+      doc: draft.source,
       extensions: [keysPart.of([]), modePart.of([]), setup, keep],
     });
     return () => view.destroy();
   });
+
+  export function showLine(line: number) {
+    const { to, text } = view.state.doc.line(Math.max(1, Math.min(line, view.state.doc.lines)));
+    view.dispatch({ selection: { anchor: to - text.trimStart().length }, scrollIntoView: true });
+    view.focus();
+  }
 
   function fill(part: Compartment, coming?: Promise<Extension>) {
     let isWanted = true;
@@ -41,13 +49,19 @@
   $effect(() => fill(keysPart, KEYS[keys]?.()));
   $effect(() => fill(modePart, language && modeOf(language)));
   $effect(() => {
-    const insert = draft.source.value;
-    if (insert !== view.state.doc.toString())
-      view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert } });
+    const [old, text] = [view.state.doc.toString(), draft.source];
+    if (text === old) return;
+    // Replacing only what differs keeps the cursor in its place.
+    const shorter = Math.min(old.length, text.length);
+    let [from, kept] = [0, 0];
+    while (from < shorter && old[from] === text[from]) from++;
+    while (from + kept < shorter && old.at(-1 - kept) === text.at(-1 - kept)) kept++;
+    const changes = { from, to: old.length - kept, insert: text.slice(from, text.length - kept) };
+    view.dispatch({ changes, annotations: Transaction.remote.of(true) });
   });
   $effect(() => {
     const { doc } = view.state;
-    const marks = complaints(diagnostics).map(({ line, ...rest }) => {
+    const marks = complaints(diagnostics, language?.id).map(({ line, ...rest }) => {
       const { to, text } = doc.line(Math.max(1, Math.min(line, doc.lines)));
       return { ...rest, from: to - text.trimStart().length, to };
     });

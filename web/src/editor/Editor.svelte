@@ -6,9 +6,10 @@
   import Libraries from "../parts/Libraries.svelte";
   import { api, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
+  import { confirmLeaving } from "../state/address.svelte";
   import { Kept } from "../state/kept.svelte";
   import Code from "./Code.svelte";
-  import { lastLanguage, type Draft } from "./draft.svelte";
+  import type { Draft } from "./draft.svelte";
   import { KEYS } from "./setup";
 
   interface Props {
@@ -46,30 +47,24 @@
   const frameworks = $derived(
     offered.value?.testFrameworks.filter((one) => offersTestFrameworks && one.state !== "off") ?? [],
   );
-  const language = $derived([...languages, ...frameworks].find((one) => one.id === draft.language.value));
+  const language = $derived([...languages, ...frameworks].find((one) => one.id === draft.language));
   const opening = new Action();
   let chooser: HTMLInputElement;
+  let code = $state<{ showLine: (line: number) => void }>();
 
-  // The starter code follows the language, but never replaces what the user wrote.
-  $effect(() => {
-    const starter = language ?? languages[0];
-    if (!starterCode || !starter) return;
-    untrack(() => {
-      const source = draft.source.value;
-      if (!source.trim() || Object.values(starterCode).includes(source))
-        draft.write(starterCode[starter.id] ?? "", starter.id);
-    });
-  });
+  export const showLine = (line: number) => code?.showLine(line);
 
-  // An empty draft may have inherited a language that the contest does not allow.
+  confirmLeaving(() => !draft.isSaved && Boolean(draft.source), "Your program is not saved. Leave this page?");
+
+  // An empty draft may have inherited a language that the problem or the contest does not allow.
   $effect(() => {
     const [first] = languages;
-    if (allowed && first && !language && !untrack(() => draft.source.value.trim())) draft.language.value = first.id;
+    untrack(() => first && !language && !draft.isWritten && draft.switchTo(first.id));
   });
 
   function reset() {
-    const code = starterCode?.[draft.language.value];
-    if (code && confirm("Replace your program with the starter code?")) draft.write(code);
+    const starter = starterCode?.[draft.language];
+    if (starter && confirm("Replace your program with the starter code?")) draft.write(starter);
   }
 
   async function open(files: File[]) {
@@ -82,9 +77,10 @@
     const fitting = [language, ...languages.filter((one) => one.detected)].find((one) =>
       one?.extensions.some((ending) => files.some(({ name }) => name.endsWith(ending.replace(/^\.?/, ".")))),
     );
-    const source = isText ? decode(await bytes(first)) : draft.source.value;
+    const source = isText ? decode(await bytes(first)) : draft.source;
     if (source.includes("\0")) throw new Error(`not a text file: ${first.name}`);
-    draft.write(source, fitting?.id);
+    if (isText) draft.write(source, fitting?.id);
+    else if (fitting) draft.switchTo(fitting.id);
     draft.files = isText
       ? []
       : await Promise.all(files.map(async (file) => ({ name: file.name, contentBase64: toBase64(await bytes(file)) })));
@@ -109,11 +105,8 @@
 <svelte:window {onkeydowncapture} {ondropcapture} ondragover={(event) => event.preventDefault()} />
 <div class="row">
   {#if !takesAnswers}
-    <select
-      aria-label="Language"
-      bind:value={() => draft.language.value, (id) => (draft.language.value = lastLanguage.value = id)}
-    >
-      {#if !language}<option value={draft.language.value}>Choose a language</option>{/if}
+    <select aria-label="Language" bind:value={() => draft.language, (id) => draft.choose(id)}>
+      {#if !language}<option value={draft.language}>Choose a language</option>{/if}
       {#each languages as one (one.id)}<option value={one.id}>{one.name}</option>{/each}
       {#if frameworks.length}
         <optgroup label="Unit tests">
@@ -141,7 +134,11 @@
     <button class="small" onclick={() => (draft.files = [])}>Remove</button>
   </p>
 {:else if !takesAnswers}
-  <Code {draft} {language} keys={keys.value} {diagnostics} />
+  <!-- Undo must not bring back the source of another language. -->
+  {#key draft.language}<Code bind:this={code} {draft} {language} keys={keys.value} {diagnostics} />{/key}
+  {#if !draft.isSaved}<p class="note warn" role="alert">
+      This browser cannot save your program, because its storage is full or switched off. Keep a copy.
+    </p>{/if}
   <small id="editor-keys">
     {run ? "Ctrl+Enter runs · " : ""}{submit ? "Ctrl+Shift+Enter submits · " : ""}Esc, then Tab leaves the editor
   </small>

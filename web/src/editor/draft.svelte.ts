@@ -1,34 +1,102 @@
-/** A program being edited. Its source, language and input are saved in local storage. */
+/**
+ * A program being edited, with a source for each language. It is saved in local storage, encrypted
+ * with a key that the server gives only to the account's sessions.
+ */
+import { untrack } from "svelte";
 import type { Schemas } from "../server/api";
-import { Kept } from "../state/kept.svelte";
+import { Kept, PREFIX } from "../state/kept.svelte";
 import { me } from "../state/me.svelte";
+import { encryption, isEncrypted } from "./encryption";
 
-export const lastLanguage = new Kept("language", "python3");
+const lastLanguage = new Kept("language", "python3");
+
+interface Options {
+  /** Returns the code to start from, by language id. */
+  starterCode?: () => Record<string, string> | undefined;
+  isPerTab?: boolean;
+}
 
 export class Draft {
-  readonly source: Kept<string>;
-  readonly language: Kept<string>;
   readonly input: Kept<string>;
-  /**
-   * Multiple source files or answer files. They are sent unchanged instead of the editor's text.
-   */
+  /** Multiple source files or answer files. They are sent unchanged instead of the editor's text. */
   files = $state.raw<Schemas["FileBody"][]>([]);
+  /** One value, so that another tab never sees a language without its source. */
+  readonly #saved: Kept<{ language: string; sources: Record<string, string> }>;
+  readonly #starterCode: Options["starterCode"];
 
-  constructor(name: string) {
-    this.source = new Kept(`${me.key}:${name}:source`, "");
-    this.language = new Kept(`${me.key}:${name}:language`, lastLanguage.value);
-    this.input = new Kept(`${me.key}:${name}:input`, "");
+  constructor(name: string, { starterCode, isPerTab }: Options = {}) {
+    const key = untrack(() => me.identity?.draftKey);
+    const options = { codec: key ? encryption(key) : undefined, isPerTab };
+    const language = untrack(() => lastLanguage.value);
+    this.#saved = new Kept(`${me.key}:${name}:sources`, { language, sources: {} }, options);
+    this.input = new Kept(`${me.key}:${name}:input`, "", options);
+    this.#starterCode = starterCode;
   }
 
-  write(source: string, language = this.language.value) {
-    [this.source.value, this.language.value] = [source, language];
+  get language() {
+    return this.#saved.value.language;
+  }
+
+  get source() {
+    return this.#saved.value.sources[this.language] ?? this.#starterCode?.()?.[this.language] ?? "";
+  }
+
+  /** Whether the user has written anything in this language. */
+  get isWritten() {
+    return Boolean(this.#saved.value.sources[this.language]?.trim());
+  }
+
+  get isSaved() {
+    return this.#saved.isSaved;
+  }
+
+  write(source: string, language = this.language) {
+    const sources = { ...this.#saved.value.sources, [language]: source.replace(/\r\n?/g, "\n") };
+    // Untouched starter code follows a corrected signature.
+    if (source === this.#starterCode?.()?.[language]) delete sources[language];
+    this.#saved.value = { language, sources };
+  }
+
+  /**
+   * Shows the source of another language. If that has none and no starter code, the text stays,
+   * because people often choose the language after they have pasted a program.
+   */
+  switchTo(language: string) {
+    const { [this.language]: text = "", ...sources } = this.#saved.value.sources;
+    const isCopy = Object.values(sources).includes(text);
+    if (text.trim() && !isCopy) sources[this.language] = text;
+    if (text.trim() && !this.#starterCode?.()) sources[language] ??= text;
+    this.#saved.value = { language, sources };
+  }
+
+  /** Also makes it the language of new drafts. */
+  choose(language: string) {
+    this.switchTo(language);
+    lastLanguage.value = language;
   }
 
   program() {
-    if (!this.files.length && !this.source.value.trim()) throw new Error("enter a program or choose a file first");
-    return {
-      language: this.language.value,
-      ...(this.files.length ? { files: this.files } : { source: this.source.value }),
-    };
+    if (!this.files.length && !this.source.trim()) throw new Error("enter a program or choose a file first");
+    return { language: this.language, ...(this.files.length ? { files: this.files } : { source: this.source }) };
+  }
+}
+
+/** Encrypts the user's plain drafts, and converts those of 0.3.0, which have a single source. */
+export function upgradeDrafts() {
+  const prefix = `${PREFIX}${me.key}:`;
+  const stored = (name: string) => JSON.parse(localStorage.getItem(prefix + name) ?? "null") as string | null;
+  try {
+    for (const key of Object.keys(localStorage).filter((key) => key.startsWith(prefix))) {
+      const [, name, part] = /^(run|shared|problem\/.+):(source|sources|input)$/.exec(key.slice(prefix.length)) ?? [];
+      const text = localStorage.getItem(key);
+      if (!name || !text || isEncrypted(text)) continue;
+      if (part === "source") {
+        const draft = new Draft(name);
+        draft.write(stored(`${name}:source`) ?? "", stored(`${name}:language`) ?? undefined);
+        if (draft.isSaved) for (const old of [key, `${prefix}${name}:language`]) localStorage.removeItem(old);
+      } else if (me.identity?.draftKey) localStorage.setItem(key, encryption(me.identity.draftKey).encode(text));
+    }
+  } catch (error) {
+    console.warn("failed to upgrade the drafts", error);
   }
 }

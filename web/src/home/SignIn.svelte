@@ -6,6 +6,7 @@
   import { Action } from "../server/requests.svelte";
   import { address } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
+  import { announceSignIn } from "../state/session";
 
   const body = $state({ name: me.isOpen ? me.chosenName.value : "", password: "" });
   const action = new Action();
@@ -16,6 +17,7 @@
     if (!me.isOpen) await unwrap(api.POST("/api/v1/session", { body }));
     else if (/^[\w.@:-]{1,64}$/.test(body.name)) me.chosenName.value = body.name;
     else throw new Error("enter a name of up to 64 characters, using only a to z, digits and . _ - @ :");
+    announceSignIn();
     const next = new URL(address.searchParams.get("next") ?? "/", location.origin);
     // Reload, because the WebSocket keeps the permissions that it was opened with.
     location.assign(next.origin === location.origin ? next : "/");

@@ -4,7 +4,8 @@
   import Title from "./Title.svelte";
   import { me } from "../state/me.svelte";
 
-  const { why = "Page not found" }: { why?: string } = $props();
+  const props: { why?: string } = $props();
+  const why = $derived(me.hasExpired ? "Sign in again to see this page" : (props.why ?? "Page not found"));
 </script>
 
 <Title of={why} />

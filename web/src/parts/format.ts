@@ -94,3 +94,8 @@ export function verdictOf(judged: Judged) {
     ? { text: `✓ ${name}`, tone: "good" }
     : { text: `✗ ${name}`, tone: ["CE", "JE"].includes(verdict) ? "warn" : "bad" };
 }
+
+export function subtaskTone({ score, maxScore, message }: Judged) {
+  if (!score) return maxScore === 0 ? "" : "bad";
+  return message || score < (maxScore ?? 0) ? "warn" : "good";
+}

@@ -22,7 +22,8 @@
   const { id, entry, isPreview } = $derived(props);
   const listed = $derived(entry?.context.listed(entry.problem));
   const maySolve = $derived(
-    me.may("submit") && (!entry || me.isOpen || entry.context.sender || entry.context.view.phase === "over"),
+    me.may("submit") &&
+      (!entry || me.isOpen || me.hasExpired || entry.context.sender || entry.context.view.phase === "over"),
   );
   const share = new Kept("statement-share", 48);
   const language = new Kept<string | undefined>("statement", undefined);
@@ -86,7 +87,7 @@
       </div>
       {#if !isPreview}<Corrections problem={problem.value} statement={statement.value} />{/if}
       {#if entry}<OfProblem context={entry.context} problem={entry.problem} />{/if}
-      <Statement statement={statement.value} />
+      <Statement statement={statement.value} signature={problem.value.function} />
     </article>
     {#if maySolve}
       <Divider name="Width of the statement" isVertical bind:share={share.value} />

@@ -2,8 +2,13 @@
   import Pair from "../parts/Pair.svelte";
   import Text from "../parts/Text.svelte";
   import type { Schemas } from "../server/api";
+  import { nameArguments } from "./arguments";
 
-  const { sample, number }: { sample: Schemas["Sample"]; number: number } = $props();
+  const {
+    sample,
+    number,
+    signature,
+  }: { sample: Schemas["Sample"]; number: number; signature?: Schemas["FunctionSignature"] | null } = $props();
   const parts = $derived([
     [`Sample input ${number}`, sample.input],
     [`Sample output ${number}`, sample.output],
@@ -13,7 +18,12 @@
 
 <div lang="en" dir="ltr">
   <Pair>
-    {#each parts as [name, text] (name)}{#if text != null}<Text {name} {text} cut={sample.truncated} />{/if}{/each}
+    {#each parts as [name, text], at (name)}{#if text != null}<Text
+          {name}
+          text={signature && at === 0 ? nameArguments(text, signature) : text}
+          original={text}
+          cut={sample.truncated}
+        />{/if}{/each}
   </Pair>
 </div>
 

@@ -7,7 +7,7 @@
   import Editor from "../editor/Editor.svelte";
   import Divider from "../parts/Divider.svelte";
   import Failure from "../parts/Failure.svelte";
-  import { points, verdictOf } from "../parts/format";
+  import { points, scoreText, verdictOf } from "../parts/format";
   import Title from "../parts/Title.svelte";
   import Results from "../run/Results.svelte";
   import { Trials } from "../run/trials.svelte";
@@ -20,6 +20,8 @@
   import { Followed } from "../submissions/followed.svelte";
   import Judgement from "../submissions/Judgement.svelte";
   import type { Entry } from "./entry";
+  import { absoluteId } from "./ids";
+  import Score from "./Score.svelte";
   import { repeats, send } from "./submitting";
   import Tries from "./Tries.svelte";
 
@@ -42,9 +44,9 @@
     problem.function ? hasSamples : !takesAnswers && !problem.inputFile && !problem.outputFile,
   );
   const draftName = $derived(`problem/${entry?.problem ?? id}`);
-  const draft = $derived(new Draft(draftName));
+  const draft = $derived(new Draft(draftName, { starterCode: () => starterCode }));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
-  const shares = { usual: new Kept("editor-share", 64), crash: new Kept("editor-share-after-crash", 48) };
+  const shares = { usual: new Kept("editor-share", 64), failure: new Kept("editor-share-after-crash", 52) };
   let wantsOwnInput = $state(false);
   const hasOwnInput = $derived(takesInput && (wantsOwnInput || !hasSamples));
   /** The submissions that were made on this page, and the earlier one that the user chose. */
@@ -52,6 +54,9 @@
   let sampleRun = $state<string>();
   let args = $state<string>();
   let chosen = $state<string>();
+  let editor = $state<{ showLine: (line: number) => void }>();
+  /** The language of the last run or submission. */
+  let sentLanguage = $state<string>();
   let results = $state<HTMLElement>();
   const fresh = $derived(sent?.isPractice === isPractice && sent.team === team ? sent.id : undefined);
   const practised = new Reading(async () => {
@@ -65,20 +70,39 @@
     ...(entry?.context.own.lines.all.filter((line) => line.problem === entry.problem) ?? []),
   ]);
   const last = $derived(fresh && !tries.some((line) => line.id === fresh) ? fresh : tries[0]?.id);
-  const total = $derived(entry?.context.own.cell(entry.problem)?.score);
+  const total = $derived.by(() => {
+    const score = entry?.context.own.cell(entry.problem)?.score;
+    const most = entry?.context.summary(entry.problem)?.maxScore;
+    return score == null ? undefined : most == null ? points(score) : scoreText(score, most);
+  });
   const triesLeft = $derived(!isPractice && entry?.context.own.triesLeft(entry.problem));
+  const progress = new Reading(async () => {
+    if (!practised.value?.some((line) => line.score != null)) return undefined;
+    const params = { path: { user: me.name } };
+    const { problems } = await unwrap(api.GET("/api/v1/users/{user}/progress", { params }));
+    return problems.find((one) => absoluteId(one.problem, one.problemOwner) === absoluteId(id, problem.owner));
+  });
+  const standing = $derived.by(() => {
+    if (!isPractice) return [total && `Score ${total}`, triesLeft].filter(Boolean).join(" · ");
+    return progress.value?.bestScore == null ? "" : `Best score ${points(progress.value.bestScore)}`;
+  });
   const shownId = $derived(chosen ?? last);
   const [followed, tested] = [new Followed(() => shownId), new Followed(() => sampleRun)];
   const view = $derived(shownId === fresh || followed.view?.status ? followed.view : undefined);
   const latest = $derived(tested.view ?? (view?.id === fresh ? view : undefined));
-  const diagnostics = $derived(trials.all.length ? trials.diagnostics : (latest?.compile?.message ?? ""));
+  const failed = $derived(latest?.runs?.find((one) => one.verdict !== "AC"));
+  const diagnostics = $derived.by(() => {
+    if (sentLanguage !== draft.language) return "";
+    return trials.all.length
+      ? trials.diagnostics
+      : (failed?.verdict === "RTE" && failed.stderr) || latest?.compile?.message || "";
+  });
+  const hasFailedSample = $derived(failed?.testcase.startsWith("sample/") || latest?.verdict === "CE");
   const verdict = $derived(fresh && view?.id === fresh ? view.verdict : undefined);
-  /** A traceback needs more room than a verdict. */
-  const hasTraceback = $derived(
-    trials.all.some((one) => one.result?.outcome === "RTE") ||
-      latest?.runs?.some((one) => one.verdict === "RTE" && one.stderr),
-  );
-  const share = $derived(hasTraceback ? shares.crash : shares.usual);
+  /** Values, errors and subtasks need more room than a verdict. */
+  const needsRoom = $derived(trials.all.length || sampleRun || hasFailedSample || latest?.subtasks?.length);
+  const share = $derived(needsRoom ? shares.failure : shares.usual);
+  const outcome = $derived(trials.all[0]?.result?.outcome ?? latest?.endedAt);
   const hasResults = $derived(Boolean(trials.all.length || sampleRun || view || tries.length));
 
   async function reveal() {
@@ -87,12 +111,23 @@
     results?.firstElementChild?.scrollIntoView({ block: "nearest" });
   }
 
+  async function showLine(line: number) {
+    if (sentLanguage && sentLanguage !== draft.language) draft.switchTo(sentLanguage);
+    await tick();
+    editor?.showLine(line);
+  }
+
+  function choose(one: string) {
+    [trials.all, sampleRun, chosen] = [[], undefined, one === last ? undefined : one];
+    void reveal();
+  }
+
   function suggestArguments() {
     if (problem.function) draft.input.value ||= samples[0]?.input?.trim() ?? "";
   }
 
   async function startRun() {
-    [trials.all, sampleRun, submitting.error] = [[], undefined, ""];
+    [trials.all, sampleRun, submitting.error, sentLanguage] = [[], undefined, "", draft.language];
     args = hasOwnInput ? draft.input.value : undefined;
     if (hasOwnInput && !problem.function) await trials.run(draft, [{ name: "Your input", input: draft.input.value }]);
     else sampleRun = await send({ ...draft.program(), problem: id, samplesOnly: true, args });
@@ -111,12 +146,18 @@
     if (previous && (await repeats(body, previous)))
       if (!confirm(`This is the same as your last submission.${cost} Submit it again?`)) return;
     sent = { id: await send(body), isPractice, team };
+    sentLanguage = body.language;
     [trials.all, sampleRun, chosen, running.error] = [[], undefined, undefined, ""];
     practised.again();
   }
 
   const run = $derived(hasSamples || takesInput ? () => running.run(startRun).then(reveal) : undefined);
   const submit = () => submitting.run(createSubmission).then(reveal);
+
+  // On a phone, the result grows below the screen. The user may have gone on typing, though.
+  $effect(() => {
+    if (outcome && !document.activeElement?.closest(".cm-editor")) void reveal();
+  });
 
   // A contest announces its own verdicts, on all of its pages.
   $effect(() => {
@@ -136,10 +177,10 @@
         The contest is over. You can go on as practice, which does not count.
       </p>
     {:else if team === JURY}<p class="note wait">You submit as the jury. It is on no scoreboard.</p>{/if}
-    <Editor {draft} {diagnostics} {takesAnswers} {starterCode} {allowed} {run} {submit} />
+    <Editor bind:this={editor} {draft} {diagnostics} {takesAnswers} {starterCode} {allowed} {run} {submit} />
     {#if hasOwnInput}<label class="above">
         {problem.function ? "Arguments (JSON)" : "Input"}
-        <textarea rows="3" spellcheck="false" bind:value={draft.input.value}></textarea>
+        <textarea rows="2" spellcheck="false" bind:value={draft.input.value}></textarea>
       </label>{/if}
     <div class="row">
       {#if run}<button aria-disabled={running.busy} onclick={run}>{hasOwnInput ? "Run" : "Run samples"}</button>{/if}
@@ -148,8 +189,10 @@
             ? "arguments"
             : "input"}
         </label>{/if}
-      {#if triesLeft}<small class="push">{triesLeft}</small>{/if}
-      <button class={["primary", { push: !triesLeft }]} aria-disabled={submitting.busy} onclick={submit}>Submit</button>
+      <div class="row push">
+        {#if standing}<small>{standing}</small>{/if}
+        <button class="primary" aria-disabled={submitting.busy} onclick={submit}>Submit</button>
+      </div>
     </div>
     <Failure of={running} /><Failure of={submitting} />
   </section>
@@ -158,36 +201,39 @@
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div class="results stack" tabindex="0" bind:this={results}>
       {#if trials.all.length}<section class="card stack" aria-label="Runs">
-          <Results trials={trials.all} />
+          <Results trials={trials.all} {showLine} />
         </section>{/if}
       {#if tested.view}
         <section class="card stack" aria-label="Runs">
-          <h2 class="eyebrow">{args ? "Your arguments" : "Samples only"} · does not count</h2>
+          <h2 class="eyebrow">{args ? "Trial run" : "Samples only"} · does not count</h2>
           {#key sampleRun}<Judgement
               view={{ ...tested.view, samplesOnly: true }}
               {samples}
               {args}
-              isFunction={Boolean(problem.function)}
+              signature={problem.function}
+              {showLine}
             />{/key}
         </section>
       {/if}
       {#if view || tries.length}
         {const name = $derived(shownId === last ? "Last submission" : "Earlier submission")}
         <div class="card stack">
+          {#if entry && total}<div class={{ second: hasFailedSample || isPractice }}>
+              <Score {entry} {total} onchoose={choose} />
+            </div>{/if}
           <section class="stack" aria-label={name}>
             <div class="row">
               <h2 class="eyebrow">{name}</h2>
               <Alerts />
             </div>
-            {#if view}{#key view.id}<Judgement {view} {samples} isFunction={Boolean(problem.function)} />{/key}{/if}
+            {#if view}{#key view.id}<Judgement
+                  {view}
+                  {samples}
+                  signature={problem.function}
+                  showLine={view.id === fresh ? showLine : undefined}
+                />{/key}{/if}
           </section>
-          {#if total != null}<p>Points for this problem over all tries: <b>{points(total)}</b></p>{/if}
-          <Tries
-            {tries}
-            {contest}
-            shown={shownId}
-            onchoose={(one) => ((chosen = one === last ? undefined : one), reveal())}
-          />
+          <Tries {tries} {contest} shown={shownId} onchoose={choose} />
         </div>
       {/if}
     </div>
@@ -202,7 +248,18 @@
     gap: 0.5rem;
   }
   .results :is(.stack, .card) {
-    gap: 0.5rem;
+    gap: 0.35rem;
+  }
+  .results {
+    --text-height: 7rem;
+  }
+  .results > * {
+    /* The header of a contest stays at the top of a phone. */
+    scroll-margin-top: 8rem;
+  }
+  .second,
+  .second ~ :global(:not(section)) {
+    order: 1;
   }
   .note {
     padding-block: 0.25rem;

@@ -3,20 +3,23 @@
   Samples go at the marked positions, or else at the end.
 -->
 <script lang="ts">
-  import { mount, unmount } from "svelte";
+  import { mount, unmount, untrack } from "svelte";
   import type { Schemas } from "../server/api";
   import Files from "./Files.svelte";
   import Sample from "./Sample.svelte";
   import "./statement.css";
 
-  const { statement }: { statement: Schemas["RenderedStatement"] } = $props();
+  const {
+    statement,
+    signature,
+  }: { statement: Schemas["RenderedStatement"]; signature?: Schemas["FunctionSignature"] | null } = $props();
 
   function fill(element: HTMLElement) {
     element.innerHTML = statement.html ?? "";
     const places = [...element.querySelectorAll(".samplehere, .samplesrest")];
     const mounted = statement.samples.map((sample, at) => {
       const target = (places[0]?.matches(".samplehere") ? places.shift() : places[0]) ?? element;
-      return mount(Sample, { target, props: { sample, number: at + 1 } });
+      return mount(Sample, { target, props: { sample, number: at + 1, signature: untrack(() => signature) } });
     });
     return () => mounted.forEach((one) => unmount(one));
   }

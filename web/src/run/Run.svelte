@@ -19,7 +19,8 @@
   import { Trials } from "./trials.svelte";
 
   const [trials, action] = [new Trials(), new Action()];
-  const draft = $derived(new Draft(address.hash ? "shared" : "run"));
+  const draft = $derived(address.hash ? new Draft("shared", { isPerTab: true }) : new Draft("run"));
+  let editor = $state<{ showLine: (line: number) => void }>();
 
   function open(hash: string) {
     try {
@@ -32,7 +33,7 @@
   }
 
   function writeAddress() {
-    const all = JSON.stringify([draft.language.value, draft.source.value, draft.input.value]);
+    const all = JSON.stringify([draft.language, draft.source, draft.input.value]);
     history.replaceState(null, "", `/run#${toBase64(new TextEncoder().encode(all))}`);
   }
 
@@ -44,7 +45,8 @@
   }
 
   function run() {
-    writeAddress();
+    // The next person at this computer can read the browser's history.
+    if (!me.hasAccount) writeAddress();
     void action.run(() => trials.run(draft, [{ name: "Result", input: draft.input.value, returnFiles: ["*"] }]));
   }
 
@@ -54,7 +56,7 @@
   });
   // Keep the URL up to date, so that a reload does not restore older text.
   $effect(() => {
-    void [draft.language.value, draft.source.value, draft.input.value];
+    void [draft.language, draft.source, draft.input.value];
     const timer = setTimeout(() => location.hash && writeAddress(), 400);
     return () => clearTimeout(timer);
   });
@@ -64,7 +66,7 @@
 <h1>Run a program</h1>
 <div class="halves">
   <div class="card stack source">
-    {#key draft}<Editor {draft} diagnostics={trials.diagnostics} {run} offersTestFrameworks />{/key}
+    {#key draft}<Editor bind:this={editor} {draft} diagnostics={trials.diagnostics} {run} offersTestFrameworks />{/key}
   </div>
   <div class="card stack">
     <label class="above">Input <textarea rows="5" spellcheck="false" bind:value={draft.input.value}></textarea></label>
@@ -74,7 +76,7 @@
         </button>{:else}<SignInLink text="Sign in to run it" />{/if}
       <button onclick={() => action.run(share)}>Share</button>
     </div>
-    <Failure of={action} /><Results trials={trials.all} />
+    <Failure of={action} /><Results trials={trials.all} showLine={editor?.showLine} />
   </div>
 </div>
 

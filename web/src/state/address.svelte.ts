@@ -23,10 +23,13 @@ export function confirmLeaving(
   });
 }
 
-function mayOpen(href: string) {
+/** Asks if there is unsaved input. */
+export function mayLeave() {
   const unsaved = unsavedInput();
-  return !unsaved || new SvelteURL(href, address).pathname === address.pathname || confirm(unsaved.question);
+  return !unsaved || confirm(unsaved.question);
 }
+
+const mayOpen = (href: string) => new SvelteURL(href, address).pathname === address.pathname || mayLeave();
 
 export async function go(href: string, { discardInput = false } = {}) {
   if (!discardInput && !mayOpen(href)) return;

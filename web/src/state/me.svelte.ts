@@ -6,9 +6,11 @@ type Contest = Schemas["ContestView"];
 
 class Me {
   identity = $state.raw<Schemas["Identity"]>();
+  /** Whether the server no longer accepts the session of `identity`. */
+  hasExpired = $state(false);
   /** The name that the user chose on a server without accounts. */
-  chosenName = new Kept("name", "");
-  chosenTeam = new Kept("team", "");
+  chosenName = new Kept("name", "", { isPerTab: true });
+  chosenTeam = new Kept("team", "", { isPerTab: true });
   isOpen = $derived(this.identity?.open ?? false);
   name = $derived(this.isOpen ? this.chosenName.value || "guest" : (this.identity?.user ?? ""));
   /** The storage prefix for drafts, because users may share a computer. */
@@ -18,6 +20,8 @@ class Me {
   mayCreateProblems = $derived(this.may("upload") && (this.isOperator || this.identity?.tenant !== "operator"));
   mayCreateContests = $derived(this.may("upload"));
   hasAccount = $derived(!this.isOpen && Boolean(this.name));
+  /** Whether the user takes part in contests, and has no other duty. */
+  isContestant = $derived(Boolean(this.identity?.team) && ["user", "team"].includes(this.identity?.role ?? ""));
   /** The contest whose pages are open. */
   contest = $state.raw<Contest>();
 

@@ -19,6 +19,9 @@
   const statement = new Reading(async () =>
     problem ? unwrap(api.GET("/api/v1/problems/{id}/statement", byId(problem))) : undefined,
   );
+  const described = new Reading(async () =>
+    problem ? unwrap(api.GET("/api/v1/problems/{id}", byId(problem))) : undefined,
+  );
 </script>
 
 <section class="card stack" aria-label="Submission" tabindex="-1" {@attach (section) => section.focus()}>
@@ -29,7 +32,7 @@
       {view.user} · {languageName(view.language ?? "")}
     </small>
     <Standing {history} />
-    <Judgement {view} samples={statement.value?.samples} />
+    <Judgement {view} samples={statement.value?.samples} signature={described.value?.function} />
     <Judgements {history} />
     {#each sources.value.files as file (file.name)}<Source {file} language={view.language ?? ""} />{/each}
   {/if}

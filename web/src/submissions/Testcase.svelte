@@ -1,28 +1,43 @@
-<!-- One testcase run, with the details that the server shows to this user. -->
+<!-- One testcase run, as far as the server shows it to this user: what went wrong, then the measurements. -->
 <script lang="ts">
+  import { textOf } from "../parts/encoding";
   import { bytes, count, millis } from "../parts/format";
-  import Pair from "../parts/Pair.svelte";
   import Text from "../parts/Text.svelte";
   import Verdict from "../parts/Verdict.svelte";
+  import { nameArguments } from "../problem/arguments";
   import type { Schemas } from "../server/api";
+  import { firstDifference } from "./difference";
   import Errors from "./Errors.svelte";
-  import Outputs from "./Outputs.svelte";
+  import FirstError from "./FirstError.svelte";
+  import Output from "./Output.svelte";
 
   interface Props {
     run: Schemas["RunView"];
-    expected?: string | null;
-    /** The arguments, in a function problem. */
-    args?: string | null;
+    title?: string;
+    language?: string;
+    /** The input and the expected output, if they are known. */
+    sample?: Partial<Schemas["Sample"]>;
+    signature?: Schemas["FunctionSignature"] | null;
+    showLine?: (line: number) => void;
     /** False if the contest hides the measurements, which the server then sends as zeros. */
     isMeasured?: boolean;
     hasVerdict?: boolean;
   }
 
-  const { run, expected, args, isMeasured = true, hasVerdict = true }: Props = $props();
+  const { run, title, language, sample, signature, showLine, isMeasured = true, hasVerdict = true }: Props = $props();
   const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
-  /** A traceback comes first, because a small pane shows little else. */
-  const isCrash = $derived(run.verdict === "RTE");
-  const isCall = $derived(args != null || run.returnValue != null);
+  const isCall = $derived(Boolean(signature) || run.returnValue != null);
+  const printed = $derived((run.stdout ?? run.stdoutBase64) == null ? undefined : textOf(run.stdout, run.stdoutBase64));
+  const actual = $derived(isCall ? run.returnValue : printed);
+  const [wrong, right] = $derived(
+    run.verdict === "WA" && actual != null && sample?.output != null
+      ? firstDifference(actual, sample.output, {
+          isJson: isCall,
+          isUnordered: Boolean(signature?.ignoreOrder),
+          isCut: Boolean(sample.truncated || (isCall ? run.returnValueTruncated : run.stdoutTruncated)),
+        })
+      : [],
+  );
   const details = $derived([
     `CPU ${millis(run.cpuMs)}`,
     `wall-clock ${millis(run.wallMs)}`,
@@ -35,30 +50,48 @@
   ]);
 </script>
 
-{#if isCrash}<Errors of={run} />{/if}
 <div class="row">
-  <h3>{run.testcase}</h3>
+  <h3>{title ?? run.testcase}</h3>
   {#if hasVerdict}<Verdict of={run} />{/if}
-  <small>
-    {isMeasured
-      ? details.filter(Boolean).join(" · ")
-      : "This contest does not show the time and memory of secret testcases."}
-  </small>
+  {#if isMeasured && run.message && run.verdict !== "AC"}<span>{run.message}</span>{/if}
 </div>
-{#if isMeasured && run.message && run.verdict !== "AC"}<p>{run.message}</p>{/if}
-{#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
-{#if isCall}
-  <Pair>
-    {#if args != null}<Text name="Arguments" text={args} />{/if}
-    {#if expected != null}<Text name="Expected" text={expected} />{/if}
+{#if run.verdict === "RTE"}<FirstError output={textOf(run.stderr, run.stderrBase64)} {language} {showLine} />{/if}
+{#if sample || actual != null}
+  <div class="values">
+    {#if sample?.input != null}<Text
+        name={isCall ? "Arguments" : "Input"}
+        text={signature ? nameArguments(sample.input, signature) : sample.input}
+        original={sample.input}
+        cut={sample.truncated}
+      />{/if}
+    {#if sample?.output != null}<Text
+        name="Expected"
+        text={sample.output}
+        cut={sample.truncated}
+        marked={right}
+        tone="good"
+      />{/if}
     {#if run.returnValue != null}<Text
         name="Returned value"
         text={run.returnValue}
         cut={run.returnValueTruncated}
-      />{/if}
-  </Pair>
+        marked={wrong}
+        tone="bad"
+      />
+    {:else if !isCall && printed != null}<Output of={run} marked={wrong} />{/if}
+  </div>
 {/if}
-<Outputs of={run} hasErrors={!isCrash} expected={run.verdict === "AC" || isCall ? undefined : expected} />
+{#if (isCall && printed) || run.outputExpired}<Output of={run} />{/if}
+{#if showLine && sample && run.verdict !== "AC" && printed == null && actual == null}<small>
+    “Run samples” shows what your program printed, if the problem allows that.
+  </small>{/if}
+<Errors of={run} />
+{#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
+<small>
+  {isMeasured
+    ? details.filter(Boolean).join(" · ")
+    : "This contest does not show the time and memory of secret testcases."}
+</small>
 {#each run.attachments ?? [] as { name, text, base64 }, at (at)}
   {#if text != null}<Text {name} {text} />
   {:else if /\.(png|jpe?g|gif)$/i.test(name)}<img alt={name} src="data:image/png;base64,{base64}" />
@@ -66,6 +99,22 @@
 {/each}
 
 <style>
+  .values {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.25rem 0.75rem;
+  }
+  .values > :global(*) {
+    flex: 1 1 9.5rem;
+    min-width: 0;
+  }
+  /* On a phone, the expected and the actual value stay side by side below the input. */
+  .values > :global(:first-child) {
+    flex-basis: 13rem;
+  }
+  .row {
+    row-gap: 0;
+  }
   img {
     max-width: 100%;
   }

@@ -1,0 +1,67 @@
+/** Keeps the page in step with the session, which can expire, or change in another tab. */
+import { flushSync } from "svelte";
+import { upgradeDrafts } from "../editor/draft.svelte";
+import { api, unwrap } from "../server/api";
+import { live } from "../server/live.svelte";
+import { mayLeave } from "./address.svelte";
+import { me } from "./me.svelte";
+
+/** Requests that fail within this many milliseconds share one check. */
+const CHECK_DELAY = 200;
+const tabs = new BroadcastChannel("gavel:session");
+let hasLeft = false;
+let pendingCheck: number | undefined;
+
+/** Empties the page first, because the browser may keep it for its Back button. */
+function leave(href?: string) {
+  hasLeft = true;
+  flushSync(() => (me.identity = undefined));
+  if (href) location.assign(href);
+  else location.reload();
+}
+
+export async function readIdentity() {
+  const found = await unwrap(api.GET("/api/v1/whoami"));
+  if (hasLeft) return;
+  if (me.hasAccount && !found.user) return void (me.hasExpired = true);
+  if (me.hasAccount && (found.user !== me.name || found.tenant !== me.identity?.tenant)) return leave();
+  if (me.identity && !me.isOpen && (me.hasExpired || (found.user && !me.name))) live.restart();
+  me.hasExpired = false;
+  // An older gateway sends no key.
+  const identity = { draftKey: me.identity?.draftKey, ...found };
+  if (JSON.stringify(identity) !== JSON.stringify(me.identity)) me.identity = identity;
+  upgradeDrafts();
+}
+
+function check() {
+  if (!me.hasAccount || pendingCheck) return;
+  pendingCheck = window.setTimeout(() => {
+    pendingCheck = undefined;
+    // The live connection reports an unreachable server.
+    readIdentity().catch(() => {});
+  }, CHECK_DELAY);
+}
+
+export const announceSignIn = () => tabs.postMessage("in");
+
+export async function signOut() {
+  if (!mayLeave()) return;
+  await unwrap(api.DELETE("/api/v1/session"));
+  tabs.postMessage("out");
+  leave("/");
+}
+
+tabs.onmessage = ({ data }) => {
+  if (!me.hasAccount) return;
+  if (data === "out") leave();
+  else readIdentity().catch(() => {});
+};
+addEventListener("focus", check);
+addEventListener("pageshow", ({ persisted }) => persisted && !me.isOpen && leave());
+live.onProbe = ({ user }) => (me.hasExpired ? user : user !== me.name) && check();
+api.use({
+  onResponse({ response }) {
+    // The server treats an expired session as an anonymous visitor.
+    if ([401, 403, 404].includes(response.status) && !me.hasExpired) check();
+  },
+});
