@@ -34,9 +34,9 @@ test("the signature, groups, checker and solutions of a problem are edited", asy
   });
   await named(page, "Comparison").selectOption("tokens");
   await named(page, "Order of the result").selectOption("outer");
-  await named(page, "Parameter 2").fill("class");
+  await named(page, "Parameter 2").fill("2nd");
   await save();
-  await expectError(named(page, "Parameter 2"), /^Parameter 2: "class" is reserved/);
+  await expectError(named(page, "Parameter 2"), /^Parameter 2: "2nd" must begin with a letter/);
   await named(page, "Parameter 2").fill("total");
   await expectSaved({ checkerFiles: [], function: { ignoreOrder: "outer", parameters: [{}, { name: "total" }] } });
 

@@ -251,7 +251,7 @@
     gap: 0.35rem;
   }
   .results {
-    --text-height: 7rem;
+    --text-height: 6.5rem;
   }
   .results > * {
     /* The header of a contest stays at the top of a phone. */

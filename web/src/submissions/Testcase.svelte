@@ -26,6 +26,8 @@
 
   const { run, title, language, sample, signature, showLine, isMeasured = true, hasVerdict = true }: Props = $props();
   const { exitCode, signal, stopped, oomKills, outputBytes } = $derived(run.evidence);
+  /** A traceback takes the place of the output, because a small pane shows little else. */
+  const hasTraceback = $derived(run.verdict === "RTE" && Boolean(run.stderr || run.stderrBase64));
   const isCall = $derived(Boolean(signature) || run.returnValue != null);
   const printed = $derived((run.stdout ?? run.stdoutBase64) == null ? undefined : textOf(run.stdout, run.stdoutBase64));
   const actual = $derived(isCall ? run.returnValue : printed);
@@ -55,9 +57,9 @@
   {#if hasVerdict}<Verdict of={run} />{/if}
   {#if isMeasured && run.message && run.verdict !== "AC"}<span>{run.message}</span>{/if}
 </div>
-{#if run.verdict === "RTE"}<FirstError output={textOf(run.stderr, run.stderrBase64)} {language} {showLine} />{/if}
-{#if sample || actual != null}
-  <div class="values">
+{#if hasTraceback}<FirstError output={textOf(run.stderr, run.stderrBase64)} {language} {showLine} />{/if}
+{#if sample || actual != null || hasTraceback}
+  <div class={["values", { crash: hasTraceback }]}>
     {#if sample?.input != null}<Text
         name={isCall ? "Arguments" : "Input"}
         text={signature ? nameArguments(sample.input, signature) : sample.input}
@@ -71,7 +73,8 @@
         marked={right}
         tone="good"
       />{/if}
-    {#if run.returnValue != null}<Text
+    {#if hasTraceback}<Errors of={run} />
+    {:else if run.returnValue != null}<Text
         name="Returned value"
         text={run.returnValue}
         cut={run.returnValueTruncated}
@@ -81,11 +84,11 @@
     {:else if !isCall && printed != null}<Output of={run} marked={wrong} />{/if}
   </div>
 {/if}
-{#if (isCall && printed) || run.outputExpired}<Output of={run} />{/if}
+{#if ((isCall || hasTraceback) && printed) || run.outputExpired}<Output of={run} />{/if}
 {#if showLine && sample && run.verdict !== "AC" && printed == null && actual == null}<small>
     “Run samples” shows what your program printed, if the problem allows that.
   </small>{/if}
-<Errors of={run} />
+{#if !hasTraceback}<Errors of={run} />{/if}
 {#if run.judgeMessage}<Text name="Validator" text={run.judgeMessage} />{/if}
 <small>
   {isMeasured
@@ -111,6 +114,15 @@
   /* On a phone, the expected and the actual value stay side by side below the input. */
   .values > :global(:first-child) {
     flex-basis: 13rem;
+  }
+  .crash > :global(*) {
+    flex-basis: 8rem;
+  }
+  .crash > :global(:first-child) {
+    flex-basis: 10.5rem;
+  }
+  .crash > :global(:last-child) {
+    flex: 4 1 15rem;
   }
   .row {
     row-gap: 0;
