@@ -15,7 +15,7 @@ test("the signature, groups, checker and solutions of a problem are edited", asy
   const checker = { language: "python3", source: "print('ok')" };
   await server.ask("/api/v1/problems", { ...TWO_SUM, checker, solutions: [{ language: "python3", source: "pass" }] });
   const save = () => button(page, "Save settings").click();
-  async function expectSaved(definition: object) {
+  async function expectSaved(definition: Record<string, unknown>) {
     await save();
     await expect.poll(() => server.ask("/api/v1/problems/two-sum/definition")).toMatchObject(definition);
     await button(page, "Save settings").waitFor();

@@ -151,7 +151,7 @@ export class Server {
       body: JSON.stringify(body),
     });
     if (!response.ok) throw new Error(await response.text());
-    return response.json() as T;
+    return (response.status === 204 ? undefined : response.json()) as T;
   }
 
   async submit(team: string, source: string, problem = "hello", language = "python3") {

@@ -66,7 +66,7 @@
         </button>
       </p>
     {/if}
-    <div class="fields">
+    <div class="columns">
       {#if signature.returns === "void" && !signature.methods}
         <div class="field">
           <label for="{id}-changes">Changed argument</label>

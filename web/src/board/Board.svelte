@@ -177,7 +177,7 @@
     {isFiltered ? "No matching teams." : "No teams yet."}
   </p>{/if}
 {#if !isShow}
-  <p class="row">
+  <p class="row board-legend">
     <span class="badge first">★ first to solve</span><span class="badge good">✓ solved</span>
     {#if heads[0] === "Score"}<span class="badge warn">◐ partly solved</span>{/if}
     <span class="badge bad">✗ tried</span><span class="badge wait">? pending</span>

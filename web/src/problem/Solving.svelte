@@ -218,7 +218,7 @@
       {#if view || tries.length}
         {const name = $derived(shownId === last ? "Last submission" : "Earlier submission")}
         <div class="card stack">
-          {#if entry && total}<div class={{ second: hasFailedSample || isPractice }}>
+          {#if entry && total}<div class={{ second: (hasFailedSample && !view?.score) || isPractice }}>
               <Score {entry} {total} onchoose={choose} />
             </div>{/if}
           <section class="stack" aria-label={name}>

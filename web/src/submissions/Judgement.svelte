@@ -32,8 +32,8 @@
   const total = $derived(view.feedback === "verdict" ? runs.length : (view.testcaseCount ?? runs.length));
   const passed = $derived(runs.filter((one) => verdictOf(one).tone === "good").length);
   const kind = $derived(view.feedback === "verdict" || view.samplesOnly ? "samples" : "testcases");
-  /** A failed sample says more than the points. It also comes before a long row of squares. */
-  const isSampleFirst = $derived(runs.some((one) => isSample(one) && one.verdict !== "AC"));
+  /** Without points, a failed sample comes before the subtasks and a long row of squares. */
+  const isSampleFirst = $derived(!view.score && runs.some((one) => isSample(one) && one.verdict !== "AC"));
   const hasFewSquares = $derived(total <= 6);
 </script>
 
