@@ -18,7 +18,9 @@ interface Options {
 
 export class Draft {
   readonly input: Kept<string>;
-  /** Multiple source files or answer files. They are sent unchanged instead of the editor's text. */
+  /**
+   * Multiple source files or answer files. They are sent unchanged instead of the editor's text.
+   */
   files = $state.raw<Schemas["FileBody"][]>([]);
   /** One value, so that another tab never sees a language without its source. */
   readonly #saved: Kept<{ language: string; sources: Record<string, string> }>;

@@ -69,7 +69,10 @@ export const LABELS: Record<keyof Values, string> = {
   virtualParticipation: "Allow virtual participation after the end",
 };
 
-/** Returns the usual freeze and feedback. A freeze of an hour suits only a long contest with one clock. */
+/**
+ * Returns the usual freeze and feedback. A freeze of an hour suits only a long contest with one
+ * clock.
+ */
 export function suggestions({ duration, window, scoring }: Values): Pick<Values, "freezeDuration" | "feedback"> {
   const hours = Number(/^\s*(\d+)\s*(h|:\d+:)/.exec(duration)?.[1]);
   return {

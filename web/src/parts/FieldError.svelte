@@ -1,4 +1,6 @@
-<!-- The server's objection to a field. It stays until the field changes or the form is sent again. -->
+<!--
+  The server's objection to a field. It stays until the field changes or the form is sent again.
+-->
 <script lang="ts">
   import { on } from "svelte/events";
   import { register } from "./fields";

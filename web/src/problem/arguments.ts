@@ -1,4 +1,7 @@
-/** Names the arguments of a function problem. They stay text, because parsing would round 64-bit integers. */
+/**
+ * Names the arguments of a function problem. They stay text, because parsing would round 64-bit
+ * integers.
+ */
 import type { Schemas } from "../server/api";
 
 export const JSON_TOKEN = /"(?:[^"\\]|\\.)*"?|[[\],]|[^\s"[\],]+/g;
@@ -22,7 +25,10 @@ function named(json: string | undefined, parameters: Schemas["FunctionParameter"
   return values?.length === parameters.length ? parameters.map(({ name }, at) => `${name} = ${values[at]}`) : undefined;
 }
 
-/** Returns a line for each argument, or for each call to a class. Text that does not fit stays as it is. */
+/**
+ * Returns a line for each argument, or for each call to a class. Text that does not fit stays as it
+ * is.
+ */
 export function nameArguments(json: string, signature: Schemas["FunctionSignature"]) {
   if (!signature.methods?.length) return named(json, signature.parameters)?.join("\n") ?? json;
   const callables = [signature, ...signature.methods];

@@ -33,7 +33,10 @@ export function sentence(error: unknown): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** Adds a prefix to a refusal, because the name of a field or file at its start must not be capitalised. */
+/**
+ * Adds a prefix to a refusal, because the name of a field or file at its start must not be
+ * capitalised.
+ */
 export function prefixed(error: unknown, prefix: string) {
   if (error instanceof ApiError && error.status) error.message = `${prefix}: ${error.message}`;
   return error;

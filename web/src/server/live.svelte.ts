@@ -27,7 +27,9 @@ class Live {
   /** The server's time, to the second. */
   now = $state(Date.now());
   isPolling = $state(false);
-  /** Gets the identity of each probe. Without a WebSocket, nothing else tells of an ended session. */
+  /**
+   * Gets the identity of each probe. Without a WebSocket, nothing else tells of an ended session.
+   */
   onProbe?: (identity: Schemas["Identity"]) => void;
   #skew = 0;
   #hasSocket = false;

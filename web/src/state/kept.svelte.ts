@@ -1,4 +1,7 @@
-/** Values in local storage, on which all tabs agree. Without storage, they last until the next reload. */
+/**
+ * Values in local storage, on which all tabs agree. Without storage, they last until the next
+ * reload.
+ */
 import { untrack } from "svelte";
 
 /** Converts between the JSON of a value and the stored text. */

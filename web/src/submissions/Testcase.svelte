@@ -1,4 +1,7 @@
-<!-- One testcase run, as far as the server shows it to this user: what went wrong, then the measurements. -->
+<!--
+  One testcase run, as far as the server shows it to this user: what went wrong, then the
+  measurements.
+-->
 <script lang="ts">
   import { textOf } from "../parts/encoding";
   import { bytes, count, millis } from "../parts/format";

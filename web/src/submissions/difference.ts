@@ -1,4 +1,6 @@
-/** Finds what to mark in a rejected output. The verdict is the server's; this only guides the eye. */
+/**
+ * Finds what to mark in a rejected output. The verdict is the server's; this only guides the eye.
+ */
 import { JSON_TOKEN } from "../problem/arguments";
 
 /** The start and the end of a part of a text. It is empty where the text ends too early. */
