@@ -37,6 +37,9 @@ const MIN_INTERVAL_NS: u64 = 2_000_000;
 /// The CPU time of reaped children is the sum of two numbers that are rounded down to 10 ms.
 const ROUNDING_NS: u64 = 20_000_000;
 
+/// Mapped files beyond this count as memory. They could be new files of the program.
+const MAX_LIBRARY_BYTES: u64 = 64 << 20;
+
 /// More threads than ordinary programs have.
 const CROWD: u64 = 32;
 
@@ -74,6 +77,8 @@ struct Usage {
     input: Option<libc::stat>,
     /// How much of the input a process has mapped. That is not its own memory.
     mapped_input: u64,
+    /// The same for the files of its toolchain.
+    libraries: u64,
     was_above_limit: bool,
     is_full: bool,
     /// Whether the worker has left the slot's CPU for the rest of the run.
@@ -199,7 +204,12 @@ impl<'a> Restricted<'a> {
                 .map(|it| member.mapped_input(self.proc, it));
             let (mapped, resident) = input.unwrap_or_default();
             run.mapped_input = run.mapped_input.max(mapped);
-            member.memory_bytes().saturating_sub(resident)
+            let libraries = member
+                .file_bytes()
+                .saturating_sub(self.storage.bytes())
+                .min(MAX_LIBRARY_BYTES);
+            run.libraries = run.libraries.max(libraries);
+            member.memory_bytes().saturating_sub(resident + libraries)
         }));
         let each = || sizes.iter().copied();
         run.peak = run.peak.max(files + each().max().unwrap_or(0));
@@ -296,7 +306,7 @@ impl Usage {
         self.reaped_ns += cpu_ns(reaped);
         self.peak = self
             .peak
-            .max(peak(reaped).saturating_sub(self.mapped_input));
+            .max(peak(reaped).saturating_sub(self.mapped_input + self.libraries));
     }
 
     /// Files count as memory, as they do in a native sandbox.

@@ -37,6 +37,11 @@ impl Member {
         }
     }
 
+    /// Returns the resident part of the files that it has mapped, such as its libraries.
+    pub(super) fn file_bytes(&self) -> u64 {
+        sum_of(&self.status, &["RssFile"])
+    }
+
     /// Returns how much of the input it has mapped, and how much of that is resident and unchanged.
     pub(super) fn mapped_input(&self, proc: &OwnedFd, input: &libc::stat) -> (u64, u64) {
         // Reading the mappings is slow, and the input is shared memory.

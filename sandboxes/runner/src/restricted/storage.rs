@@ -85,6 +85,11 @@ impl Storage {
         Ok(())
     }
 
+    /// The size of the run's files at the last count.
+    pub(super) fn bytes(&self) -> u64 {
+        self.count.bytes
+    }
+
     /// The size of the run's memfds at the last count.
     pub(super) fn memory_bytes(&self) -> u64 {
         self.count.memory_bytes
@@ -165,7 +170,8 @@ impl Storage {
         }
         // The size of a file that is only mapped is unknown, so it counts as the largest possible.
         let mapped_bytes = self.file_bytes.saturating_mul(mapped.len() as u64);
-        hidden_ns <= HIDDEN_CPU_NS && count.bytes.saturating_add(mapped_bytes) <= self.most_bytes
+        count.bytes = count.bytes.saturating_add(mapped_bytes);
+        hidden_ns <= HIDDEN_CPU_NS && count.bytes <= self.most_bytes
     }
 }
 
