@@ -79,7 +79,8 @@ export function replayer({ frozenRows, tieKeys, steps, finalRows }: Plan) {
       if (tieKey !== lines[at - 1]?.tieKey) rank = at + 1;
       // A settled team can still be tied with one above it that has results to reveal.
       const final = at >= settled ? last.get(row.teamId) : undefined;
-      return { ...row, rank: final?.rank ?? rank, medal: final?.medal };
+      // Where the last submission counts, it can also have gained a first solve.
+      return final ?? { ...row, rank, medal: undefined };
     });
   };
 }
