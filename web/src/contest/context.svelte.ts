@@ -7,7 +7,7 @@ import type { Message } from "../server/messages";
 import { Reading } from "../server/requests.svelte";
 import { address, go, path } from "../state/address.svelte";
 import { me } from "../state/me.svelte";
-import { requestContest, SUMMARY } from "./lists";
+import { readWholeTag, requestContest, SUMMARY } from "./lists";
 import { OwnResults } from "./own.svelte";
 import { Teams } from "./teams.svelte";
 
@@ -32,6 +32,8 @@ export async function versionOf<View>(request: Reply<View>): Promise<Version<Vie
 }
 
 export const readContest = (id: string) => versionOf(requestContest(id));
+
+const isConflict = (error: unknown) => error instanceof ApiError && error.status === 412;
 
 let created: Contest | undefined;
 
@@ -138,7 +140,7 @@ export class ContestContext {
   /** Sends a change that the server refuses unless the contest still has this `ETag`. */
   async change(send: (parameters: EditParameters) => Reply, etag = this.version.etag) {
     const before = this.#requests;
-    const version = await this.#guarded(versionOf(send(this.#parameters(etag))));
+    const version = await this.#guarded(this.#send(send, etag));
     this.teams.changes += 1;
     this.warnings = version.view.warnings ?? [];
     // A request that began meanwhile may have seen an earlier or a later state.
@@ -155,12 +157,28 @@ export class ContestContext {
     return { path: { id: this.id }, query: SUMMARY, header: { "If-Match": etag } };
   }
 
+  /**
+   * A new start also moves the teams' own starts, which the tag of a summary does not cover. If the
+   * summary is unchanged, such a request is sent again with the tag of the whole contest.
+   */
+  async #send(send: (parameters: EditParameters) => Reply, etag: string) {
+    try {
+      return await versionOf(send(this.#parameters(etag)));
+    } catch (error) {
+      if (!isConflict(error)) throw error;
+      // In this order, the whole tag cannot be newer than the summary.
+      const whole = await readWholeTag(this.id);
+      if (!whole || (await readContest(this.id)).etag !== etag) throw error;
+      return versionOf(send(this.#parameters(whole)));
+    }
+  }
+
   /** Explains a conflict with someone else's change. */
   async #guarded<T>(request: Promise<T>) {
     try {
       return await request;
     } catch (error) {
-      if (!(error instanceof ApiError && error.status === 412)) throw error;
+      if (!isConflict(error)) throw error;
       await this.refresh();
       const reason = "nothing was done, because the contest has changed in the meantime";
       throw new ApiError(`${reason}. This page now shows its latest state. Check it, and try again.`, 412);

@@ -11,6 +11,10 @@ export const UNFINISHED = "before,running,frozen";
 export const requestContest = (id: string) =>
   api.GET("/api/v1/contests/{id}", { params: { path: { id }, query: SUMMARY } });
 
+/** Returns the `ETag` of a contest with all its teams, without downloading them. */
+export const readWholeTag = async (id: string) =>
+  (await fetch(`/api/v1/contests/${encodeURIComponent(id)}`, { method: "HEAD" })).headers.get("ETag");
+
 export async function listContests(query: ContestQuery) {
   const page = await unwrap(api.GET("/api/v1/contests", { params: { query: { ...SUMMARY, ...query } } }));
   return { ...page, items: page.contests };
