@@ -44,8 +44,7 @@ test("an edit that conflicts with someone else's is refused and explained", asyn
   page.once("dialog", (dialog) => server.ask("/api/v1/contests/cup/extend", { by: "1h" }).then(() => dialog.accept()));
   await button(page, "End now").click();
   await expect(page.getByRole("alert")).toContainText("Nothing was done, because the contest has changed");
-  page.once("dialog", (dialog) => dialog.dismiss());
-  await button(page, "End now").click();
+  await Promise.all([page.waitForEvent("dialog").then((dialog) => dialog.dismiss()), button(page, "End now").click()]);
   expect(await server.ask("/api/v1/contests/cup")).toMatchObject({ phase: "running" });
 });
 

@@ -7,6 +7,12 @@ interface Question {
   answer: (isConfirmed: boolean) => void;
 }
 
+/**
+ * The warnings about results and personal clocks. The lists of a preview also have teams without
+ * results, and clocks that only follow the contest.
+ */
+const NEEDS_REVIEW = /^((results|ranks|clocks) change|teams (leave|join) the scoreboard):/;
+
 /** The question that `organising/Confirmation.svelte` shows. */
 export const asked = $state<{ question?: Question }>({});
 
@@ -24,8 +30,7 @@ export async function confirmCorrection(id: string, body: Schemas["PreviewBody"]
     if ([400, 401, 403, 409, 422].includes(error.status)) return !text || confirm(text);
     return confirm(`The effect on the results is unknown: ${error.message}. ${text ?? "Go ahead?"}`);
   }
-  const { ranks, added, removed, clocks, warnings } = preview;
-  if (!warnings.length || ![ranks, added, removed, clocks].some((list) => list.length)) return !text || confirm(text);
+  if (!preview.warnings.some((one) => NEEDS_REVIEW.test(one))) return !text || confirm(text);
   const isConfirmed = await new Promise<boolean>((answer) => (asked.question = { preview, text, answer }));
   asked.question = undefined;
   return isConfirmed;

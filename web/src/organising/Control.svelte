@@ -40,23 +40,26 @@
     const problems = name === "finalise" ? (outdated.value = await readOutdated()).length : 0;
     const stale = problems ? `Verdicts of ${count(problems, "problem")} came from outdated test data. ` : "";
     const text = question && errors + stale + question;
+    // The contest can change while the user reads the preview.
+    const { etag } = context.version;
     if (["start", "end", "reopen"].includes(name)) {
       if (!(await confirmCorrection(context.id, { action: name }, text))) return;
     } else if (text && !confirm(text)) return;
-    await context.change((params) => api.POST(`/api/v1/contests/{id}/${name}`, { params }));
+    await context.change((params) => api.POST(`/api/v1/contests/{id}/${name}`, { params }), etag);
   }
 
   async function extend() {
     const question = `The contest has ended. Extend it by ${count(minutes, "minute")}, counted from its end?`;
-    const correction = { action: "extend", by: `${minutes}m` };
-    if (!(await confirmCorrection(context.id, correction, isOver ? question : undefined))) return;
-    await context.change((params) => api.POST("/api/v1/contests/{id}/extend", { params, body: { by: `${minutes}m` } }));
+    const [{ etag }, body] = [context.version, { by: `${minutes}m` }];
+    if (!(await confirmCorrection(context.id, { action: "extend", ...body }, isOver ? question : undefined))) return;
+    await context.change((params) => api.POST("/api/v1/contests/{id}/extend", { params, body }), etag);
     news.show(`The contest now ends at ${dateAndTime(context.view.endTime)}`, "good");
   }
 
   async function edit(body: Schemas["ContestBody"], question: string) {
+    const { etag } = context.version;
     if (!(await confirmCorrection(context.id, { contest: body }, question))) return;
-    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body }));
+    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body }), etag);
   }
 
   const publish = () =>

@@ -15,8 +15,9 @@
   let added = $state({ from: "", until: "" });
 
   async function save(pauses: Schemas["ContestPause"][]) {
+    const { etag } = context.version;
     if (!(await confirmCorrection(context.id, { contest: { pauses } }))) return;
-    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body: { pauses } }));
+    await context.change((params) => api.PATCH("/api/v1/contests/{id}", { params, body: { pauses } }), etag);
     added = { from: "", until: "" };
   }
 
