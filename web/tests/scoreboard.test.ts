@@ -33,7 +33,8 @@ test("a team sees its frozen results as the jury does, under every scoring rule"
   }
   await jury.getByLabel("Show unfrozen results").check();
   for (const [scoring, total] of Object.entries({
-    icpc: "2",
+    // A partial score solves nothing.
+    icpc: "1",
     "ioi-best": "110",
     "ioi-last": "30",
     atcoder: "110",
