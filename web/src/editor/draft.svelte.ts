@@ -53,9 +53,9 @@ export class Draft {
   }
 
   write(source: string, language = this.language) {
-    const sources = { ...this.#saved.value.sources, [language]: source.replace(/\r\n?/g, "\n") };
+    const sources = Object.fromEntries(Object.entries(this.#saved.value.sources).filter(([id]) => id !== language));
     // Untouched starter code follows a corrected signature.
-    if (source === this.#starterCode?.()?.[language]) delete sources[language];
+    if (source !== this.#starterCode?.()?.[language]) sources[language] = source.replace(/\r\n?/g, "\n");
     this.#saved.value = { language, sources };
   }
 
