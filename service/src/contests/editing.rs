@@ -282,8 +282,14 @@ impl Service {
     /// Adds what follows from an edit, and the warnings about results and clocks.
     pub(super) async fn complete_edit(&self, edit: &mut Editing) -> Result<(), Refusal> {
         if edit.new.schedule.start != edit.old.schedule.start {
-            edit.tx.claim(Part::Teams.of(&edit.old.id))?;
+            let teams = Part::Teams.of(&edit.old.id);
             edit.new.move_assigned_starts(&edit.old, self.now());
+            if !edit.new.teams.changes_since(&edit.old.teams).is_empty() {
+                edit.tx.claim(teams)?;
+            } else if edit.old.schedule.window.is_some() {
+                // A start that is assigned meanwhile would have had to move.
+                edit.tx.rely_on(teams)?;
+            }
         }
         edit.new.update_overtime();
         self.check_gateways_know(&edit.new)?;
