@@ -53,12 +53,13 @@ GET /api/v1/contests/{id} ?summary=true
 PATCH /api/v1/contests/{id}
 DELETE /api/v1/contests/{id}
 GET /api/v1/contests/{id}/scoreboard ?view=jury ?to=1 ?team=otters&to=1 ?search=otter ?group=north ?at=2999-01-01T00:00Z
-GET /api/v1/contests/{id}/teams/{team}/row
+GET /api/v1/contests/{id}/teams/{team}/row ?problem=sum
 GET /api/v1/contests/{id}/problems ?view=jury
 GET /api/v1/contests/{id}/teams ?search=t ?ids=otters ?limit=1
 GET /api/v1/contests/{id}/teams/{team}
 GET /api/v1/contests/{id}/affiliations ?kind=group ?kind=group&view=jury
 POST /api/v1/contests/{id}/clone
+POST /api/v1/contests/{id}/preview
 POST /api/v1/contests/{id}/start
 POST /api/v1/contests/{id}/pause
 POST /api/v1/contests/{id}/resume
@@ -206,7 +207,8 @@ const CONTEST_API_ROUTES: [&str; 10] = [
 
 /// Headers and fields whose values are random, clock times, or measurements of the caller's own
 /// programs. The hashes among them are of content that is compared.
-const VARYING: [&str; 13] = [
+const VARYING: [&str; 14] = [
+    "draftKey",
     "date",
     "etag",
     "content-length",
@@ -229,7 +231,11 @@ type Transcript = BTreeMap<String, Vec<Value>>;
 fn normalise(name: &str, value: &mut Value) {
     match value {
         _ if VARYING.contains(&name) => *value = Value::Null,
-        Value::Object(fields) => fields.iter_mut().for_each(|(name, it)| normalise(name, it)),
+        Value::Object(fields) => {
+            // Only a busy host adds this measurement.
+            fields.remove("withheldMs");
+            fields.iter_mut().for_each(|(name, it)| normalise(name, it));
+        }
         Value::Array(items) => items.iter_mut().for_each(|it| normalise(name, it)),
         // A cursor starts with a random number.
         Value::String(text) if name.ends_with("cursor") => {
