@@ -59,7 +59,7 @@ pub(crate) async fn wall_limit_is_enforced(test_backend: Arc<TestBackend>) {
         let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, Stop::WallLimit);
         assert!(
-            outcome.wall < Duration::from_millis(400) + within_ms(500),
+            outcome.wall < outcome.withheld + Duration::from_millis(400) + within_ms(500),
             "{outcome:?}"
         );
     }

@@ -112,7 +112,7 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(test_backend: Arc<TestB
     assert!(outcome.wall < within_ms(1000), "{outcome:?}");
 }
 
-/// Standard error is captured up to its limit and then discarded, without affecting the program.
+/// The middle of standard error is discarded past its limit, without affecting the program.
 pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBackend>) {
     let outcome = test_backend
         .outcome(action(&["flood-error", "5000000"]))
@@ -123,7 +123,11 @@ pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBa
         "{outcome:?}"
     );
     assert_eq!(text(&outcome.stdout), "done\n");
-    assert_eq!(outcome.stderr, vec![b'x'; 1 << 10]);
+    assert_eq!(outcome.stderr.len(), 1 << 10);
+    assert_eq!(
+        text(&outcome.stderr).trim_matches('x'),
+        "\n[... left out ...]\n"
+    );
     let began = Instant::now();
     let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
