@@ -202,7 +202,14 @@ mod tests {
             }
             for ((row, key), last) in rows.iter().zip(plan.final_rows) {
                 let rank = 1 + rows.iter().position(|it| it.1 == *key).unwrap() as u32;
-                prop_assert_eq!(Row { rank, medal: last.medal, ..row.clone() }, last);
+                let mut row = Row { rank, medal: last.medal, ..row.clone() };
+                // A first solve that is undone passes to a cell that no step reveals.
+                if rules == "ioi-last" {
+                    for (cell, thawed) in row.problems.iter_mut().zip(&last.problems) {
+                        cell.first_to_solve |= thawed.first_to_solve;
+                    }
+                }
+                prop_assert_eq!(row, last);
             }
         }
     }
