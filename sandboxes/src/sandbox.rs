@@ -256,8 +256,8 @@ pub trait Sandbox: Send {
     /// [`BackendError`] when the runner is gone.
     fn cancel(&mut self) -> BoxFuture<'_, Result<(), BackendError>>;
 
-    /// Returns how often a run has reported that it is still in progress. A run that the host starves
-    /// does so about once a second.
+    /// Returns how often a run has reported that it is still in progress. A run that the host
+    /// starves does so about once a second.
     fn pulses(&self) -> u64 {
         0
     }

@@ -2,8 +2,8 @@
 //!
 //! The output is a file in memory, and a cgroup charges its pages to the writer. The worker
 //! subtracts them from the peak. The kernel still counts them against the limit, so the host
-//! repeats a run that was killed there, with [`RunRequest::exempts_output`]. The kernel's limit then
-//! has room for the output, and the worker enforces the real one.
+//! repeats a run that was killed there, with [`RunRequest::exempts_output`]. The kernel's limit
+//! then has room for the output, and the worker enforces the real one.
 //!
 //! **Invariant:** output that the program has read back, mapped or truncated counts as its memory.
 
@@ -68,7 +68,8 @@ fn share(file: RawFd) -> Step<()> {
         tv_sec: 0,
         tv_nsec: 0,
     }; 2];
-    // SAFETY: the pointer is to two times. After a failure, only a read in this clock tick is missed.
+    // SAFETY: the pointer is to two times. After a failure, only a read in this clock tick is
+    // missed.
     unsafe { libc::futimens(file, epoch.as_ptr()) };
     Ok(())
 }

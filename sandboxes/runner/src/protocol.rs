@@ -435,7 +435,8 @@ pub struct RunRequest {
     pub markers: Vec<String>,
     /// The file in the start directory that holds the judged output, if the problem names one.
     pub output_file: Option<String>,
-    /// Whether the kernel's memory limit has room for the output. The worker then enforces the rest.
+    /// Whether the kernel's memory limit has room for the output. The worker then enforces the
+    /// rest.
     pub exempts_output: bool,
 }
 

@@ -133,7 +133,7 @@ mod tests {
     fn check(rules: &str, code: i32, stderr: &str, expected: Option<Shortage>) {
         let run: RunRule = toml::from_str(&format!("args = []\n{rules}")).unwrap();
         let outcome = Outcome {
-            withheld: std::time::Duration::ZERO,
+            withheld: Duration::ZERO,
             may_be_starved: false,
             exit: Exit::Code(code),
             stop: None,

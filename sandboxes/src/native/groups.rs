@@ -337,8 +337,8 @@ impl Drop for InstanceGroups {
     }
 }
 
-/// Gives a cgroup of version 1 the limits of this process, because it is outside of the cgroups that
-/// set them. Sandboxes stay in those of the hierarchies that Gavel does not use.
+/// Gives a cgroup of version 1 the limits of this process, because it is outside of the cgroups
+/// that set them. Sandboxes stay in those of the hierarchies that Gavel does not use.
 fn copy_limits(directory: &Path) -> std::io::Result<()> {
     let limits = CgroupLimits::detect();
     // A new cgroup has a period of 100 ms.

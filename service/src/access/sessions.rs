@@ -33,8 +33,8 @@ pub(super) struct Session {
 
 impl Grant {
     /// Returns the key with which a browser encrypts the drafts of the caller's account. It is
-    /// derived from the account's random id, which no view shows. So it is the same at every gateway
-    /// and after a new password, and differs for a later account with the same name.
+    /// derived from the account's random id, which no view shows. So it is the same at every
+    /// gateway and after a new password, and differs for a later account with the same name.
     pub fn draft_key(&self, caller: &Caller) -> Option<Secret> {
         let is_browser = matches!(self, Self::Session(..) | Self::Password(..));
         let account = caller.account.as_ref().filter(|_| is_browser)?;

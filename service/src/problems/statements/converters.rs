@@ -67,7 +67,8 @@ impl Service {
         found
     }
 
-    /// Whether this process or a member of its cluster runs programs on both hyperthreads of a core.
+    /// Whether this process or a member of its cluster runs programs on both hyperthreads of a
+    /// core.
     pub(crate) fn shares_cores(&self) -> bool {
         let availability = &self.problems.availability;
         let mut found = availability
