@@ -125,7 +125,7 @@ pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBa
     assert_eq!(text(&outcome.stdout), "done\n");
     assert_eq!(outcome.stderr.len(), 1 << 10);
     assert_eq!(
-        text(&outcome.stderr).trim_matches('x'),
+        String::from_utf8_lossy(&outcome.stderr).trim_matches('x'),
         "\n[... left out ...]\n"
     );
     let began = Instant::now();
