@@ -7,6 +7,7 @@
 //! descendants of the worker, which is their subreaper.
 
 mod access;
+mod hidden_work;
 mod sampling;
 mod storage;
 
@@ -19,13 +20,15 @@ use libc::pid_t;
 use runner::protocol::RunRequest;
 
 pub(crate) use self::access::Access;
+use self::hidden_work::{HiddenWork, PROBE};
 use self::sampling::Member;
 use self::storage::Storage;
 use crate::ended_run::Counters;
 use crate::processes::{children, cpu_ns, peak, read_proc};
 use crate::slot::Slot;
 use crate::spawn::Launch;
-use crate::{files, sys};
+use crate::withheld::CpuReading;
+use crate::{files, runnable, sys};
 
 /// How many threads the user's other processes may start during a run, before `RLIMIT_NPROC`
 /// affects the program.
@@ -73,6 +76,7 @@ struct Usage {
     last_ns: HashMap<pid_t, u64>,
     /// Whether the last sample found that such processes have existed.
     hides_cpu: bool,
+    hidden_work: HiddenWork,
     peak: u64,
     input: Option<libc::stat>,
     /// How much of the input a process has mapped. That is not its own memory.
@@ -230,7 +234,26 @@ impl<'a> Restricted<'a> {
 
     /// Whether the run uses CPU time that is not counted, and so looks like other work of the host.
     pub(crate) fn hides_cpu(&self) -> bool {
-        self.run.hides_cpu
+        self.run.hides_cpu || self.run.hidden_work.is_found
+    }
+
+    /// Looks for work of the run that escapes every sample. This may stop the run for a moment.
+    pub(crate) fn seek_hidden_work(&mut self) {
+        // A probe would resume a program that has stopped itself.
+        if self.run.hidden_work.is_due(sys::now_ns())
+            && runnable::any(self.proc, &self.members())
+            && let Some(now) = CpuReading::take(self.proc, self.cpu)
+        {
+            let mut search = std::mem::take(&mut self.run.hidden_work);
+            search.examine(now, self.run.cpu_ns + sys::own_cpu_ns(), || {
+                self.signal(libc::SIGSTOP);
+                std::thread::sleep(PROBE);
+                let after = CpuReading::take(self.proc, self.cpu);
+                self.signal(libc::SIGCONT);
+                after
+            });
+            self.run.hidden_work = search;
+        }
     }
 
     /// The processes of the run.

@@ -10,6 +10,7 @@ use runner::protocol::{Policy, Pulse, Reply, RunRequest, Stopped, max_withheld};
 use crate::dialogue::{self, Dialogue};
 use crate::ended_run::ProgramExit;
 use crate::faults::{Step, StepContext, broken};
+use crate::jail::Jail;
 use crate::judged_output::JudgedOutput;
 use crate::look::LimitWatch;
 use crate::outputs::OutputFile;
@@ -224,6 +225,12 @@ impl Worker<'_> {
         let is_due = clock.next_in(now) == 0 || limits.is_over(clock.counted_ns(now));
         if is_due {
             clock.sample(self.proc, now, cpu, || self.jail.accountable_members());
+            // Only a run that goes on because of withheld time is worth a probe.
+            if limits.is_over(now - watch.began)
+                && let Jail::Restricted(sandbox) = &mut self.jail
+            {
+                sandbox.seek_hidden_work();
+            }
         }
         let most = max_withheld(Duration::from_micros(run.wall_us));
         if Duration::from_nanos(clock.withheld_ns()) > most {

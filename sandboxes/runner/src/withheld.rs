@@ -166,7 +166,7 @@ impl RunClock {
 
     /// Returns how much of a gap the CPU was idle. The first gap only sets the starting point.
     fn idle_part(&mut self, proc: &OwnedFd, gap: u64) -> u64 {
-        let read = |cpu| idle_ns(&read_proc(proc, "stat").ok()?, cpu);
+        let read = |cpu| Some(CpuReading::take(proc, cpu)?.idle_ns);
         let Some(total) = self.cpu.and_then(read) else {
             return gap;
         };
@@ -177,11 +177,41 @@ impl RunClock {
     }
 }
 
-/// Parses the idle time of a CPU from `/proc/stat`. It excludes waiting for disks (proc_stat(5)).
-fn idle_ns(stat: &str, cpu: u32) -> Option<u64> {
-    let name = format!("cpu{cpu} ");
-    let line = stat.lines().find_map(|line| line.strip_prefix(&name))?;
-    Some(line.split_whitespace().nth(3)?.parse::<u64>().ok()? * TICK_NS)
+/// What `/proc/stat` says of one CPU at one time (proc_stat(5)).
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct CpuReading {
+    pub(crate) at: u64,
+    pub(crate) idle_ns: u64,
+    /// The time in which the CPU waited for a disk or was stolen.
+    waited_ns: u64,
+    /// How many processes and threads the whole host has created.
+    pub(crate) forks: u64,
+}
+
+impl CpuReading {
+    pub(crate) fn take(proc: &OwnedFd, cpu: u32) -> Option<Self> {
+        Self::parse(&read_proc(proc, "stat").ok()?, cpu, sys::now_ns())
+    }
+
+    fn parse(stat: &str, cpu: u32, at: u64) -> Option<Self> {
+        let number = |name: &str, index: usize| {
+            let line = stat.lines().find_map(|line| line.strip_prefix(name))?;
+            line.split_whitespace().nth(index)?.parse::<u64>().ok()
+        };
+        let name = format!("cpu{cpu} ");
+        Some(Self {
+            at,
+            idle_ns: number(&name, 3)? * TICK_NS,
+            waited_ns: (number(&name, 4)? + number(&name, 7).unwrap_or(0)) * TICK_NS,
+            forks: number("processes ", 0).unwrap_or(0),
+        })
+    }
+
+    /// Returns the nanoseconds in which the CPU has computed.
+    pub(crate) fn work_since(self, earlier: Self) -> u64 {
+        let unused = |it: Self| it.idle_ns + it.waited_ns;
+        (self.at - earlier.at).saturating_sub(unused(self).saturating_sub(unused(earlier)))
+    }
 }
 
 #[cfg(test)]
@@ -251,7 +281,8 @@ mod tests {
     #[test]
     fn the_idle_time_is_that_of_one_cpu() {
         let stat = "cpu  9 9 9 9 9\ncpu10 1 2 3 4 5\ncpu1 1 2 3 7 5\n";
-        assert_eq!(idle_ns(stat, 1), Some(7 * TICK_NS));
-        assert_eq!(idle_ns(stat, 2), None);
+        let idle_ns = |cpu| Some(CpuReading::parse(stat, cpu, 0)?.idle_ns);
+        assert_eq!(idle_ns(1), Some(7 * TICK_NS));
+        assert_eq!(idle_ns(2), None);
     }
 }
