@@ -39,6 +39,7 @@ pub(super) async fn commit(
         .extend(left.map(|process| format!("left a process: {process}")));
     note(&report, ruling);
     let steps = u32::try_from(plan.steps.len()).unwrap_or(u32::MAX);
+    let took = took.saturating_sub(report.withheld);
     if took > limits.wall * steps + GRACE * site.slowness {
         ruling.hole(format!("compiling took {took:?}"));
     }

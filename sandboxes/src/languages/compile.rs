@@ -41,6 +41,8 @@ pub struct CompileReport {
     pub cpu: Duration,
     /// Wall time of all commands.
     pub wall: Duration,
+    /// The part of `wall` in which the host gave the commands no CPU.
+    pub withheld: Duration,
     /// The highest peak memory of any command.
     pub memory_bytes: u64,
 }
@@ -257,6 +259,7 @@ impl CompileReport {
             message: String::new(),
             cpu: Duration::ZERO,
             wall: Duration::ZERO,
+            withheld: Duration::ZERO,
             memory_bytes: 0,
         }
     }
@@ -284,6 +287,7 @@ impl CompileReport {
     ) -> Result<(), BackendError> {
         self.cpu += outcome.cpu;
         self.wall += outcome.wall;
+        self.withheld += outcome.withheld;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
         let most = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
         let mut printed_text =

@@ -199,9 +199,10 @@ impl SpareCompiler {
         if outcome.stop.is_some() || outcome.exit != Exit::Code(0) || is_truncated {
             return None;
         }
-        // The measured times include the warm-up. On one CPU, the elapsed time bounds both.
+        // The measured times include the warm-up. On one CPU, the elapsed time bounds them.
         outcome.wall = began.elapsed();
         outcome.cpu = outcome.cpu.min(outcome.wall);
+        outcome.withheld = outcome.withheld.min(outcome.wall);
         let errors = String::from_utf8_lossy(&outcome.stderr);
         outcome.stderr = errors.replace(SOURCES_DIR, BOX_DIR).into_bytes();
         let mut report = CompileReport::empty();
