@@ -1,7 +1,7 @@
 //! Divides the limit of open files. Judging and the store take their share first, and clients get
 //! the rest.
 
-use rustix::process::{Resource, getrlimit};
+use sandboxes::resources::open_files_limit;
 
 /// For the store, the log, the broker, listeners and the runtimes of threads.
 const FIXED: usize = 160;
@@ -16,9 +16,8 @@ impl Descriptors {
     /// Reads the limit of this process.
     #[must_use]
     pub fn of_process() -> Self {
-        let limit = getrlimit(Resource::Nofile).current;
         Self(
-            limit
+            open_files_limit()
                 .and_then(|it| it.try_into().ok())
                 .unwrap_or(usize::MAX),
         )

@@ -23,6 +23,12 @@ pub fn allowed_cpus() -> Vec<u32> {
         .collect()
 }
 
+/// Returns how many files this process may have open, or `None` if there is no limit.
+#[must_use]
+pub fn open_files_limit() -> Option<u64> {
+    getrlimit(Resource::Nofile).current
+}
+
 /// Checks that programs can be given the limits of a compiler with this much memory.
 ///
 /// # Errors

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
+use actors::pool::resources::open_files_limit;
 use gavel_service::operations::backup::last_backup;
 use metrics::{counter, gauge};
-use rustix::process::{Resource, getrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
 pub(super) fn sample_process() {
@@ -19,7 +19,7 @@ pub(super) fn sample_process() {
     if let Ok(descriptors) = fs::read_dir("/proc/self/fd") {
         gauge!("process_open_fds").set(descriptors.count() as f64);
     }
-    if let Some(limit) = getrlimit(Resource::Nofile).current {
+    if let Some(limit) = open_files_limit() {
         gauge!("process_max_fds").set(limit as f64);
     }
     if let Some(ratio) = memory_used(Path::new("/")) {
