@@ -153,7 +153,7 @@ impl<'a> Attempt<'a> {
         let testcase_limits = limits_table(package, time_limit, toolchain, lease.pool());
         let lower = testcase_limits.values().map(|it| it.memory_bytes);
         let program = program.also_under(artifact, lower.filter(|it| *it != limits.memory_bytes));
-        let program = program.among(compile::data_files(env, package, toolchain)?);
+        let program = program.among(compile::data_files(env, package, toolchain).await?);
         let call = Call::of(package, self.job.submission.extras.args.as_deref());
         let program = program.calling(call.map_err(AttemptError::Package)?);
         let program = program.forking(
@@ -176,7 +176,7 @@ impl<'a> Attempt<'a> {
                     program: jury::program(env, package, what, source, lease).await?,
                     language: toolchain.language().id.clone(),
                     entry_point: entry.or(first).unwrap_or_default(),
-                    sources: compile::included(env, package, sources, toolchain)?,
+                    sources: compile::included(env, package, sources, toolchain).await?,
                 })
             }
         };

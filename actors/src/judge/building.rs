@@ -15,6 +15,7 @@ mod running;
 mod slots;
 
 use std::collections::{BTreeMap, HashMap};
+use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -224,12 +225,13 @@ impl Builder<'_> {
     async fn complete(&self, index: usize) -> Result<(), BuildFailure> {
         let test = &self.request.plan.tests[index];
         let paths = self.with_files(move |files| files.paths(index)).await?;
-        if let Some(marker) = paths.validated.filter(|path| !path.exists())
+        if let Some(marker) = paths.validated
+            && !exists(&marker).await?
             && self.validate(test, &paths.input).await?
         {
             blocking(move || Ok(std::fs::write(marker, "")?)).await?;
         }
-        if test.answer == AnswerSource::Solution && !paths.answer.exists() {
+        if test.answer == AnswerSource::Solution && !exists(&paths.answer).await? {
             self.solve(index, &paths.input, &paths.answer).await?;
         }
         self.done.fetch_add(1, Ordering::Relaxed);
@@ -279,6 +281,16 @@ async fn blocking<T: Send + 'static>(
 ) -> Result<T, BuildFailure> {
     let joined = supervision::blocking(work).await;
     joined.map_err(|error| BuildFailure::Internal(error.to_string()))?
+}
+
+async fn exists(path: &Path) -> Result<bool, BuildFailure> {
+    let path = path.to_owned();
+    blocking(move || Ok(path.exists())).await
+}
+
+async fn open(path: &Path) -> Result<File, BuildFailure> {
+    let path = path.to_owned();
+    blocking(move || Ok(File::open(path)?)).await
 }
 
 impl BuildFailure {

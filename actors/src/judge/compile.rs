@@ -54,7 +54,7 @@ pub(super) async fn compile(
             &messages,
         )
         .await?;
-        let sources = included(env, package, sources, &toolchain)?;
+        let sources = included(env, package, sources, &toolchain).await?;
         if let Some((_, report)) = failed.filter(|(tried, _)| *tried == sources) {
             return Ok(Compiled::Failed(report));
         }
@@ -93,7 +93,7 @@ pub(super) fn sources_of(submission: &Submission) -> Sources {
 }
 
 /// Sources with the package's include files.
-pub(super) fn included(
+pub(super) async fn included(
     env: &Environment,
     package: &ProblemPackage,
     sources: Sources,
@@ -105,12 +105,13 @@ pub(super) fn included(
         toolchain.language(),
         sources,
     )
+    .await
     .map_err(AttemptError::Package)
 }
 
 /// Returns the included files that are not code. They belong in a compiled program's working
 /// directory (2025-09, "Working directory"). A script already has them among its sources.
-pub(super) fn data_files(
+pub(super) async fn data_files(
     env: &Environment,
     package: &ProblemPackage,
     toolchain: &Toolchain,
@@ -123,7 +124,9 @@ pub(super) fn data_files(
     let Some(program) = files_for(catalogue, package, language) else {
         return Ok(Vec::new());
     };
-    let all = jury::read(package, program).map_err(AttemptError::Package)?;
+    let all = jury::read(package, program)
+        .await
+        .map_err(AttemptError::Package)?;
     Ok(data_among(
         catalogue,
         all.files.into_iter().chain(all.beside),
@@ -137,7 +140,9 @@ pub(super) async fn jury_submission(
     submission: &JurySubmission,
     lease: &SlotLease,
 ) -> Result<(Arc<Toolchain>, Sources), JudgingFailure> {
-    let mut sources = jury::read(package, &submission.program).map_err(AttemptError::Package)?;
+    let mut sources = jury::read(package, &submission.program)
+        .await
+        .map_err(AttemptError::Package)?;
     sources.entry_point.clone_from(&submission.entry_point);
     let catalogue = env.pools.catalogue();
     sources.dialect.clone_from(&submission.language);

@@ -14,7 +14,7 @@ use super::refused::is_also;
 const HEADERS: [&str; 7] = ["h", "hh", "hpp", "hxx", "inc", "ipp", "tcc"];
 
 /// Returns the sources of a submission as they are compiled.
-pub(super) fn apply(
+pub(super) async fn apply(
     catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
@@ -26,7 +26,7 @@ pub(super) fn apply(
         return Ok(sources);
     };
     adapt(language, &program.settings, &mut sources);
-    let added = jury::read(package, program)?;
+    let added = jury::read(package, program).await?;
     sources
         .files
         .retain(|own| added.beside.iter().all(|it| it.name != own.name));

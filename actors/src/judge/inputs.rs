@@ -158,10 +158,12 @@ async fn run(
     let own = testcase.input_validator_args.of(&validator.name);
     let args: Vec<String> = own.iter().chain(&testcase.args).cloned().collect();
     if !testcase.files.is_empty() {
-        let files = input_files(testcase).map_err(|source| BackendError::Step {
-            step: "open the files of a testcase",
-            source,
-        })?;
+        let files = input_files(testcase)
+            .await
+            .map_err(|source| BackendError::Step {
+                step: "open the files of a testcase",
+                source,
+            })?;
         sandbox.furnish(files, true).await?;
     }
     let limits = validator.limits.clone();

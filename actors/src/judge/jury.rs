@@ -1,6 +1,7 @@
 //! Compiles a package's own programs: output validators, graders, static validators and input
 //! validators. They use the same cache and sandboxes as submissions.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -59,9 +60,12 @@ pub(super) async fn program(
     lease: &SlotLease,
 ) -> Result<JuryProgram, JudgingFailure> {
     let hopeless = |why: &str| JudgingFailure::Permanent(format!("{what} {} {why}", source.name));
-    let mut sources = read(package, source).map_err(AttemptError::Package)?;
+    let mut sources = read(package, source).await.map_err(AttemptError::Package)?;
     if source.includes_testlib {
-        add_testlib(env.testlib.as_deref(), &mut sources).map_err(|why| hopeless(&why))?;
+        let lacking = supply_testlib(env, &mut sources).await;
+        if let Some(why) = lacking.map_err(AttemptError::Package)? {
+            return Err(hopeless(&why));
+        }
     }
     let toolchain = match language_of(env.pools.catalogue(), source, &sources) {
         Some(language) => lease.toolchain(&language.id).await,
@@ -172,7 +176,7 @@ pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &Program
 }
 
 /// Names a program of `package` whose language is not available in any pool on this machine, if
-/// there is one.
+/// there is one. Blocks.
 #[must_use]
 pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
     let has = |id: &str| pools.all().iter().any(|it| it.may_have(id));
@@ -182,18 +186,36 @@ pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String
 /// The name of a program, and the id of its language if that is known.
 type ProgramLanguage<'a> = (&'a str, Option<&'a str>);
 
-/// Returns the languages of the programs that judging needs.
+/// Returns the languages of the programs that judging needs. Blocks.
 pub(super) fn languages<'a>(
     pools: &'a Pools,
     package: &'a ProblemPackage,
 ) -> Vec<ProgramLanguage<'a>> {
     let each = sources(package).filter_map(|source| {
         // A program that cannot be read is reported when it is needed.
-        let sources = read(package, source).ok()?;
+        let sources = read_now(&package.constants, source).ok()?;
         let language = language_of(pools.catalogue(), source, &sources);
         Some((source.name.as_str(), language.map(|it| it.id.as_str())))
     });
     each.collect()
+}
+
+/// Returns the ids of those of the [`languages`] that are known, without blocking.
+pub(super) async fn language_ids<'a>(pools: &'a Pools, package: &ProblemPackage) -> Vec<&'a str> {
+    let mut ids = Vec::new();
+    for source in Vec::from_iter(sources(package)) {
+        if let Ok(sources) = read(package, source).await {
+            let language = language_of(pools.catalogue(), source, &sources);
+            ids.extend(language.map(|it| it.id.as_str()));
+        }
+    }
+    ids
+}
+
+/// Whether judging with `package` needs programs of its own.
+#[must_use]
+pub fn has_jury_programs(package: &ProblemPackage) -> bool {
+    sources(package).next().is_some()
 }
 
 /// Names the first program for whose language `has` is false.
@@ -207,12 +229,12 @@ pub(super) fn first_missing(
 }
 
 /// Whether `source` needs a language or testlib, which this machine lacks and another may have.
-pub(super) fn may_work_elsewhere(
+pub(super) async fn may_work_elsewhere(
     env: &Environment,
     package: &ProblemPackage,
     source: &ProgramSource,
 ) -> bool {
-    let Ok(mut sources) = read(package, source) else {
+    let Ok(mut sources) = read(package, source).await else {
         return false;
     };
     let Some(language) = language_of(env.pools.catalogue(), source, &sources) else {
@@ -221,11 +243,11 @@ pub(super) fn may_work_elsewhere(
     };
     let state = env.pools.first().toolchains().state(&language.id);
     !matches!(state, Some((_, ToolchainState::On { .. })))
-        || (source.includes_testlib && add_testlib(env.testlib.as_deref(), &mut sources).is_err())
+        || (source.includes_testlib && !matches!(supply_testlib(env, &mut sources).await, Ok(None)))
 }
 
 /// Returns the reason if the output validators of `package` need testlib and this machine lacks it,
-/// which is not the package's fault. `configured` is the configured path of the header.
+/// which is not the package's fault. `configured` is the configured path of the header. Blocks.
 #[must_use]
 pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
     let Validation::Custom { validators, .. } = &package.validation else {
@@ -233,7 +255,8 @@ pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Op
     };
     let mut written_with_it = validators.iter().filter(|source| source.includes_testlib);
     written_with_it.find_map(|source| {
-        let missing = add_testlib(configured, &mut read(package, source).ok()?).err()?;
+        let missing =
+            add_testlib(configured, &mut read_now(&package.constants, source).ok()?).err()?;
         Some(format!("the output validator {} {missing}", source.name))
     })
 }
@@ -261,14 +284,20 @@ pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
 
 /// Reads the sources of a package's program from disk and substitutes constants (2025-09,
 /// "Constants"). They are small and are read once per judgement.
-pub(super) fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Result<Sources> {
+pub(super) async fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Result<Sources> {
+    let (constants, source) = (package.constants.clone(), source.clone());
+    supervision::blocking(move || read_now(&constants, &source)).await?
+}
+
+/// Like [`read`], but blocks.
+fn read_now(constants: &BTreeMap<String, String>, source: &ProgramSource) -> io::Result<Sources> {
     let mut files = Vec::with_capacity(source.files.len());
     for file in &source.files {
         let content = fs::read(&file.path).map_err(|error| {
             io::Error::new(error.kind(), format!("{}: {error}", file.path.display()))
         })?;
         let content = for_compilers(content);
-        let content = substitute(&content, &package.constants).into_owned();
+        let content = substitute(&content, constants).into_owned();
         files.push(SourceFile::new(file.name.clone(), content));
     }
     let settings = &source.settings;
@@ -288,6 +317,18 @@ pub(super) fn includes_testlib(file: &SourceFile) -> bool {
     let text = String::from_utf8_lossy(&file.content);
     text.lines()
         .any(|line| line.contains("include") && line.contains(TESTLIB))
+}
+
+/// Calls [`add_testlib`] on a thread that may block. Returns the reason if testlib is missing.
+pub(super) async fn supply_testlib(
+    env: &Environment,
+    sources: &mut Sources,
+) -> io::Result<Option<String>> {
+    let (configured, mut own) = (env.testlib.clone(), std::mem::take(sources));
+    let add = move || (add_testlib(configured.as_deref(), &mut own).err(), own);
+    let (lacking, own) = supervision::blocking(add).await?;
+    *sources = own;
+    Ok(lacking)
 }
 
 /// Makes testlib available to a program that does not ship it. The configured header takes

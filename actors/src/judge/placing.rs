@@ -110,10 +110,10 @@ async fn slot_in(
     let own = language_to_run(&job.submission, package);
     // With a single pool there is no choice, and compiling the jury's program reports the fault.
     let package = package.filter(|_| env.pools.all().len() > 1);
-    let of_jury = package
-        .map(|it| jury::languages(&env.pools, it))
-        .unwrap_or_default();
-    let needed = Vec::from_iter(own.into_iter().chain(of_jury.iter().filter_map(|it| it.1)));
+    let mut needed = Vec::from_iter(own);
+    if let Some(package) = package {
+        needed.extend(jury::language_ids(&env.pools, package).await);
+    }
     for language in needed {
         match lease.toolchain(language).await {
             Err(none @ NoToolchain::Off { .. }) => {

@@ -76,7 +76,7 @@ pub async fn try_out(
             Ok(_) => {}
             Err(JudgingFailure::Attempt(error)) => return not_checked(error),
             Err(JudgingFailure::Permanent(why))
-                if jury::may_work_elsewhere(env, package, source) =>
+                if jury::may_work_elsewhere(env, package, source).await =>
             {
                 return Ok(Some(format!(
                     "this machine cannot judge with it yet: {why}"

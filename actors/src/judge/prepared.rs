@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use judging::evidence::Evidence;
@@ -149,7 +150,7 @@ impl Prepared<'_> {
         if testcase.files.is_empty() && beside.is_empty() && !self.has_named_files() {
             return Ok(());
         }
-        let files = input_files(testcase);
+        let files = input_files(testcase).await;
         let mut files = files.map_err(|error| RunError::Attempt(AttemptError::Package(error)))?;
         let given = |own: &&PlacedFile| testcase.files.iter().any(|(path, _)| *path == own.path);
         files.extend(beside.iter().filter(|own| !given(own)).cloned());
@@ -189,8 +190,16 @@ impl Prepared<'_> {
 }
 
 /// Opens a testcase's files for the submission's working directory.
-pub(super) fn input_files(testcase: &Testcase) -> io::Result<Vec<PlacedFile>> {
-    let files = testcase.files.iter().map(|(path, source)| {
+pub(super) async fn input_files(testcase: &Testcase) -> io::Result<Vec<PlacedFile>> {
+    let files = testcase.files.clone();
+    if files.is_empty() {
+        return Ok(Vec::new());
+    }
+    supervision::blocking(move || open_all(&files)).await?
+}
+
+fn open_all(files: &[(String, PathBuf)]) -> io::Result<Vec<PlacedFile>> {
+    let files = files.iter().map(|(path, source)| {
         let file = File::open(source).map_err(|error| {
             io::Error::new(error.kind(), format!("{}: {error}", source.display()))
         })?;

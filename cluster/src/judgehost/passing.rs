@@ -66,6 +66,23 @@ impl Shared {
         (self.lacks)(envelope.head(), package)
     }
 
+    /// Like [`Shared::lacking`], but reads the package's programs on a thread that may block.
+    pub(super) async fn find_lacking(
+        &self,
+        envelope: &Envelope,
+        package: Option<&Arc<ProblemPackage>>,
+    ) -> Option<String> {
+        match package.cloned() {
+            Some(package) if actors::judge::has_jury_programs(&package) => {
+                let (lacks, head) = (Arc::clone(&self.lacks), envelope.head().clone());
+                let found = supervision::blocking(move || lacks(&head, Some(&*package)));
+                // After a failure, judging finds out what is missing.
+                found.await.ok().flatten()
+            }
+            package => self.lacking(envelope, package.as_deref()),
+        }
+    }
+
     /// Returns the history to pass a job on with, if this host should leave it to one with the
     /// listed toolchains.
     pub(super) fn yielding(

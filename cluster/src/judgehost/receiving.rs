@@ -240,7 +240,7 @@ async fn prepared(
     }
     let fetching = async {
         let package = package(shared, envelope).await?;
-        if let Some(lacking) = shared.lacking(envelope, package.as_deref()) {
+        if let Some(lacking) = shared.find_lacking(envelope, package.as_ref()).await {
             let why = format!("{} lacks {lacking}", shared.name);
             return Err((Lack::Ability, why));
         }

@@ -1,13 +1,14 @@
 //! The task by which a process learns whether it is drained and whether its secrets are right. It
 //! pauses and resumes the process's judgehost.
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use futures_util::future::join_all;
 use store::records::Records;
+use tokio::fs;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
@@ -62,13 +63,13 @@ impl SelfCheck {
     /// Runs forever.
     pub async fn run(self) {
         let mut own = self.members.own_status();
-        own.is_host_drained |= self.jobs.is_some() && self.drain_file.exists();
+        own.is_host_drained |= self.jobs.is_some() && fs::metadata(&self.drain_file).await.is_ok();
         own.has_gateway_secret = self.has_gateway_secret;
         let (mut probed, mut probed_at, mut stored) = (Vec::new(), Instant::now(), None);
         loop {
             own.is_checked |= self.members.are_known();
             let all = self.participants();
-            self.follow_drains(&mut own, &all);
+            self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
             if targets != probed || probed_at.elapsed() >= PROBE_INTERVAL {
                 let checks = targets.iter().map(|it| self.probe(it, &own.secret_checks));
@@ -114,10 +115,13 @@ impl SelfCheck {
     }
 
     /// Applies the newest list that a gateway announces. Without one, nothing changes.
-    fn follow_drains(&self, own: &mut OwnStatus, all: &[Participant]) {
-        let gateways = all.iter().filter(|it| it.role == Role::Gateway);
-        let lists = gateways.filter_map(|it| it.status.drain_list.as_ref());
-        let Some(list) = lists.max_by_key(|it| it.version) else {
+    async fn follow_drains(&self, own: &mut OwnStatus, all: &[Participant]) {
+        let newest = all
+            .iter()
+            .filter(|it| it.role == Role::Gateway)
+            .filter_map(|it| it.status.drain_list.as_ref())
+            .max_by_key(|it| it.version);
+        let Some(list) = newest else {
             return;
         };
         own.is_checked = true;
@@ -127,10 +131,10 @@ impl SelfCheck {
         }
         let saved = if is_drained {
             tracing::info!("this judgehost is drained and takes no new work");
-            fs::write(&self.drain_file, "")
+            fs::write(&self.drain_file, "").await
         } else {
             tracing::info!("this judgehost was resumed");
-            fs::remove_file(&self.drain_file)
+            fs::remove_file(&self.drain_file).await
         };
         if let Some(error) = saved
             .err()

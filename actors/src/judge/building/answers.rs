@@ -9,7 +9,7 @@ use sandboxes::outcome::{Captured, Exit};
 use sandboxes::sandbox::{Content, Limits};
 
 use super::running::{Runnable, memory, not_written};
-use super::{BuildFailure, Builder, blocking};
+use super::{BuildFailure, Builder, blocking, open};
 use crate::judge::calling::placed;
 use crate::judge::interaction::talk::{Half, TalkLimits, talk};
 use crate::judge::jury;
@@ -32,7 +32,7 @@ impl Builder<'_> {
         let solution = self.solution().await?;
         let staged = self.slots.run(async |lease| {
             self.report(format!("solving test {name}"));
-            let input = Arc::new(File::open(input)?);
+            let input = Arc::new(open(input).await?);
             let output = if let Some(settings) = self.files.package.communication {
                 self.run_with_manager(lease, solution, input, settings)
                     .await?

@@ -10,7 +10,7 @@ use sandboxes::sandbox::{Content, Run};
 
 use super::files::{Files, Staged, printed_answer};
 use super::running::{Runnable, memory, not_written, too_large};
-use super::{BuildFailure, Builder, blocking};
+use super::{BuildFailure, Builder, blocking, exists, open};
 use crate::judge::calling::placed;
 use crate::judge::inputs::{BadInput, NotRun};
 use crate::pool::SlotLease;
@@ -29,7 +29,7 @@ impl Builder<'_> {
         let mut missing = Vec::new();
         for &index in batch {
             let input = self.with_files(move |files| files.input(index)).await?;
-            missing.extend((!input.exists()).then_some(index));
+            missing.extend((!exists(&input).await?).then_some(index));
         }
         let first = missing.first().map(|it| &self.request.plan.tests[*it]);
         let Some(generation) = first.and_then(|test| test.generation.as_ref()) else {
@@ -57,9 +57,10 @@ impl Builder<'_> {
         let tests = &self.request.plan.tests;
         let first = &tests[batch[0]];
         self.report(format!("generating test {}", first.name));
-        let stdin = generation.stdin.as_ref();
-        let stdin = stdin.map(|path| File::open(self.request.work.join(path)));
-        let mut stdin = stdin.transpose()?.map(Arc::new);
+        let mut stdin = match &generation.stdin {
+            Some(path) => Some(Arc::new(open(&self.request.work.join(path)).await?)),
+            None => None,
+        };
         let mut staged = Vec::new();
         for (position, command) in generation.pipeline.iter().enumerate() {
             let program = programs[position];
@@ -105,7 +106,7 @@ impl Builder<'_> {
                 written.ok_or_else(|| not_written(&generation.files))?
             }
             Some(path) if generation.falls_back_to_stdin && outcome.stdout.len == 0 => {
-                let file = File::open(self.request.work.join(path))?;
+                let file = open(&self.request.work.join(path)).await?;
                 let len = file.metadata()?.len();
                 Captured::of_file(file, len)
             }
@@ -186,7 +187,7 @@ impl Builder<'_> {
     ) -> Result<(), BuildFailure> {
         let checked = self.slots.run(async |lease| {
             self.report(format!("validating test {}", test.name));
-            let input = Arc::new(File::open(input)?);
+            let input = Arc::new(open(input).await?);
             let named = check.file.as_ref();
             let named = named.map(|name| placed(name, Content::File(Arc::clone(&input))));
             let _memory = memory(lease, &[program]).await;

@@ -136,7 +136,7 @@ impl Builder<'_> {
         }
         let mut lacking = None;
         if sources.files.iter().any(jury::includes_testlib) {
-            lacking = jury::add_testlib(self.env.testlib.as_deref(), &mut sources).err();
+            lacking = jury::supply_testlib(self.env, &mut sources).await?;
         }
         sources.dialect.clone_from(&planned.language);
         match (self.runnable(&toolchain, sources, lease).await, lacking) {
@@ -154,11 +154,11 @@ impl Builder<'_> {
             Err(JudgingFailure::Permanent(why)) => return Err(BuildFailure::Unavailable(why)),
             found => found?,
         };
-        let sources = included(env, package, sources, &toolchain)?;
+        let sources = included(env, package, sources, &toolchain).await?;
         let mut solution = self.runnable(&toolchain, sources, lease).await?;
         let program = solution
             .program
-            .among(data_files(env, package, &toolchain)?);
+            .among(data_files(env, package, &toolchain).await?);
         (solution.support, solution.program) = (program.beside().to_vec(), program);
         if let TimeLimit::Given { limit, .. } = package.time_limit {
             let (pool, limits) = (lease.pool(), &mut solution.limits);
