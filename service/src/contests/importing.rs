@@ -188,7 +188,9 @@ impl Service {
             let versions = std::mem::take(&mut prepared.versions).into_iter();
             let held = try_join_all(versions.map(|it| self.hold_version(it))).await?;
             self.access().hash_passwords(&mut prepared.accounts).await?;
-            let stored = retrying(|| self.commit_import(caller, &prepared, &held)).await?;
+            let shared = Arc::new(prepared);
+            let stored = retrying(|| self.commit_import(caller, &shared, &held)).await?;
+            prepared = Arc::into_inner(shared).expect("the steps that shared it have ended");
             (prepared.old, prepared.new) = (stored.old, stored.new);
             let of_statements =
                 join_all(held.iter().map(|it| self.statement_warnings(&it.package))).await;
@@ -245,21 +247,48 @@ impl Service {
     async fn commit_import(
         self: &Arc<Self>,
         caller: &Caller,
-        prepared: &PreparedImport,
+        prepared: &Arc<PreparedImport>,
         held: &[HeldVersion],
     ) -> Result<Committed, Refusal> {
         let _turn = self.access().turn_for(&prepared.accounts).await?;
         let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
-        let (import, mut notes) = (&prepared.import, Notes::default());
-        prepared.check_ids_are_free(&edit.old.teams)?;
-        self.apply_import(caller, import, (&mut edit.new, is_new), &mut notes);
-        notes.check().map_err(Refusal::invalid)?;
-        for account in &prepared.accounts {
-            account.join(&mut edit.new.teams)?;
-        }
+        // Thousands of teams would delay the other requests of this thread.
+        let (service, by, plan) = (Arc::clone(self), caller.clone(), Arc::clone(prepared));
+        let applied = blocking(move || {
+            let mut notes = Notes::default();
+            plan.check_ids_are_free(&edit.old.teams)?;
+            service.apply_import(&by, &plan.import, (&mut edit.new, is_new), &mut notes);
+            notes.check().map_err(Refusal::invalid)?;
+            for account in &plan.accounts {
+                account.join(&mut edit.new.teams)?;
+            }
+            Ok((edit, notes))
+        });
+        let (mut edit, mut notes) = applied.await?;
         let versions = self.add_versions(&mut edit.tx, caller, held).await?;
+        let (service, by, plan) = (Arc::clone(self), caller.clone(), Arc::clone(prepared));
+        let written = blocking(move || service.write_import(&by, &plan, edit));
+        let Editing { old, new, tx, .. } = written.await?;
+        notes.warnings.extend(self.conflict_warnings(caller, &new));
+        tx.commit().await?;
+        let old = (!is_new).then_some(old);
+        Ok(Committed {
+            old,
+            new,
+            notes,
+            versions,
+        })
+    }
+
+    /// Adds the changed contest and its accounts to the transaction. Blocks.
+    fn write_import(
+        &self,
+        caller: &Caller,
+        prepared: &PreparedImport,
+        mut edit: Editing,
+    ) -> Result<Editing, Refusal> {
         let requested = Requested {
-            has_list: !import.problems.is_empty(),
+            has_list: !prepared.import.problems.is_empty(),
             exact: prepared.brought.clone(),
             may_await: true,
         };
@@ -269,25 +298,12 @@ impl Service {
             (Some(&edit.old), &mut edit.new),
             &requested,
         )?;
-        notes
-            .warnings
-            .extend(self.conflict_warnings(caller, &edit.new));
-        logos::write_used(&mut edit, &import.logos)?;
+        logos::write_used(&mut edit, &prepared.import.logos)?;
         self.check_gateways_know(&edit.new)?;
         edit.write(caller, "import");
-        let Editing {
-            old, new, mut tx, ..
-        } = edit;
         self.access()
-            .create_accounts(&mut tx, caller, &new.id, &prepared.accounts)?;
-        tx.commit().await?;
-        let old = (!is_new).then_some(old);
-        Ok(Committed {
-            old,
-            new,
-            notes,
-            versions,
-        })
+            .create_accounts(&mut edit.tx, caller, &edit.new.id, &prepared.accounts)?;
+        Ok(edit)
     }
 
     /// Starts to change the contest of an import. Also returns whether the transaction creates it.

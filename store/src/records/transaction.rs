@@ -10,6 +10,10 @@ use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
 use super::{RecordError, Records, hooks, legacy};
+use crate::StoreError;
+
+/// A larger commit is built on a thread that may block, because each write reads the old record.
+const MANY_WRITES: usize = 256;
 
 /// The changes of one command. Dropping it discards them.
 ///
@@ -149,7 +153,14 @@ impl Transaction {
         if self.steps.is_empty() {
             return Ok(());
         }
-        let (commit, kinds) = self.build()?;
+        let built;
+        (built, self) = if self.write_count() > MANY_WRITES {
+            let done = supervision::blocking(move || (self.build(), self)).await;
+            done.map_err(|error| RecordError::Read(StoreError::Broken(error.to_string())))?
+        } else {
+            (self.build(), self)
+        };
+        let (commit, kinds) = built?;
         let id = commit.id;
         self.records.check_room(&commit.writes)?;
         if !self.records.log.takes_commits(kinds).await? {
@@ -174,6 +185,14 @@ impl Transaction {
             revision,
             changes: false,
         }))
+    }
+
+    fn write_count(&self) -> usize {
+        let each = self.steps.iter().map(|step| match step {
+            Step::Writes(writes) => writes.len(),
+            Step::Amendments(_) => 0,
+        });
+        each.sum()
     }
 
     /// Returns the commit and the kinds of its records.
