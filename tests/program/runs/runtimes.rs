@@ -16,7 +16,7 @@ const GARBAGE: [Row; 11] = [
         "javascript",
         "js",
         256,
-        &["arrays 8 14 50", "objects 1 80 240"],
+        &["arrays 8 14 50", "objects 1 80 240", "typed 56 2 10"],
     ),
     ("pypy3", "py", 256, &["arrays 8 18 60", "objects 1 140 400"]),
     (
