@@ -133,3 +133,26 @@ fn simultaneous_submissions_get_only_the_remaining_tries() {
         "forbidden"
     );
 }
+
+#[test]
+fn the_etag_of_a_summary_allows_a_new_start_that_moves_no_team() {
+    let arena = Arena::open();
+    arena.create(&json!({"startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
+    let assigned = json!({"teams": [{"id": "otters", "startedAt": in_minutes(85)}]});
+    for (before, start, status) in [
+        (json!({"name": "Plain"}), 70, 200),
+        (json!({"window": "20m"}), 80, 200),
+        (assigned, 90, 412),
+    ] {
+        arena.ok(&arena.organiser, "PATCH contests/final", &before);
+        let summary = arena
+            .organiser
+            .get(arena.url(), "contests/final?summary=true");
+        let careful = arena
+            .organiser
+            .with("If-Match", summary.header("etag").unwrap());
+        let body = json!({"startTime": in_minutes(start)});
+        let moved = arena.send(&careful, "PATCH contests/final", &body);
+        assert_eq!(moved.status, status, "{before}: {}", moved.text);
+    }
+}
