@@ -3,6 +3,7 @@
 //! The programs are in `testdata/invariance.toml`. `deploy/test --full` tries all of them in every
 //! combination. Otherwise, a disturbed host gets those marked `slice`, in half of the combinations.
 
+mod delays;
 mod disturbances;
 mod limits;
 mod problems;
