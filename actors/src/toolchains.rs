@@ -340,14 +340,6 @@ impl Toolchains {
         self.tested(name).is_some_and(|tested| self.lacks(tested))
     }
 
-    /// Whether a language still waits for its self-test or for its prepared files.
-    #[must_use]
-    pub fn is_starting(&self) -> bool {
-        self.list().iter().any(|(language, state)| {
-            matches!(state, ToolchainState::Testing) || self.is_preparing(&language.id)
-        })
-    }
-
     /// Whether something can still be prepared for a language that is on.
     pub(crate) fn lacks(&self, tested: &Tested) -> bool {
         let Some(prepared) = &self.shared.kept.prepared else {

@@ -4,12 +4,13 @@
 use std::time::Duration;
 
 use anyhow::Context;
+use serde_json::{Value, json};
 
 use super::children::Server;
 use super::figures::{Figure, Output};
 use super::problems;
 
-/// Measures an idle server after its self-tests.
+/// Measures an idle server after its self-tests and a first submission.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     problems::write_sum(&dir.path().join("problems"))?;
@@ -18,6 +19,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     if output.divisor == 1 {
         wait_for_self_tests(&gavel)?;
     }
+    judge_once(&gavel)?;
+    await_rest(&gavel, output)?;
     let span = Duration::from_secs(20) / output.divisor;
     let before = (cpu_ms(gavel.pid())?, cpu_ms(bare.pid())?);
     std::thread::sleep(span);
@@ -58,6 +61,15 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         start.0,
         start.1,
     ))
+}
+
+/// Judges a submission, so that the code and the caches that it needs are in memory.
+fn judge_once(server: &Server) -> anyhow::Result<()> {
+    let url = format!("http://{}/api/v1/submissions?wait=300", server.address);
+    let body = json!({"problem": problems::SUM, "language": "c", "source": problems::SUM_SOURCE});
+    let judged: Value = ureq::post(&url).send_json(&body)?.body_mut().read_json()?;
+    anyhow::ensure!(judged["verdict"] == "AC", "the submission failed: {judged}");
+    Ok(())
 }
 
 fn millis(duration: Duration) -> f64 {

@@ -19,7 +19,6 @@ pub mod microvm;
 pub mod native;
 pub mod outcome;
 pub mod precedence;
-pub mod program_pages;
 pub mod resources;
 pub mod restricted;
 pub mod revisions;

@@ -206,7 +206,6 @@ async fn serve(
             ExitCode::SUCCESS
         }
         () = system.gave_up() => ExitCode::from(GAVE_UP),
-        never = shrink_after_start(&system) => match never {},
     };
     service_manager::notify("STOPPING=1");
     signals.exit_on_next_signal();
@@ -218,21 +217,6 @@ async fn serve(
     listeners.stop(system.stop(config.shutdown.drain.0)).await;
     release(system.into_inner()).await;
     Ok(code)
-}
-
-/// Releases the code that the start has used, once the languages are tested and prepared.
-async fn shrink_after_start(system: &System) -> std::convert::Infallible {
-    let is_starting = || {
-        let mut pools = system.judging().into_iter().flat_map(|it| it.pools.all());
-        pools.any(|pool| pool.toolchains().is_starting())
-    };
-    loop {
-        tokio::time::sleep(Duration::from_secs(3)).await;
-        if !is_starting() {
-            sandboxes::program_pages::release();
-            return std::future::pending().await;
-        }
-    }
 }
 
 /// Waits until the HTTP workers have dropped the system. If one of them held it last, the process
