@@ -76,7 +76,9 @@ pub use self::communication::misses_pool;
 pub use self::environment::{Environment, Measuring, PrecompiledPackages};
 pub use self::forking::ForkPolicy;
 pub use self::function::{lacks_templates, starter_code};
-pub use self::jury::{has_jury_programs, misses_language, misses_testlib, testlib_here};
+pub use self::jury::{
+    has_built_in_testlib, has_jury_programs, misses_language, misses_testlib, testlib_here,
+};
 pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
 pub(crate) use self::placing::Seat;
 pub use self::placing::{lacks, needed_languages};

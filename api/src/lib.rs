@@ -28,3 +28,4 @@ mod ws;
 pub use self::v1::access::signing_in::Identity;
 pub use self::v1::workspaces::WorkspaceList;
 pub use self::v1::workspaces::jobs::OneJob;
+pub use self::web_ui::has_built_in_web_ui;

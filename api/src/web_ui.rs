@@ -91,6 +91,12 @@ async fn asset(
     Ok(response.body(plain))
 }
 
+/// Whether this build contains the web UI.
+#[must_use]
+pub fn has_built_in_web_ui() -> bool {
+    Built::get("index.html").is_some()
+}
+
 async fn read(directory: &Path, name: &str) -> Option<Cow<'static, [u8]>> {
     if directory.as_os_str().is_empty() {
         return Built::get(name).map(|file| file.data);

@@ -22,15 +22,9 @@ pub(super) const INTERRUPTED: u8 = 130;
 /// help.
 const DAMAGED_DATA: u8 = 65;
 
-const VERSION: &str = if cfg!(unoptimised) {
-    concat!(env!("CARGO_PKG_VERSION"), " (unoptimised build)")
-} else {
-    env!("CARGO_PKG_VERSION")
-};
-
 /// An online judge: runs programs in sandboxes against testcases and returns a verdict.
 #[derive(Parser)]
-#[command(name = "gavel", version = VERSION, propagate_version = true)]
+#[command(name = "gavel", version = super::version::VERSION.as_str(), propagate_version = true)]
 struct Gavel {
     #[command(subcommand)]
     command: Command,

@@ -35,6 +35,7 @@ pub(crate) mod table;
 mod user;
 pub(crate) mod validate_output;
 pub(crate) mod verify;
+mod version;
 pub(crate) mod watch;
 mod workspace;
 mod workspace_files;

@@ -37,6 +37,12 @@ const TESTLIB_ADVICE: &str = "set judging.testlib to its path (or GAVEL_JUDGING_
     machine that judges, or add it to the problem beside that program's source. You can download \
     it from https://github.com/MikeMirzayanov/testlib";
 
+/// Whether this build contains `testlib.h`.
+#[must_use]
+pub fn has_built_in_testlib() -> bool {
+    !BUILT_IN.is_empty()
+}
+
 /// A program of a package, compiled.
 pub(super) struct JuryProgram {
     /// Its name in the package.

@@ -107,6 +107,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     }
     findings.extend(routing(config)?);
     findings.push(testlib(config));
+    findings.extend(build());
     if config.amqp.is_on() {
         findings.push(broker::examine(config).await);
     }
@@ -172,6 +173,12 @@ fn routing(config: &Config) -> anyhow::Result<Vec<Finding>> {
         Finding::new("routing", health, detail).with_fix(kind.advice())
     });
     Ok(findings.collect())
+}
+
+/// Names what this build lacks.
+fn build() -> Option<Finding> {
+    let finding = Finding::new("build", Health::Off, crate::cli::version::shortcomings()?);
+    Some(finding.with_fix("docs/start/install.md says how to make a complete build"))
 }
 
 /// Checks that testlib is available for checkers and interactors that do not include it.

@@ -62,6 +62,20 @@ fn a_data_directory_in_use_is_named() {
     assert_eq!(message, [&expected]);
 }
 
+#[test]
+fn a_build_names_what_it_lacks_and_is_then_not_packaged() {
+    let output = Command::new(GAVEL).arg("--version").output().unwrap();
+    let version = String::from_utf8(output.stdout).unwrap();
+    let has = [
+        gavel_api::has_built_in_web_ui(),
+        actors::judge::has_built_in_testlib(),
+    ];
+    assert_eq!(["web UI", "testlib.h"].map(|it| !version.contains(it)), has);
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/check-build");
+    let check = Command::new(script).arg(GAVEL).output().unwrap();
+    assert_eq!(check.status.success(), has == [true; 2], "{check:?}");
+}
+
 /// Starts the filter that `deploy/run` pipes the server's output to, and writes the given text to
 /// it.
 fn greeter(message: &str) -> Child {
