@@ -68,6 +68,7 @@ enum Command {
 /// When an argument is invalid, or an installer or a self-test fails.
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let config = args.place.config()?;
+    super::data_directory::create_for_environments(&config);
     let directory = config.environments();
     let store = EnvironmentStore::open(&directory)
         .with_context(|| format!("failed to open {}", directory.display()))?;

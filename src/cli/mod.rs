@@ -11,6 +11,7 @@ pub(crate) mod cancel;
 mod cluster;
 pub(crate) mod commands;
 mod contest;
+mod data_directory;
 mod decide;
 mod demo;
 pub(crate) mod doctor;

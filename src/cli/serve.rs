@@ -155,6 +155,7 @@ async fn serve(
     let mut signals = Signals::new().context("failed to install signal handlers")?;
     let counters = metrics::install().context("failed to set up metrics")?;
 
+    super::data_directory::create(&config);
     if role.has_store() {
         built_in::use_if_unconfigured(&mut config.paths)?;
     } else {

@@ -118,6 +118,7 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     );
     let is_new = stored.is_err();
     ensure_owner(data)?;
+    crate::cli::data_directory::create(config);
     let supervision = supervision(config, &Arc::default());
     let store = Store::open(StoreConfig::new(data), &supervision, SystemClock::shared());
     let store = store.context("failed to open the store")?;

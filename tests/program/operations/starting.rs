@@ -2,6 +2,7 @@
 //! shutdown has started. A successful start prints guidance for new users.
 
 use std::io::{BufRead, BufReader, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
@@ -74,6 +75,26 @@ fn a_build_names_what_it_lacks_and_is_then_not_packaged() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/check-build");
     let check = Command::new(script).arg(GAVEL).output().unwrap();
     assert_eq!(check.status.success(), has == [true; 2], "{check:?}");
+}
+
+#[test]
+fn a_new_data_directory_is_private_whatever_the_umask() {
+    // Without a broker, the gateway stops after it has created the directory.
+    for command in ["admin init", "env list", "gateway --listen 127.0.0.1:0"] {
+        let dir = tempfile::tempdir().unwrap();
+        let script = format!("umask 0; exec \"$0\" {command} --data new/data");
+        let mut shell = Command::new("sh");
+        let output = shell
+            .args(["-c", &script, GAVEL])
+            .current_dir(&dir)
+            .output();
+        let mode = dir
+            .path()
+            .join("new/data")
+            .metadata()
+            .map(|it| it.mode() & 0o777);
+        assert_eq!(mode.ok(), Some(0o700), "{command}: {output:?}");
+    }
 }
 
 /// Starts the filter that `deploy/run` pipes the server's output to, and writes the given text to
