@@ -25,7 +25,7 @@ use crate::amqp::{ClusterLink, Gateway};
 use crate::service_manager;
 
 mod connections;
-mod environments;
+pub(crate) mod environments;
 pub mod features;
 mod judging;
 mod live;
@@ -226,7 +226,7 @@ impl System {
         };
         let storage = role
             .has_store()
-            .then(|| builder.storage(link.clone()))
+            .then(|| builder.storage(link.clone(), &catalogue))
             .transpose()?;
         let judging =
             |backends| builder.judging(storage.as_ref(), link.as_deref(), backends, &catalogue);

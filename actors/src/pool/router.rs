@@ -48,12 +48,23 @@ impl Routing {
 
     /// Returns the preferred pool for a submission to the problem `package`, or for a run.
     #[must_use]
-    pub fn wanted(&self, submission: &Submission, package: Option<&ProblemPackage>) -> PoolKind {
+    pub fn wanted(
+        &self,
+        catalogue: &Catalogue,
+        submission: &Submission,
+        package: Option<&ProblemPackage>,
+    ) -> PoolKind {
         let language = submission.language.as_str();
-        let demand = self.cpu_demand.get(language);
+        let ancestors = catalogue
+            .get(language)
+            .map(|it| it.ancestors.as_slice())
+            .unwrap_or_default();
+        let inherited = || ancestors.iter().find_map(|it| self.cpu_demand.get(it));
+        let demand = self.cpu_demand.get(language).or_else(inherited);
         let kind = select(Needs {
             verified_user: self.is_verified(&submission.full_user()),
             language,
+            ancestors,
             memory_bytes: submission.memory_asked(package).unwrap_or_default(),
             cpu_millis: demand.copied().unwrap_or(USUAL_CPU_MILLIS),
         });
@@ -125,7 +136,9 @@ impl Pools {
     /// Returns the preferred pool for a submission to the problem `package`, or for a run.
     #[must_use]
     pub fn wanted(&self, submission: &Submission, package: Option<&ProblemPackage>) -> PoolKind {
-        self.shared.routing.wanted(submission, package)
+        self.shared
+            .routing
+            .wanted(self.catalogue(), submission, package)
     }
 
     /// Returns the pools of this machine that may serve `wanted`, in fallback order.

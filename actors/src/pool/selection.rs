@@ -69,6 +69,8 @@ pub struct Needs<'a> {
     pub verified_user: bool,
     /// The language's id.
     pub language: &'a str,
+    /// The ids of the languages that it extends, or of which it is an environment.
+    pub ancestors: &'a [String],
     /// Memory limit of a run.
     pub memory_bytes: u64,
     /// The CPU demand, in thousandths of a CPU.
@@ -76,7 +78,16 @@ pub struct Needs<'a> {
 }
 
 /// Languages whose programs are machine code or bring a compiler of their own along.
-const COMPILED: [&str; 5] = ["c", "cpp", "java", "rust", "go"];
+const COMPILED: [&str; 8] = [
+    "c",
+    "cgmp",
+    "cpp",
+    "cppgmp",
+    "java",
+    "javaalgs4",
+    "rust",
+    "go",
+];
 
 const MIB: u64 = 1 << 20;
 
@@ -86,6 +97,10 @@ pub fn select(needs: Needs<'_>) -> PoolKind {
     if needs.verified_user && needs.memory_bytes > 1024 * MIB {
         PoolKind::Trusted
     } else if COMPILED.contains(&needs.language)
+        || needs
+            .ancestors
+            .iter()
+            .any(|it| COMPILED.contains(&it.as_str()))
         || needs.memory_bytes > 256 * MIB
         || needs.cpu_millis > 500
     {
@@ -179,6 +194,7 @@ mod tests {
         let needs = Needs {
             verified_user,
             language,
+            ancestors: &[],
             memory_bytes: memory_mib * MIB,
             cpu_millis,
         };

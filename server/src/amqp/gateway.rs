@@ -23,6 +23,7 @@ use judging::packages::MAX_SUBMISSION_BYTES;
 use judging::snippets::MaxLimits;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
+use sandboxes::languages::Catalogue;
 use store::Store;
 use store::records::Records;
 use supervision::clock::Clock;
@@ -39,6 +40,8 @@ pub struct Gateway {
     pub(crate) leading: Leading,
     pub(crate) duty: Duty,
     pub languages: Arc<ClusterLanguages>,
+    /// The local languages, and the environments of the judgehosts.
+    pub(crate) catalogue: Catalogue,
     pub(crate) usage: Arc<UsageOutbox>,
     clock: Arc<dyn Clock>,
     store: Store,
@@ -57,15 +60,18 @@ impl Gateway {
         clock: Arc<dyn Clock>,
         problems: &ProblemLibrary,
         routing: Routing,
+        catalogue: &Catalogue,
     ) -> anyhow::Result<Self> {
         let leading = Leading::default();
+        let languages = ClusterLanguages::new(Arc::clone(&link.members), store);
+        let catalogue = crate::system::environments::learning(catalogue, Arc::clone(&languages));
         let log = StreamLog::new(LogParts {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),
             store: store.clone(),
             clock: Arc::clone(&clock),
-            route: route(problems, routing),
+            route: route(problems, routing, catalogue.clone()),
             name: link.name.clone(),
         });
         Ok(Self {
@@ -76,7 +82,8 @@ impl Gateway {
                 stale_reads: config.cluster.stale_reads,
             }),
             duty: Duty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
-            languages: ClusterLanguages::new(Arc::clone(&link.members), store),
+            languages,
+            catalogue,
             usage: Arc::default(),
             link,
             log,
@@ -241,12 +248,12 @@ pub(crate) async fn watch_broker((broker, gate): (Broker, Arc<AdmissionGate>)) {
 
 /// Returns a function that routes a submission using what is known before its package is opened for
 /// judging.
-fn route(problems: &ProblemLibrary, routing: Routing) -> stream_log::Route {
+fn route(problems: &ProblemLibrary, routing: Routing, catalogue: Catalogue) -> stream_log::Route {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
         Destination {
-            pool: routing.wanted(submission, package.as_deref()),
+            pool: routing.wanted(&catalogue, submission, package.as_deref()),
             package: problems.version_for(submission),
         }
     })

@@ -63,8 +63,8 @@ pub(super) fn open(
 }
 
 /// Returns a catalogue that also has the environments of the judgehosts. It is for the service
-/// layer, and never for pools.
-pub(super) fn learning(catalogue: &Catalogue, languages: Arc<ClusterLanguages>) -> Catalogue {
+/// layer and for routing, and never for pools.
+pub(crate) fn learning(catalogue: &Catalogue, languages: Arc<ClusterLanguages>) -> Catalogue {
     let cache = Mutex::<(Arc<LanguageTable>, Arc<[Recipe]>)>::default();
     catalogue.learning(move || {
         let table = languages.table();

@@ -24,7 +24,7 @@ use store::{Store, StoreConfig};
 use workspaces::directory::Directory;
 
 use super::judging::{Judging, SubsystemBuilder};
-use super::{environments, live, pools, settings};
+use super::{live, pools, settings};
 use crate::amqp::{ClusterLink, Gateway};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
@@ -56,7 +56,11 @@ struct Followers {
 
 impl SubsystemBuilder<'_> {
     /// Starts the store and the actors that follow its event log.
-    pub(super) fn storage(&self, link: Option<Arc<ClusterLink>>) -> anyhow::Result<Storage> {
+    pub(super) fn storage(
+        &self,
+        link: Option<Arc<ClusterLink>>,
+        catalogue: &Catalogue,
+    ) -> anyhow::Result<Storage> {
         let SubsystemBuilder {
             config,
             supervision,
@@ -73,7 +77,7 @@ impl SubsystemBuilder<'_> {
             .map(|link| {
                 let routing = pools::routing(config)?;
                 let clock = Arc::clone(clock);
-                Gateway::new(config, link, &store, clock, problems, routing)
+                Gateway::new(config, link, &store, clock, problems, routing, catalogue)
             })
             .transpose()?;
         let log: Arc<dyn EventLog> = match &cluster {
@@ -195,10 +199,7 @@ impl SubsystemBuilder<'_> {
             boards: Arc::clone(&storage.boards),
             hub: Arc::clone(&storage.hub),
             problems: self.problems.clone(),
-            catalogue: gateway.map_or_else(
-                || catalogue.clone(),
-                |it| environments::learning(catalogue, Arc::clone(&it.languages)),
-            ),
+            catalogue: gateway.map_or(catalogue, |it| &it.catalogue).clone(),
             contests: Arc::clone(&storage.contests),
             availability: Arc::new(LanguageAvailability {
                 routing: pools::routing(self.config)?,

@@ -64,7 +64,7 @@ impl Service {
         }
         let package = self.submissions.library.get(&submission.problem);
         let language = submission.language.as_str();
-        let kind = routing.wanted(submission, package.as_deref());
+        let kind = routing.wanted(&self.submissions.catalogue, submission, package.as_deref());
         let language = Some(language).filter(|_| package.is_none_or(|it| !it.kind.submit_answer));
         match members {
             Some(members) => members.back_in(kind, language),

@@ -353,3 +353,24 @@ fn a_server_whose_pool_gets_no_submissions_is_not_ready_and_refuses_them() {
         assert!(metrics.contains(&line), "{metrics}");
     }
 }
+
+#[test]
+fn a_derived_language_cannot_avoid_the_pool_of_its_base() {
+    let definitions = tempfile::tempdir().unwrap();
+    for base in ["c", "bash"] {
+        let text = format!("id = 'my{base}'\nname = 'Mine'\nextend = '{base}'\n");
+        std::fs::write(definitions.path().join(format!("my{base}.toml")), text).unwrap();
+    }
+    let (_dir, server) = server(&[
+        &format!("languages.dir={}", definitions.path().display()),
+        "languages.only=c,myc,bash,mybash",
+        "pools.cpu_demand=bash=1",
+    ]);
+    for (language, source) in [("myc", C_RIGHT), ("mybash", "read a b; echo $((a + b))")] {
+        let done = judged(&server, &submit(&server, "bob", "sum", language, source));
+        assert_eq!(
+            done["provenance"]["fallback"], "there is no microvm pool here",
+            "{done}"
+        );
+    }
+}
