@@ -12,6 +12,9 @@ use crate::submissions::Submission;
 /// The tenant of operators, and of contests that name none.
 pub const OPERATOR: &str = "operator";
 
+/// The internal tenant of the runs with which a server tests itself.
+pub const CANARY: &str = "operator~canary";
+
 /// The end of the name of a tenant that holds the jury's reruns. Real names contain no `~`.
 const OF_RERUNS: &str = "~reruns";
 

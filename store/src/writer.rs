@@ -251,7 +251,7 @@ fn commit(
     metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
     metrics::histogram!("gavel_store_batch_appends").record(replies.len() as f64);
     metrics::counter!("gavel_events_total").increment(events.len() as u64);
-    verdict_metrics::record(&events);
+    verdict_metrics::record(database, &events);
     *shared.concealed.lock() = std::mem::take(&mut batch.concealed);
     let has_decisions = announce_records(shared, &mut batch);
     show(shared, &events);

@@ -10,6 +10,7 @@ use judging::drafts::SnippetBody;
 use judging::ids::TenantId;
 use judging::snippets::{Input, Snippet};
 use judging::submissions::Priority;
+use judging::tenants::CANARY;
 use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
@@ -17,7 +18,6 @@ use uuid::Uuid;
 use crate::runs::SnippetDraft;
 use crate::{Caller, Role, Service};
 
-pub(crate) const TENANT: &str = "operator~canary";
 /// Languages that are cheap to judge and usually installed.
 const PREFERRED: [&str; 4] = ["c", "cpp", "python3", "bash"];
 
@@ -55,7 +55,7 @@ impl Service {
                 .ok_or("canary.language is not an available language")?,
         };
         let caller = Caller::new(
-            TenantId::named(TENANT),
+            TenantId::named(CANARY),
             "canary".into(),
             Role::Service.into(),
         );

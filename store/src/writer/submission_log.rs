@@ -62,7 +62,7 @@ pub(super) fn write(shared: &Shared, database: &Database, events: &[Arc<Sequence
     }
 }
 
-fn submission_of(database: &Database, report: &VerdictReport) -> Option<Submission> {
+pub(super) fn submission_of(database: &Database, report: &VerdictReport) -> Option<Submission> {
     let id = report.judgement.submission;
     let record = read(database, Table::Submissions, &keys::submission(id)).ok()??;
     submission_from(id, record, None::<&Artifacts>).ok()

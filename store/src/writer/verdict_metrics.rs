@@ -3,8 +3,13 @@
 use std::sync::Arc;
 
 use judging::events::{Event, Sequenced};
+use judging::tenants::CANARY;
+use judging::verdicts::Verdict;
 
-pub(crate) fn record(events: &[Arc<Sequenced>]) {
+use super::submission_log::submission_of;
+use crate::database::Database;
+
+pub(crate) fn record(database: &Database, events: &[Arc<Sequenced>]) {
     for event in events {
         let Event::Judged(report) = &event.event else {
             continue;
@@ -14,7 +19,13 @@ pub(crate) fn record(events: &[Arc<Sequenced>]) {
             metrics::counter!("gavel_cancelled_total").increment(1);
             continue;
         }
-        metrics::counter!("gavel_verdicts_total", "verdict" => report.verdict.code()).increment(1);
+        // A canary gets a wrong answer on purpose.
+        let is_intended = report.verdict == Verdict::Wa
+            && submission_of(database, report).is_some_and(|it| it.tenant.name() == Some(CANARY));
+        if !is_intended {
+            metrics::counter!("gavel_verdicts_total", "verdict" => report.verdict.code())
+                .increment(1);
+        }
         let millis = report.ended_at.0.saturating_sub(report.started_at.0).max(0);
         metrics::histogram!("gavel_judging_seconds").record(millis as f64 / 1000.0);
     }

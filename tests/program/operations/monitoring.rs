@@ -48,6 +48,10 @@ fn the_canary_passes_and_the_alerts_and_dashboard_use_existing_metrics() {
     wait_for(&server, "gavel_canaries_total", |count| count >= 2.0);
     wait_for(&server, "gavel_slots_needed{pool=\"container\"}", |_| true);
     assert_eq!(value(&server, "gavel_canary_failures_total"), Some(0.0));
+    assert_eq!(
+        value(&server, "gavel_verdicts_total{verdict=\"WA\"}"),
+        Some(0.0)
+    );
     assert_eq!(value(&server, "gavel_ready"), Some(1.0));
     assert!(value(&server, "gavel_judging_seconds_count") >= Some(2.0));
     assert_eq!(

@@ -46,9 +46,9 @@ pub(super) struct Allowance {
 /// Whether the tenant exists only for conversions, the canary or the jury's reruns.
 pub(crate) fn is_internal(tenant: &TenantId) -> bool {
     tenant.is_for_reruns()
-        || tenant.name().is_some_and(|name| {
-            name.ends_with(INTERNAL) || name == crate::operations::canary::TENANT
-        })
+        || tenant
+            .name()
+            .is_some_and(|name| name.ends_with(INTERNAL) || name == judging::tenants::CANARY)
 }
 
 /// Returns the name of the tenant that owns a problem.
