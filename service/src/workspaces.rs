@@ -162,6 +162,7 @@ impl Service {
                 "only a running workspace that is not part of a race can be extended".to_owned(),
             ));
         }
+        self.directory().check_host(&head)?;
         self.claim_key().await?;
         self.directory()
             .order(&head, HostOrder::Extend(id, by))

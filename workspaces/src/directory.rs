@@ -275,7 +275,7 @@ impl Directory {
 
     /// Sends an order to the host of a workspace and stores the result.
     pub async fn order(&self, head: &Head, order: HostOrder) -> Result<(), OrderError> {
-        let away = || Refused::NotNow(format!("the host {} is not responding", head.host));
+        let away = || not_responding(head);
         let link = self.link(head).ok_or_else(away)?;
         let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))
             .await
@@ -295,6 +295,13 @@ impl Directory {
         Ok(())
     }
 
+    /// Fails if no order can be sent to the host of a workspace.
+    pub fn check_host(&self, head: &Head) -> Result<(), Refused> {
+        self.link(head)
+            .map(drop)
+            .ok_or_else(|| not_responding(head))
+    }
+
     /// Connects to an app or opens a recording.
     pub async fn open_stream(
         &self,
@@ -310,6 +317,10 @@ impl Directory {
     fn link(&self, head: &Head) -> Option<Arc<dyn Link>> {
         self.hosts.lock().get(&head.host).cloned()
     }
+}
+
+fn not_responding(head: &Head) -> Refused {
+    Refused::NotNow(format!("the host {} is not responding", head.host))
 }
 
 impl Entry {

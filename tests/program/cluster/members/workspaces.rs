@@ -56,6 +56,7 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
                 .contains("BEGIN")
         );
     }
+    a_refused_extension_keeps_its_key(&apart, &gateways[0], &shell);
     assert_eq!(
         delete(gateways[1].url(), &format!("{ALL}/{shell}")).json()["reason"],
         "cancelled"
@@ -65,6 +66,16 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
 
     one_key_creates_one_workspace(&gateways);
     a_judgehost_dies(&mut gateways, &mut hosts, &apps);
+}
+
+fn a_refused_extension_keeps_its_key(apart: &Member, connected: &Member, id: &str) {
+    when(apart.url(), id, "ready");
+    let (path, key) = (
+        format!("{ALL}/{id}/extend"),
+        [("idempotency-key", "longer")],
+    );
+    let statuses = [apart, connected].map(|it| post(it.url(), &path, &json!({}), &key).status);
+    assert_eq!(statuses, [503, 200]);
 }
 
 fn one_key_creates_one_workspace(gateways: &[Member; 2]) {
