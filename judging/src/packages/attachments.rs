@@ -7,10 +7,11 @@ use super::error::PackageError;
 use super::files::{MemberKind, members};
 use super::tree::Leniency;
 
-const SECRET: [&str; 2] = ["data/secret", "submissions"];
+/// The directories whose files are no secrets. A submission can print the included code.
+const PUBLIC: [&str; 3] = ["attachments", "data/sample", "include"];
 
-/// Checks that no attachment links to secret test data or to a jury solution. A copy of the package
-/// would hold it as an ordinary attachment, which contestants can download. Blocks.
+/// Checks that no attachment links to a file that may be secret, such as a validator. A copy of the
+/// package would hold it as an ordinary attachment, which contestants can download. Blocks.
 ///
 /// # Errors
 /// [`PackageError`] naming the attachment. Other faults are left for loading to report.
@@ -27,10 +28,20 @@ pub fn check_attachments(root: &Path, leniency: &Leniency) -> Result<(), Package
             _ => None,
         })
     };
-    let secret = SECRET.map(|directory| root.join(directory));
+    let is_public = |path: &Path| PUBLIC.iter().any(|it| path.starts_with(it));
     let samples: HashSet<_> = files_in("data/sample").map(|it| it.1).collect();
-    let leak = files_in("attachments")
-        .find(|(_, real)| secret.iter().any(|it| real.starts_with(it)) && !samples.contains(real));
+    let secrets: HashSet<_> = files_in("")
+        .filter(|it| !is_public(it.0))
+        .map(|it| it.1)
+        .collect();
+    let leak = files_in("attachments").find(|(_, real)| {
+        let is_secret = match real.strip_prefix(&root) {
+            Ok(path) => !is_public(path),
+            // A file that packages share is secret if a secret part links to it too.
+            Err(_) => secrets.contains(real),
+        };
+        is_secret && !samples.contains(real)
+    });
     leak.map_or(Ok(()), |(path, _)| {
         Err(PackageError::Rule {
             path: path.clone(),

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use judging::packages::{Leniency, check_attachments};
 use serde_json::{Value, json};
 
 use crate::common::http::{Response, get, post, post_bytes};
@@ -72,6 +73,25 @@ fn no_copy_of_a_package_turns_a_link_to_a_secret_into_an_attachment() {
     let printed = String::from_utf8(command.output().unwrap().stderr).unwrap();
     for error in [edit.text, upload.text, printed] {
         assert!(error.contains("attachments/answer: is a link"), "{error}");
+    }
+}
+
+#[test]
+fn an_attachment_may_link_only_to_public_files() {
+    for (target, is_public) in [
+        ("output_validators/check.py", false),
+        ("generators/make.py", false),
+        ("problem_statement/solution.tex", false),
+        ("attachments/tool.py", true),
+        ("data/sample/9.in", true),
+        ("include/cpp/grader.h", true),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        package(dir.path(), &[("attachments/notes", ""), (target, "")]);
+        let root = dir.path().join("sum");
+        std::os::unix::fs::symlink(format!("../{target}"), root.join("attachments/link")).unwrap();
+        let checked = check_attachments(&root, &Leniency::kept());
+        assert_eq!(checked.is_ok(), is_public, "{target}");
     }
 }
 
