@@ -7,6 +7,11 @@
 mod markdown;
 mod tex;
 
+use std::cell::Cell;
+use std::path::Path;
+
+use crate::directory::{self, MOST_SOURCE};
+
 pub(crate) use self::markdown::strip as of_markdown;
 pub(crate) use self::tex::{Lines, strip as of_tex};
 
@@ -17,12 +22,32 @@ pub(crate) struct Stripped {
     pub(crate) is_cut: bool,
 }
 
-/// Returns a source without its comments. `format` is the file's extension: `tex`, `md`, `html` or
-/// `svg`. Other formats have no comments, and their text is returned unchanged.
+/// Returns the `text` of the statement at `path` without its comments. `root` is the directory of
+/// its package. Blocks, because a file that TeX includes can define what is hidden.
 #[must_use]
-pub fn without_comments(format: &str, text: &str) -> String {
+pub fn public_source(root: &Path, path: &Path, text: &str) -> String {
+    let format = path.extension().and_then(|it| it.to_str());
+    if format != Some("tex") {
+        return without_comments(format.unwrap_or_default(), text);
+    }
+    let room = Cell::new(MOST_SOURCE);
+    let read = |name: &str| {
+        // Each name costs an extra kilobyte, which stops a file that includes itself.
+        room.set(room.get().checked_sub(1024)?);
+        let (root, parent) = (root.canonicalize().ok()?, path.parent()?);
+        let find = |name: &str| directory::find(&root, parent, name);
+        let file = find(&format!("{name}.tex")).or_else(|| find(name))?;
+        let text = directory::text(&file).ok()?;
+        room.set(room.get().saturating_sub(text.len()));
+        Some(text)
+    };
+    tex::strip_including(text, Lines::Dropped, &read).text
+}
+
+/// Removes the comments from a file with the extension `md`, `html` or `svg`. Any other text is
+/// returned unchanged.
+fn without_comments(format: &str, text: &str) -> String {
     match format {
-        "tex" => of_tex(text, Lines::Dropped).text,
         "md" => of_markdown(text).text,
         "html" | "svg" => String::from_utf8_lossy(&of_markup(text.as_bytes())).into_owned(),
         _ => text.to_owned(),

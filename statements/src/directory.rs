@@ -96,34 +96,8 @@ impl Directory<'_, '_> {
         source.text
     }
 
-    /// Finds a file of the statement's directory. Sources that are typeset for a whole contest name
-    /// it from further up, as in `PROBLEM/problem_statement/FILE`.
     pub(crate) fn find(&self, name: &str) -> Option<PathBuf> {
-        let name = name.trim();
-        let from_above = || {
-            let own = format!("/{}/", self.path.file_name()?.to_str()?);
-            self.below(format!("/{name}").rsplit_once(&own)?.1)
-        };
-        self.below(name).or_else(from_above)
-    }
-
-    fn below(&self, name: &str) -> Option<PathBuf> {
-        // The file system never sees `..`. A path that leaves the directory and returns would
-        // reveal which other directories exist.
-        let mut relative = PathBuf::new();
-        for part in Path::new(name).components() {
-            match part {
-                Component::Normal(part) => relative.push(part),
-                Component::CurDir => {}
-                Component::ParentDir if relative.pop() => {}
-                _ => return None,
-            }
-        }
-        let real = self.path.join(relative).canonicalize().ok()?;
-        // A statement that is a link may be stored anywhere in the package.
-        let is_in = |directory: &&str| real.starts_with(self.root.join(directory));
-        let is_secret = ["data", "submissions"].iter().any(is_in);
-        (real.starts_with(self.path) && real.is_file() && !is_secret).then_some(real)
+        find(self.root, self.path, name)
     }
 
     /// Attaches an image and returns its URL. The name may be URL-encoded.
@@ -205,6 +179,36 @@ impl Directory<'_, '_> {
         }
         Ok(format!("{}/{name}", self.url))
     }
+}
+
+/// Finds a file of the statement's directory. Sources that are typeset for a whole contest name
+/// it from further up, as in `PROBLEM/problem_statement/FILE`.
+pub(crate) fn find(root: &Path, directory: &Path, name: &str) -> Option<PathBuf> {
+    let name = name.trim();
+    let from_above = || {
+        let own = format!("/{}/", directory.file_name()?.to_str()?);
+        below(root, directory, format!("/{name}").rsplit_once(&own)?.1)
+    };
+    below(root, directory, name).or_else(from_above)
+}
+
+fn below(root: &Path, directory: &Path, name: &str) -> Option<PathBuf> {
+    // The file system never sees `..`. A path that leaves the directory and returns would
+    // reveal which other directories exist.
+    let mut relative = PathBuf::new();
+    for part in Path::new(name).components() {
+        match part {
+            Component::Normal(part) => relative.push(part),
+            Component::CurDir => {}
+            Component::ParentDir if relative.pop() => {}
+            _ => return None,
+        }
+    }
+    let real = directory.join(relative).canonicalize().ok()?;
+    // A statement that is a link may be stored anywhere in the package.
+    let is_in = |part: &&str| real.starts_with(root.join(part));
+    let is_secret = ["data", "submissions"].iter().any(is_in);
+    (real.starts_with(directory) && real.is_file() && !is_secret).then_some(real)
 }
 
 fn kept(_: &mut Jobs<'_>, path: &Path, bytes: Vec<u8>) -> Result<Content, String> {

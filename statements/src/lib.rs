@@ -24,7 +24,7 @@ mod samples;
 mod tex;
 mod words;
 
-pub use comments::without_comments;
+pub use comments::public_source;
 pub use converters::{Convert, Converted, Converter, ConverterError, Job};
 pub use directory::{Content, LinkedFile};
 pub use downloads::{Downloads, PackageFile};

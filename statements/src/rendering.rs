@@ -169,7 +169,7 @@ fn render<'a>(
             directory.record_missing("it has no text");
         }
         let source = source.ok().filter(|_| html.is_none() && pdf.is_none());
-        text = source.map(|it| comments::without_comments(format, &it));
+        text = source.map(|it| comments::public_source(directory.root, path, &it));
     }
     Rendered {
         html,

@@ -242,7 +242,8 @@ impl Service {
         let has_comments = self.is_problem_staff(caller, &package.id);
         let read = move |package: &ProblemPackage| {
             let all = package.statements.iter().take(MAX_STATEMENTS);
-            all.map(|it| statement_view(it, has_comments)).collect()
+            all.map(|it| statement_view(&package.root, it, has_comments))
+                .collect()
         };
         Ok(ProblemView {
             starter_code: self.starter_code(&package),
@@ -350,7 +351,7 @@ fn matches_search(id: &str, package: &ProblemPackage, search: &str) -> bool {
     search.split_whitespace().all(|word| text.contains(word))
 }
 
-fn statement_view(statement: &Statement, has_comments: bool) -> StatementView {
+fn statement_view(root: &Path, statement: &Statement, has_comments: bool) -> StatementView {
     let format = statement
         .path
         .extension()
@@ -359,7 +360,7 @@ fn statement_view(statement: &Statement, has_comments: bool) -> StatementView {
     let text = matches!(format, "tex" | "md" | "txt" | "html").then(|| text(&statement.path));
     let shown = |text: String| match has_comments {
         true => text,
-        false => statements::without_comments(format, &text),
+        false => statements::public_source(root, &statement.path, &text),
     };
     StatementView {
         language: statement.language.clone(),

@@ -20,6 +20,16 @@ pub(crate) enum Lines {
     Dropped,
 }
 
+/// What a source and the files that it includes have defined so far.
+struct Definitions {
+    /// The conditionals whose values are known, such as `\iffalse`.
+    switches: HashMap<String, bool>,
+    /// The macros that discard their argument.
+    discarding: HashSet<String>,
+    /// The names of comment environments.
+    excluded: HashSet<String>,
+}
+
 struct Scanner<'a> {
     rest: &'a str,
     kept: String,
@@ -29,18 +39,38 @@ struct Scanner<'a> {
     depth: usize,
     /// The value of each open conditional, if it is known.
     open: Vec<Option<bool>>,
-    /// The conditionals whose values are known, such as `\iffalse`.
-    switches: HashMap<String, bool>,
-    /// The macros that discard their argument.
-    discarding: HashSet<&'a str>,
-    /// The names of comment environments.
-    excluded: HashSet<&'a str>,
+    definitions: &'a mut Definitions,
+    read: &'a dyn Fn(&str) -> Option<String>,
     /// The verbatim environments that do not end in the rest of the source.
     unclosed: HashSet<&'a str>,
 }
 
 pub(crate) fn strip(source: &str, lines: Lines) -> Stripped {
+    strip_including(source, lines, &|_| None)
+}
+
+/// Also applies the definitions of the included files. `read` returns their text, and must bound
+/// their number.
+pub(super) fn strip_including(
+    source: &str,
+    lines: Lines,
+    read: &dyn Fn(&str) -> Option<String>,
+) -> Stripped {
     let switches = [(r"\iffalse", false), (r"\iftrue", true)];
+    let mut definitions = Definitions {
+        switches: switches.map(|(name, it)| (name.to_owned(), it)).into(),
+        discarding: HashSet::new(),
+        excluded: HashSet::from(["comment".to_owned()]),
+    };
+    scan(source, lines, &mut definitions, read)
+}
+
+fn scan(
+    source: &str,
+    lines: Lines,
+    definitions: &mut Definitions,
+    read: &dyn Fn(&str) -> Option<String>,
+) -> Stripped {
     let mut scanner = Scanner {
         rest: source,
         kept: String::with_capacity(source.len()),
@@ -48,9 +78,8 @@ pub(crate) fn strip(source: &str, lines: Lines) -> Stripped {
         is_cut: false,
         depth: 0,
         open: Vec::new(),
-        switches: switches.map(|(name, it)| (name.to_owned(), it)).into(),
-        discarding: HashSet::new(),
-        excluded: HashSet::from(["comment"]),
+        definitions,
+        read,
         unclosed: HashSet::new(),
     };
     while let Some(token) = scanner.token() {
@@ -139,7 +168,11 @@ impl<'a> Scanner<'a> {
                 let url = pattern!(r"^\{[^\s{}]*\}").find(self.rest);
                 self.copy(url.map_or(0, |it| it.end()));
             }
-            r"\excludecomment" => self.excluded.extend(self.argument().map(|it| it.0)),
+            r"\excludecomment" => {
+                let name = self.argument().map(|it| it.0.to_owned());
+                self.definitions.excluded.extend(name);
+            }
+            r"\input" | r"\include" => self.read_definitions(),
             r"\newif" | r"\let" => self.define_switch(name),
             r"\newcommand" | r"\renewcommand" | r"\providecommand" | r"\def" => self.define_macro(),
             r"\fi" => drop(self.open.pop()),
@@ -151,7 +184,7 @@ impl<'a> Scanner<'a> {
     /// Skips what the command hides, and returns whether the command itself is removed.
     fn hide(&mut self, name: &str) -> bool {
         let is_if_0 = name == r"\if" && pattern!(r"^ ?0\s").is_match(self.rest);
-        let value = self.switches.get(name).copied();
+        let value = self.definitions.switches.get(name).copied();
         match (name, value.or(is_if_0.then_some(false))) {
             (_, Some(true)) => self.open.push(Some(true)),
             (_, Some(false)) => {
@@ -166,7 +199,9 @@ impl<'a> Scanner<'a> {
             (r"\fi", _) if matches!(self.open.last(), Some(Some(_))) => drop(self.open.pop()),
             (r"\endinput", _) if self.open.is_empty() && self.depth == 0 => self.rest = "",
             (r"\begin", _) => {
-                let Some((name, _)) = self.argument().filter(|it| self.excluded.contains(it.0))
+                let Some((name, _)) = self
+                    .argument()
+                    .filter(|it| self.definitions.excluded.contains(it.0))
                 else {
                     return false;
                 };
@@ -174,7 +209,9 @@ impl<'a> Scanner<'a> {
                 self.is_cut |= after.is_none();
                 self.rest = after.map_or("", |it| it.1);
             }
-            _ if self.discarding.contains(name) && self.rest.trim_start().starts_with('{') => {
+            _ if self.definitions.discarding.contains(name)
+                && self.rest.trim_start().starts_with('{') =>
+            {
                 self.skip_group();
             }
             _ => return false,
@@ -215,7 +252,7 @@ impl<'a> Scanner<'a> {
     /// `\ifthenelse` take arguments in braces instead.
     fn is_conditional(&self, token: &str) -> bool {
         token.starts_with(r"\if")
-            && (self.switches.contains_key(token)
+            && (self.definitions.switches.contains_key(token)
                 || token != r"\iff" && !self.rest.trim_start().starts_with('{'))
     }
 
@@ -223,6 +260,15 @@ impl<'a> Scanner<'a> {
     fn argument(&self) -> Option<(&'a str, usize)> {
         let found = pattern!(r"^\s*\{([\w*-]+)\}").captures(self.rest)?;
         Some((found.get(1)?.as_str(), found[0].len()))
+    }
+
+    /// Scans the file whose name follows, and drops its text.
+    fn read_definitions(&mut self) {
+        let name = pattern!(r"^\s*(?:\{([^{}\\]*)\}|([\w./-]+))").captures(self.rest);
+        let name = name.and_then(|it| it.get(1).or(it.get(2)));
+        if let Some(text) = name.and_then(|it| (self.read)(it.as_str())) {
+            scan(&text, self.lines, self.definitions, self.read);
+        }
     }
 
     fn verbatim_environment(&mut self) {
@@ -265,12 +311,12 @@ impl<'a> Scanner<'a> {
         let Some(found) = operands.captures(self.rest) else {
             return;
         };
-        let value = found
-            .get(2)
-            .map_or(Some(false), |it| self.switches.get(it.as_str()).copied());
+        let value = found.get(2).map_or(Some(false), |it| {
+            self.definitions.switches.get(it.as_str()).copied()
+        });
         // The web shows the plasTeX branch and the PDF shows the other, so neither is secret.
         if let Some(value) = value.filter(|_| &found[1] != r"\ifplastex") {
-            self.switches.insert(found[1].to_owned(), value);
+            self.definitions.switches.insert(found[1].to_owned(), value);
         }
         self.copy(found[0].len());
     }
@@ -280,7 +326,10 @@ impl<'a> Scanner<'a> {
     fn set_switch(&mut self, command: &str) {
         let on = command.strip_suffix("true").filter(|_| self.depth == 0);
         if let Some(name) = on.or(command.strip_suffix("false"))
-            && let Some(value) = self.switches.get_mut(&format!("\\if{}", &name[1..]))
+            && let Some(value) = self
+                .definitions
+                .switches
+                .get_mut(&format!("\\if{}", &name[1..]))
         {
             *value = on.is_some();
         }
@@ -294,9 +343,9 @@ impl<'a> Scanner<'a> {
         };
         let name = found.get(1).map_or("", |it| it.as_str());
         if found.get(2).is_some() {
-            self.discarding.insert(name);
+            self.definitions.discarding.insert(name.to_owned());
         } else {
-            self.discarding.remove(name);
+            self.definitions.discarding.remove(name);
         }
         self.copy(found[0].len());
     }

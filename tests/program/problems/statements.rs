@@ -96,6 +96,32 @@ fn an_attachment_may_link_only_to_public_files() {
 }
 
 #[test]
+fn text_that_an_included_file_hides_is_not_in_the_public_source() {
+    let dir = tempfile::tempdir().unwrap();
+    let source = r"\input{a}Add\note{X}\ifjury X\fi\begin{idea}X\end{idea}.";
+    package(
+        dir.path(),
+        &[
+            ("problem_statement/problem.en.tex", source),
+            (
+                "problem_statement/a.tex",
+                r"\def\note#1{}\input b.tex \input{a}",
+            ),
+            (
+                "problem_statement/b.tex",
+                r"\newif\ifjury\excludecomment{idea}",
+            ),
+        ],
+    );
+    let server = Server::start(options(dir.path()));
+    admin(&server.data(), "init");
+    admin(&server.data(), "tenant add a");
+    let user = Caller::of(&admin(&server.data(), "key add --tenant a"));
+    let problem = user.get(server.url(), "problems/sum").json();
+    assert_eq!(problem["statements"][0]["text"], r"\input{a}Add.");
+}
+
+#[test]
 fn teams_get_public_files_and_no_comments() {
     let dir = tempfile::tempdir().unwrap();
     let page = "<script>alert(1)</script>";
