@@ -82,6 +82,7 @@ impl<'a> Matcher<'a> {
         claim(entries, notes, |it| self.named(it, true));
         claim(entries, notes, |it| self.named(it, false));
         let mut taken: HashSet<_> = entries.iter().filter_map(|it| it.body.id.clone()).collect();
+        self.check_renames(entries, &taken, notes);
         let mut wanted = HashMap::<_, usize>::new();
         for entry in entries.iter().filter(|it| it.body.id.is_none()) {
             *wanted.entry(entry.plain_id()).or_default() += 1;
@@ -152,13 +153,42 @@ impl<'a> Matcher<'a> {
         teams.retain(|it| is_person && is_alone(it) || names(it).contains(&entry.name));
         if teams.is_empty() && is_person {
             // Without accounts, only the team's id tells who it is.
-            let own = matches!(entry.key, Key::Person(_)).then(|| entry.plain_id());
-            let mut ids = [entry.distinct_id()].into_iter().chain(own);
-            let team = ids.find_map(|id| self.team(&id));
+            let team = self
+                .team(&entry.distinct_id())
+                .or_else(|| self.of_person(entry));
             let has_others = |it: &Team| self.known.logins.contains_key(&it.id);
             teams.extend(team.filter(|it| !has_others(it) || entry.may_be(it)));
         }
         teams
+    }
+
+    /// Returns the team that has a person's id as its login, or as its own id. Release 0.3.0 made
+    /// such ids.
+    fn of_person(&self, entry: &Entry) -> Option<&'a Team> {
+        let Key::Person(person) = &entry.key else {
+            return None;
+        };
+        let id = match check_id("id", person).is_ok() {
+            true => person.clone(),
+            false => with_hash("person", person),
+        };
+        let team = self.team(&with_hash(&id, person)).or(self.team(&id));
+        team.or(self.by_login.get(person.as_str()).copied())
+    }
+
+    /// Warns if the sheet both adds and lacks teams, which is how a changed name looks.
+    fn check_renames(&self, entries: &[Entry], listed: &HashSet<String>, notes: &mut Notes) {
+        let new = entries.iter().find(|it| it.body.id.is_none());
+        let mut teams = self.known.teams.iter();
+        let absent = teams.find(|it| !it.is_virtual && !listed.contains(&it.id.0));
+        if let Some((new, absent)) = new.zip(absent) {
+            notes.warn(format!(
+                "{} is a new team, and the team {} is not in the sheet; to rename a team, give \
+                 its id in a column Team ID",
+                new.place(),
+                absent.id
+            ));
+        }
     }
 
     /// Returns the teams with the entry's name and organisation. If `is_exact` is false, one side
@@ -202,12 +232,9 @@ impl<'a> Matcher<'a> {
 }
 
 impl Entry {
+    /// Team ids are public, so this is never a person's id.
     fn plain_id(&self) -> String {
-        match &self.key {
-            Key::Person(id) if check_id("id", id).is_ok() => id.clone(),
-            Key::Person(id) => with_hash("person", id),
-            _ => id_from(&self.name, "team"),
-        }
+        id_from(&self.name, "team")
     }
 
     /// Returns an id that tells the entry from its namesakes.

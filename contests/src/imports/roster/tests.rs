@@ -193,3 +193,26 @@ fn a_sheet_gives_extra_time_and_a_cell_without_a_value_is_named() {
     let accounts = crate::imports::accounts::AccountList::of_sheet(b"Name,Password\na,#VALUE!\n");
     assert!(accounts.is_err_and(|it| it.to_string().contains("cell B2")));
 }
+
+#[test]
+fn a_student_number_is_a_login_and_no_public_id() {
+    let sam = "Name,Student ID\nSam,4711";
+    check(Known::default(), sam, "sam=4711");
+    check(after(sam), "Name,Student ID\nSamuel,4711", "sam=4711");
+    check(after(sam), "Name,Student ID,Login\nSam,4711,s", "sam=s");
+    check(after(sam), "Name,Student ID\nSam,4712", "sam-");
+    let mut released = after("ID,Name\n4711,Sam");
+    released.logins.clear();
+    check(released, sam, "4711=4711");
+}
+
+#[test]
+fn a_team_that_may_have_been_renamed_gets_a_warning() {
+    let known = after("Team\nOwls\nLraks");
+    let warnings = |text: &str| {
+        let import = Import::of_sheet(text.as_bytes(), &Layout::default(), &known);
+        String::from_iter(import.notes.warnings)
+    };
+    assert!(warnings("Team\nOwls\nLarks").contains("row 3 is a new team, and the team lraks"));
+    assert_eq!(warnings("Team\nOwls\nLraks\nNewts"), "");
+}
