@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use contests::kept::KeptResult;
 use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
+use judging::grading::Scale;
 use judging::identities::{Holder, Incarnations};
 use judging::ids::{ContestId, ProblemId, TenantId, Timestamp, UserId};
 use judging::judgements::Basis;
@@ -90,6 +92,8 @@ pub struct Reader<'a> {
     problems: &'a ProblemLibrary,
     outcomes: Outcomes<'a>,
     contests: Arc<Contests>,
+    /// The deleted submissions about which the jury has decided, for the contests read so far.
+    decided: HashMap<String, Vec<KeptResult>>,
     /// The times within which data without a tenant counts.
     unnamed: Range<Timestamp>,
     /// The number of submissions and tallies read so far.
@@ -110,6 +114,7 @@ impl<'a> Reader<'a> {
             problems,
             outcomes: Outcomes::new(problems),
             contests,
+            decided: HashMap::new(),
             unnamed,
             reads: 0,
         }
@@ -182,7 +187,9 @@ impl<'a> Reader<'a> {
                 .flatten()
                 .any(|it| it.includes(one))
         });
-        all.extend(kept.into_values().flatten().map(|it| (it, false)));
+        for tally in kept.into_values().flatten() {
+            all.extend(self.with_decisions(tally)?.map(|it| (it, false)));
+        }
         self.reads += ids.len().max(all.len());
         let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
         for (tally, is_pending) in all {
@@ -202,6 +209,35 @@ impl<'a> Reader<'a> {
             }
         }
         Ok(ids.len() > MAX_READS)
+    }
+
+    /// Applies what the jury has decided since a contest submission was deleted. Returns `None` if
+    /// it is ignored.
+    fn with_decisions(&mut self, mut tally: Tally) -> Result<Option<Tally>, StoreError> {
+        let Some(contest) = &tally.contest else {
+            return Ok(Some(tally));
+        };
+        if !self.decided.contains_key(contest) {
+            let results = self.store.decided_results(&contest.as_str().into(), None)?;
+            self.decided.insert(contest.clone(), results);
+        }
+        let mut results = self.decided[contest].iter();
+        let result = results.find(|it| tally.is_of(it.judgement.submission));
+        match result.map(KeptResult::current) {
+            Some(None) => return Ok(None),
+            Some(Some(outcome)) if outcome.is_overridden => {
+                let scale = Scale {
+                    minimises: tally.minimises,
+                    max_score: outcome.max_score,
+                    ..Scale::default()
+                };
+                let solves = scale.solves(outcome.verdict, outcome.score);
+                tally.solved_at = solves.then_some(tally.last_at);
+                tally.best_score = outcome.score.filter(|_| outcome.verdict == Verdict::Ac);
+            }
+            _ => {}
+        }
+        Ok(Some(tally))
     }
 
     /// Whether attempts are by this user, and no new problem has the id of theirs.

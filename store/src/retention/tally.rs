@@ -1,6 +1,7 @@
 //! The sum of a user's deleted attempts at a problem. `results.rs` writes and reads it.
 
 use bincode::{Decode, Encode};
+use judging::ids::SubmissionId;
 use judging::submissions::Submission;
 
 use crate::schema::codec::Record;
@@ -42,15 +43,19 @@ impl Record for Tally {
 impl Tally {
     /// Returns the tally of one unsuccessful attempt.
     pub fn of(submission: &Submission) -> Self {
-        let (high, low) = submission.id.0.as_u64_pair();
         Self {
             problem: submission.problem.0.clone(),
             contest: submission.contest.as_ref().map(ToString::to_string),
             attempts: 1,
             last_at: submission.received_at.0,
-            newest: vec![(submission.received_at.0, high ^ low)],
+            newest: vec![(submission.received_at.0, shortened(submission.id))],
             ..Self::default()
         }
+    }
+
+    /// Whether this is the tally of that submission alone.
+    pub fn is_of(&self, submission: SubmissionId) -> bool {
+        matches!(self.newest[..], [(_, id)] if id == shortened(submission))
     }
 
     /// Whether the single attempt `one` is part of this tally.
@@ -74,4 +79,9 @@ impl Tally {
         self.newest
             .drain(..self.newest.len().saturating_sub(REMEMBERED));
     }
+}
+
+fn shortened(id: SubmissionId) -> u64 {
+    let (high, low) = id.0.as_u64_pair();
+    high ^ low
 }

@@ -78,6 +78,34 @@ fn a_running_contest_and_an_open_rejudging_keep_what_they_use() {
 }
 
 #[test]
+fn progress_follows_decisions_about_a_deleted_submission() {
+    let site = Site::open(&[NO_CONTESTS, "retention.every_seconds=1"]).closed();
+    let url = site.url();
+    let jury = Jury::new(site.who("key add --tenant a --role admin"), url);
+    let ada = site.who("user add a/ada --team otters");
+    let id = site.judged_for(&ada, &entry(&jury, RIGHT));
+    site.admin("retention set a --contests 1s");
+    jury.end(url);
+    until("it expires", || {
+        jury.who.get(url, &format!("submissions/{id}")).status == 404
+    });
+    let progress = || {
+        let all = jury.get(url, "users/ada/progress");
+        json!([all["attempts"], all["solved"]])
+    };
+    for (mut decision, expected) in [
+        (json!({"type": "override", "verdict": "AC"}), [1, 1]),
+        (json!({"type": "ignore"}), [0, 0]),
+    ] {
+        (decision["submission"], decision["reason"]) = (json!(id), json!("appeal"));
+        let decided = jury.decide(url, decision);
+        assert_eq!(progress(), json!(expected));
+        jury.undo(url, &decided);
+        assert_eq!(progress(), json!([1, 0]));
+    }
+}
+
+#[test]
 fn an_erasure_survives_a_crash_and_the_jury_decides_on_its_results() {
     panic_after_start("erasures");
     let mut site = Site::open(&[NO_CONTESTS]).closed();
