@@ -20,7 +20,7 @@ pub struct Access {
     pub max_problem_json: Size,
     /// Lifetime of a browser session.
     pub session_lifetime: Span,
-    /// [Trusted JWT issuers](../operate/access.md#jwt).
+    /// [Trusted JWT issuers](jwt.md).
     pub issuers: Vec<Issuer>,
 }
 

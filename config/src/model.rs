@@ -132,7 +132,7 @@ pub struct Http {
     pub max_connections: usize,
     /// Maximum request body size, except for package uploads.
     pub max_body: Size,
-    /// [Memory shared by concurrent request bodies](../operate/production.md#request-memory).
+    /// [Memory shared by concurrent request bodies](http.md#request-bodies).
     pub body_budget: Size,
     /// Maximum size of an uploaded problem package archive.
     pub max_package: Size,

@@ -142,8 +142,16 @@ fn anchors_have_the_form_that_github_gives_them() {
 #[test]
 fn prose_is_wrapped_at_100_columns() {
     let mut breaches = Vec::new();
-    let is_written = |path: &str| !path.starts_with("docs/reference/");
-    for (path, text) in manual().into_iter().filter(|it| is_written(&it.0)) {
+    let generated = [
+        "commands",
+        "configuration",
+        "errors",
+        "languages",
+        "metrics",
+        "routes",
+    ]
+    .map(|it| format!("docs/reference/{it}.md"));
+    for (path, text) in manual().into_iter().filter(|it| !generated.contains(&it.0)) {
         let wide = prose(&text).filter(|(_, line)| {
             let can_be_wrapped = !line.starts_with('|') && line.trim().contains(' ');
             can_be_wrapped && line.chars().count() > 100
@@ -159,7 +167,7 @@ fn common_search_terms_lead_to_a_heading() {
     for (term, page) in [
         ("api-key", "operate/access"),
         ("cors", "integrate/http"),
-        ("jwt", "operate/access"),
+        ("jwt", "reference/jwt"),
         ("timeout", "integrate/http"),
         ("rate-limit", "integrate/http"),
         ("reverse-proxy", "operate/production"),

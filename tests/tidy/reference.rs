@@ -1,4 +1,4 @@
-//! Generates the pages of `docs/reference/` from the code. A test fails if its page is out of date,
+//! Generates six pages of `docs/reference/` from the code. A test fails if its page is out of date,
 //! and rewrites it if `WRITE_MANUAL` is set. Only the text before a page's first section is written
 //! by hand.
 
