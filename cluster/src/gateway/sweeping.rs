@@ -3,17 +3,17 @@
 //! if replicas cannot attach to it.
 //!
 //! A job that may still be in its queue is not lost, however long it waits. A job counts as lost
-//! only while its queue is empty and a judgehost is available to pull from it.
+//! only while its queue is too short to hold it and a judgehost is available to pull from it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
-use judging::submissions::Submission;
+use judging::submissions::{Priority, Submission};
 use lapin::types::AMQPValue;
 use lapin::{Channel, Connection};
 use store::event_log::EventLog;
@@ -23,12 +23,17 @@ use super::gauges::Gauges;
 use super::{Leading, Members};
 use crate::messages::{Envelope, Judged, RESEND, StreamMessage, with_header};
 use crate::publisher::Message;
+use crate::rules::Millis;
 use crate::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue, depth};
 
 /// Interval between sweeps.
 const EVERY: Duration = Duration::from_secs(1);
+/// Interval between comparisons of the waiting jobs with the queues.
+const COUNT_INTERVAL: Millis = 1000;
+/// The number of jobs that are republished concurrently.
+const RESEND_BATCH: usize = 64;
 /// Timeout for one publish.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The stream is recreated after attaching to it has failed for this long.
@@ -45,8 +50,7 @@ struct Sweeping<'a> {
     /// The stream is recreated after attaching to it has failed for this long.
     useless: Duration,
     gauges: Gauges,
-    /// The number of stream regressions handled so far.
-    regressed: u64,
+    counted_at: Millis,
     /// Whether the jobs from before the start have been read from the store.
     is_recovered: bool,
 }
@@ -63,6 +67,12 @@ pub(super) async fn run(
         let connection = shared.broker.shared().await;
         let ended = sweeping.connected(&connection, leading, members).await;
         tracing::debug!(error = ?ended.err(), "the sweeper lost its connection");
+        // A queue may have been deleted with its jobs.
+        if leading.is_leader(shared.now())
+            && let Err(error) = shared.topology.declare(&connection).await
+        {
+            tracing::debug!(%error, "the queues cannot be declared yet");
+        }
         tokio::time::sleep(EVERY).await;
     }
 }
@@ -76,7 +86,7 @@ impl<'a> Sweeping<'a> {
             cursor: shared.store.log().last_seq(),
             useless,
             gauges: Gauges::new(shared.now()),
-            regressed: shared.regressed.load(Ordering::Relaxed),
+            counted_at: 0,
             is_recovered: false,
         };
         sweeping.recover();
@@ -91,9 +101,7 @@ impl<'a> Sweeping<'a> {
         let shared = self.shared;
         let recovered = for_each_pending(&shared.store, |judgement, submission| {
             if !self.due.contains_key(&judgement) {
-                let JobQueue { pool, priority, .. } = self.place(judgement, submission);
-                self.sweeper
-                    .recovered(judgement, priority, pool, shared.now());
+                self.owe(judgement, submission);
             }
         });
         match recovered {
@@ -102,17 +110,12 @@ impl<'a> Sweeping<'a> {
         }
     }
 
-    /// Determines and records the queue of a job.
-    fn place(&mut self, judgement: JudgementId, submission: &Submission) -> JobQueue {
+    fn owe(&mut self, judgement: JudgementId, submission: &Submission) {
         let queue = JobQueue::of((self.shared.route)(submission).pool, submission);
         self.due.insert(judgement, queue);
-        queue
-    }
-
-    fn owe(&mut self, judgement: JudgementId, submission: &Submission) {
-        let JobQueue { pool, priority, .. } = self.place(judgement, submission);
         let now = self.shared.now();
-        self.sweeper.accepted(judgement, priority, pool, now);
+        self.sweeper
+            .accepted(judgement, queue.priority, queue.pool, now);
     }
 
     /// Restarts the timeout of a job that has just been queued.
@@ -137,11 +140,6 @@ impl<'a> Sweeping<'a> {
             let _ = tokio::time::timeout(EVERY, grown.changed()).await;
             self.follow();
             self.recover();
-            let regressed = self.shared.regressed.load(Ordering::Relaxed);
-            if regressed != self.regressed {
-                self.regressed = regressed;
-                self.sweeper.doubt_all(self.shared.now());
-            }
             for id in self.shared.turns.gone_out() {
                 self.owe_from_now(first(id));
             }
@@ -150,8 +148,11 @@ impl<'a> Sweeping<'a> {
                 self.sweeper.running(&host, &running, now);
             }
             let leads = leading.is_leader(now);
-            for sweep in self.sweeper.due(now, leads) {
-                self.sweep(&channel, sweep, members).await?;
+            if now.saturating_sub(self.counted_at) >= COUNT_INTERVAL {
+                self.counted_at = now;
+                self.count(&channel, members, leads).await?;
+                let due = self.sweeper.due(self.shared.now(), leads);
+                self.sweep(due).await;
             }
             let topology = &self.shared.topology;
             let deferred = self.shared.turns.waiting();
@@ -195,38 +196,69 @@ impl<'a> Sweeping<'a> {
         }
     }
 
-    async fn sweep(
+    /// Tells the sweeper how many of the waiting jobs the broker can have.
+    async fn count(
         &mut self,
         channel: &Channel,
-        sweep: Sweep,
         members: &Members,
+        leads: bool,
     ) -> Result<(), lapin::Error> {
-        let (Sweep::Resend(judgement) | Sweep::GiveUp(judgement)) = sweep;
-        if self.shared.turns.holds(judgement.submission) {
-            // The submission is deferred and has no job yet.
-            self.owe_from_now(judgement);
-            return Ok(());
-        }
-        let Some(queue) = self.due.get(&judgement).copied() else {
-            return Ok(());
+        let (shared, mut depths) = (self.shared, HashMap::new());
+        let topology = &shared.topology;
+        let urgent = |queue: JobQueue| JobQueue {
+            priority: Priority::High,
+            ..queue
         };
-        let topology = &self.shared.topology;
-        if !members.serves(queue.pool)
-            || depth(channel, &queue.name(topology)).await? > 0
-            || depth(channel, &topology.quarantine(queue.pool.name())).await? > 0
-            || depth(channel, &topology.dead()).await? > 0
-        {
-            // The job may still be waiting in a queue, so it is not lost.
-            self.sweeper.waits(judgement, self.shared.now());
-            return Ok(());
-        }
-        match sweep {
-            Sweep::Resend(_) => {
-                enqueue_job(self.shared, judgement, queue).await;
+        let can_tell = leads && shared.has_broker() && members.are_known();
+        let queues: HashSet<JobQueue> = self.due.values().copied().collect();
+        for queue in queues {
+            if can_tell && members.serves(queue.pool) {
+                let own = depth(channel, &queue.name(topology)).await? as usize
+                    + depth(channel, &topology.quarantine(queue.pool.name())).await? as usize
+                    + depth(channel, &topology.dead()).await? as usize;
+                let high = depth(channel, &urgent(queue).name(topology)).await? as usize;
+                depths.insert(queue, (own, high));
             }
-            Sweep::GiveUp(_) => self.give_up(judgement).await,
+        }
+        self.follow();
+        // A deferred submission has no job yet, and so no queue.
+        let mut jobs = HashMap::<Option<JobQueue>, Vec<JudgementId>>::new();
+        for (id, queue) in &self.due {
+            let queue = (!shared.turns.holds(id.submission)).then_some(*queue);
+            jobs.entry(queue).or_default().push(*id);
+        }
+        for (queue, ids) in &jobs {
+            let messages = queue.and_then(|queue| {
+                let (own, high) = *depths.get(&queue)?;
+                // A job that a judgehost has passed on returns with high priority.
+                let expected = jobs.get(&Some(urgent(queue))).map_or(0, Vec::len);
+                Some(own + high.saturating_sub(expected))
+            });
+            self.sweeper
+                .count(ids, messages.unwrap_or(usize::MAX), shared.now());
         }
         Ok(())
+    }
+
+    async fn sweep(&mut self, due: Vec<Sweep>) {
+        let (shared, mut lost) = (self.shared, Vec::new());
+        for sweep in due {
+            match sweep {
+                Sweep::Resend(id) | Sweep::GiveUp(id) if !is_pending(&shared.store, id) => {
+                    self.due.remove(&id);
+                    self.sweeper.forget(id);
+                }
+                Sweep::Resend(id) => lost.extend(self.due.get(&id).map(|queue| (id, *queue))),
+                Sweep::GiveUp(id) => self.give_up(id).await,
+            }
+        }
+        for batch in lost.chunks(RESEND_BATCH) {
+            let resends = batch.iter().map(|it| enqueue_job(shared, it.0, it.1));
+            let confirmed = join_all(resends).await;
+            for ((id, _), _) in batch.iter().zip(confirmed).filter(|it| !it.1) {
+                self.sweeper.not_resent(*id);
+            }
+        }
     }
 
     async fn give_up(&self, judgement: JudgementId) {
@@ -269,6 +301,11 @@ fn for_each_pending(
         }
     }
     Ok(())
+}
+
+/// Whether a judgement may still need a verdict. An erasure or a snapshot ends it without an event.
+fn is_pending(store: &Store, id: JudgementId) -> bool {
+    store.has_submission(id.submission).unwrap_or(true) && !store.has_verdict(id).unwrap_or(false)
 }
 
 fn first(submission: SubmissionId) -> JudgementId {

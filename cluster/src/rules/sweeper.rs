@@ -2,12 +2,13 @@
 //! then ends as a judge error, so that every accepted submission gets exactly one verdict.
 //!
 //! Every gateway updates its sweeper from the fold and from the judgehosts' heartbeats, but only
-//! the leader acts.
+//! the leader acts. It compares the number of waiting jobs with the length of their queue. Queues
+//! are FIFO, so if there are more jobs than messages, the oldest jobs are missing.
 //!
 //! **Invariants**: a job that a live host reports as running is left alone. Each judgement is swept
 //! at most once per interval. A sweep is idempotent, because the first verdict wins.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 
 use actors::pool::PoolKind;
 use judging::ids::JudgementId;
@@ -24,8 +25,9 @@ const WAITS: usize = 256;
 pub struct SweeperConfig {
     /// The minimum time before a job counts as lost.
     pub min_timeout: Millis,
-    /// The minimum time for a job in doubt, which was pending during a crash that may have lost it.
-    pub min_timeout_in_doubt: Millis,
+    /// The time after which a missing job counts as lost. It doubles with each resend. A judgehost
+    /// that has pulled the job announces it well within this time.
+    pub missing_timeout: Millis,
     /// The maximum duration of one judgement.
     pub judgement_limit: Millis,
     /// How many times a job is requeued before the sweeper gives up.
@@ -38,7 +40,7 @@ impl Default for SweeperConfig {
     fn default() -> Self {
         Self {
             min_timeout: 60_000,
-            min_timeout_in_doubt: 10_000,
+            missing_timeout: 6_000,
             judgement_limit: 120_000,
             resends_max: 5,
             host_silence: 15_000,
@@ -56,16 +58,25 @@ pub enum Sweep {
     GiveUp(JudgementId),
 }
 
+/// What the last [`Sweeper::count`] found out about a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Count {
+    Unknown,
+    MayBeQueued,
+    Missing,
+}
+
 #[derive(Clone, Debug)]
 struct Open {
     /// See [`queue_index`].
     queue: usize,
     accepted: Millis,
-    /// The time at which the job was last queued. It is the key in `by_age`.
+    /// The time at which the job was last queued.
+    queued: Millis,
+    /// The start of its timeout. It is the key in `by_age`.
     sent: Millis,
     resends: u32,
-    /// Whether the job is more likely than others to be lost.
-    in_doubt: bool,
+    count: Count,
     /// Whether a host was seen running it, which ended its wait.
     started: bool,
 }
@@ -116,37 +127,6 @@ impl Sweeper {
 
     /// Starts tracking a judgement that was accepted or requested again.
     pub fn accepted(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
-        self.owe(id, queue_index(priority, pool), false, now);
-    }
-
-    /// Starts tracking a judgement that was pending in the store at startup. The previous process
-    /// may have ended in a power cut, in which queues lose unconfirmed messages.
-    pub fn recovered(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
-        self.owe(id, queue_index(priority, pool), true, now);
-    }
-
-    /// Marks all jobs as in doubt, because the broker has lost data and the queues may be affected.
-    pub fn doubt_all(&mut self, now: Millis) {
-        self.by_age.clear();
-        for (id, open) in &mut self.open {
-            open.in_doubt = true;
-            open.sent = now;
-            self.by_age.insert((now, *id));
-        }
-    }
-
-    /// Restarts the timeout of a job that may still be in its queue.
-    pub fn waits(&mut self, id: JudgementId, now: Millis) {
-        if let Some(open) = self.open.get_mut(&id) {
-            self.by_age.remove(&(open.sent, id));
-            open.sent = now;
-            // Undo the count for the resend that did not happen.
-            open.resends = open.resends.saturating_sub(1);
-            self.by_age.insert((now, id));
-        }
-    }
-
-    fn owe(&mut self, id: JudgementId, queue: usize, in_doubt: bool, now: Millis) {
         if self.open.contains_key(&id) {
             return;
         }
@@ -154,14 +134,48 @@ impl Sweeper {
         self.open.insert(
             id,
             Open {
-                queue,
+                queue: queue_index(priority, pool),
                 accepted: now,
+                queued: now,
                 sent: now,
                 resends: 0,
-                in_doubt,
+                count: Count::Unknown,
                 started: false,
             },
         );
+    }
+
+    /// Records that the broker has at most `messages` of these jobs, which belong to one queue.
+    pub fn count(&mut self, jobs: &[JudgementId], messages: usize, now: Millis) {
+        let held = self.held();
+        let waiting = jobs.iter().filter(|id| !held.contains(*id));
+        let waiting = waiting.filter_map(|id| Some((self.open.get(id)?.queued, *id)));
+        let mut waiting = Vec::from_iter(waiting);
+        let missing = waiting.len().saturating_sub(messages);
+        if missing < waiting.len() {
+            waiting.select_nth_unstable(missing);
+        }
+        for (place, (_, id)) in waiting.into_iter().enumerate() {
+            let Some(open) = self.open.get_mut(&id) else {
+                continue;
+            };
+            // The order is an estimate, so only an empty queue justifies a judge error.
+            if place >= missing || messages > 0 && open.resends >= self.config.resends_max {
+                open.count = Count::MayBeQueued;
+            } else if std::mem::replace(&mut open.count, Count::Missing) != Count::Missing {
+                self.by_age.remove(&(open.sent, id));
+                open.sent = now;
+                self.by_age.insert((now, id));
+            }
+        }
+    }
+
+    /// Records that a resend failed, so that it does not count.
+    pub fn not_resent(&mut self, id: JudgementId) {
+        if let Some(open) = self.open.get_mut(&id) {
+            open.queued = open.accepted;
+            open.resends = open.resends.saturating_sub(1);
+        }
     }
 
     /// Records that a judgement has a verdict.
@@ -217,18 +231,11 @@ impl Sweeper {
         if !leader {
             return Vec::new();
         }
-        let least = self
-            .config
-            .min_timeout_in_doubt
-            .min(self.config.min_timeout);
+        let least = self.config.missing_timeout.min(self.config.min_timeout);
         let Some(newest) = now.checked_sub(least) else {
             return Vec::new();
         };
-        let running: std::collections::HashSet<JudgementId> = self
-            .hosts
-            .values()
-            .flat_map(|host| host.running.iter().copied())
-            .collect();
+        let running = self.held();
         let max_wait: [Millis; 9] = std::array::from_fn(|queue| self.max_wait(queue));
         let old: Vec<JudgementId> = self
             .by_age
@@ -247,11 +254,19 @@ impl Sweeper {
         self.open.len()
     }
 
+    fn held(&self) -> HashSet<JudgementId> {
+        let hosts = self.hosts.values();
+        hosts.flat_map(|it| &it.running).copied().collect()
+    }
+
     fn sweep(&mut self, id: JudgementId, now: Millis, max_wait: &[Millis; 9]) -> Option<Sweep> {
         let open = self.open.get_mut(&id)?;
-        let max_wait = match open.in_doubt && open.resends == 0 {
-            true => self.config.min_timeout_in_doubt.min(max_wait[open.queue]),
-            false => max_wait[open.queue],
+        // The broker needs some time to redeliver the jobs of a judgehost that has gone silent.
+        let doublings = open.resends + 2 * u32::from(open.started);
+        let max_wait = match open.count {
+            Count::MayBeQueued => return None,
+            Count::Missing => max_wait[open.queue].min(self.config.missing_timeout << doublings),
+            Count::Unknown => max_wait[open.queue],
         };
         if now.saturating_sub(open.sent) < max_wait {
             return None;
@@ -263,6 +278,7 @@ impl Sweeper {
             return Some(Sweep::GiveUp(id));
         }
         open.resends += 1;
+        open.queued = now;
         Some(Sweep::Resend(id))
     }
 
@@ -401,24 +417,32 @@ mod tests {
     }
 
     #[test]
-    fn what_was_pending_when_something_ended_is_looked_at_soon() {
-        let mut sweeper = owing(&[1]);
-        sweeper.recovered(id(2), Priority::Normal, PoolKind::Container, 0);
-        assert_eq!(sweeper.due(9_999, true), []);
-        assert_eq!(sweeper.due(10_000, true), [Sweep::Resend(id(2))]);
-        // The queue is not empty, so the job may still be in it.
-        sweeper.waits(id(2), 10_000);
-        assert_eq!(sweeper.due(19_999, true), []);
-        assert_eq!(sweeper.due(20_000, true), [Sweep::Resend(id(2))]);
-        assert_eq!(sweeper.due(59_999, true), []);
-        assert_eq!(sweeper.due(60_000, true), [Sweep::Resend(id(1))]);
-        sweeper.doubt_all(61_000);
-        assert_eq!(
-            sweeper.due(71_000, true),
-            [],
-            "both were handed out again lately"
-        );
-        assert_eq!(sweeper.due(121_000, true).len(), 2);
+    fn missing_jobs_are_resent_together_while_newer_ones_are_queued() {
+        let (mut sweeper, all) = (owing(&[1, 2, 3, 4, 5]), [5, 4, 3, 2, 1].map(id));
+        sweeper.count(&all, 2, 1_000);
+        // The first had just been pulled.
+        sweeper.running("h", &[id(1)], 3_000);
+        sweeper.count(&all, 2, 3_000);
+        assert_eq!(sweeper.due(6_999, true), []);
+        assert_eq!(sweeper.due(7_000, true), [2, 3].map(id).map(Sweep::Resend));
+        sweeper.not_resent(id(3));
+        sweeper.count(&all, 3, 9_000);
+        assert_eq!(sweeper.due(13_000, true), [Sweep::Resend(id(3))]);
+        sweeper.judged(id(1), 13_000);
+        sweeper.count(&all, 4, 15_000);
+        assert_eq!(sweeper.due(9_000_000, true), []);
+    }
+
+    #[test]
+    fn a_job_is_given_up_only_while_its_queue_is_empty() {
+        let (mut sweeper, all) = (owing(&[1, 2]), [1, 2].map(id));
+        for minute in 1..60 {
+            sweeper.count(&all, 1, minute * 60_000);
+            let due = sweeper.due(minute * 60_000, true);
+            assert!(due.iter().all(|it| matches!(it, Sweep::Resend(_))));
+        }
+        sweeper.count(&all, 0, 4_000_000);
+        assert_eq!(sweeper.due(5_000_000, true), all.map(Sweep::GiveUp));
     }
 
     #[test]

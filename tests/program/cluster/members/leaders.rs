@@ -3,12 +3,14 @@
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use serde_json::json;
 
 use super::looks::system;
 use crate::cluster::fixture::client::{Acknowledged, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::http::post;
 use crate::common::waiting::within;
 
 fn leads(gateway: &Member) -> bool {
@@ -98,4 +100,26 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
     taken.push(fixture.submit(&Program::right("after all")));
     let all: Vec<&Member> = gateways.iter().collect();
     fixture.all_agree(&all, &taken);
+}
+
+#[test]
+fn a_lost_backlog_is_queued_again_at_once_behind_newer_jobs() {
+    let fixture = Fixture::new();
+    let (gateway, wire) = (fixture.gateway("g1"), fixture.wire());
+    let queue = fixture.topology.job_queue("container", "normal");
+    let lost = Vec::from_iter((0..12).map(|it| lost_job(&fixture, &gateway, &it.to_string())));
+    let slow = |it: u32| fixture.submit(&Program::asleep(&it.to_string(), 18.0));
+    let newer = Vec::from_iter((0..6).map(slow));
+    let start = fixture.member("judgehost", "j1");
+    let host = fixture.start(start.set("pools.container.max_concurrent=1"));
+    host.ready();
+    within("all are queued", Duration::from_secs(15), || {
+        gateway.metric("gavel_jobs_resent_total") == 12.0 && wire.ready(&queue) > Some(12)
+    });
+    for one in newer {
+        let path = format!("/api/v1/submissions/{}/cancel", one.id);
+        assert_eq!(post(gateway.url(), &path, &json!({}), &[]).status, 200);
+    }
+    fixture.all_agree(&[&gateway], &lost);
+    assert_eq!(gateway.metric("gavel_jobs_resent_total"), 12.0);
 }
