@@ -1,6 +1,7 @@
 //! Consumes the journal, a queue of events that survives a power cut. An event stays in it until
 //! this replica has the event on disk. An event that does not appear in the stream within seconds
-//! is republished to the stream.
+//! is republished to the stream. A gateway that could not lead leaves the journal to the others,
+//! because every event would seem to be missing.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
 
+use super::leader::await_can_lead;
 use crate::messages::StreamMessage;
 use crate::rules::journal::Journal;
 use crate::stream_log::Shared;
@@ -30,6 +32,7 @@ struct Entry {
 
 pub(super) async fn run(shared: &Arc<Shared>) {
     loop {
+        await_can_lead(shared, true).await;
         let connection = shared.broker.shared().await;
         if let Err(error) = read_entries(shared, &connection).await {
             tracing::debug!(%error, "lost the connection to the journal");
@@ -52,9 +55,11 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     let mut core = Journal::default();
     let mut entries: HashMap<u64, Entry> = HashMap::new();
     let mut looking = tokio::time::interval(POLL_INTERVAL);
+    let mut unable = std::pin::pin!(await_can_lead(shared, false));
     let mut grown = shared.store_grown();
     loop {
         tokio::select! {
+            () = &mut unable => return channel.close(200, "".into()).await,
             delivery = journal.next() => {
                 let Some(delivery) = delivery else { return Ok(()) };
                 let delivery = delivery?;

@@ -1,5 +1,7 @@
 //! Leader election without a consensus protocol of its own. All gateways publish ticks to a queue
 //! with a single active consumer, and the gateway that receives them is the leader.
+//!
+//! **Invariant**: only a gateway that has caught up with the stream and can write takes part.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +20,11 @@ use crate::stream_log::Shared;
 /// Delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(300);
 
+/// A gateway that is further behind the stream does not lead.
+const MAX_LAG: Duration = Duration::from_secs(5);
+/// Interval between checks whether this gateway can lead.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Tracks whether this gateway is the leader. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Leading {
@@ -32,8 +39,23 @@ impl Leading {
     }
 }
 
+/// Whether this gateway may work for the whole cluster.
+fn can_lead(shared: &Shared) -> bool {
+    shared.lag().is_some_and(|lag| lag <= MAX_LAG)
+        && !shared.store.is_out_of_space()
+        && shared.store.shortage().is_none()
+}
+
+/// Waits until [`can_lead`] has this value.
+pub(super) async fn await_can_lead(shared: &Shared, wanted: bool) {
+    while can_lead(shared) != wanted {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+}
+
 pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
     loop {
+        await_can_lead(shared, true).await;
         let connection = shared.broker.connect(Purpose::Leader).await;
         if let Err(error) = ticking(shared, leading, &connection).await {
             tracing::debug!(%error, "lost the connection to the leader queue");
@@ -63,6 +85,13 @@ async fn ticking(
     let mut every = tokio::time::interval(Duration::from_millis(TICK_EVERY));
     loop {
         tokio::select! {
+            biased;
+            () = await_can_lead(shared, false) => {
+                if leading.is_leader(shared.now()) {
+                    tracing::warn!("this gateway stops leading: it is behind or cannot write");
+                }
+                return Ok(());
+            }
             _ = every.tick() => {
                 let transient = BasicProperties::default().with_delivery_mode(1);
                 let options = BasicPublishOptions::default();

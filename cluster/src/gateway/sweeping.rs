@@ -24,6 +24,7 @@ use super::{Leading, Members};
 use crate::messages::{Envelope, Judged, RESEND, StreamMessage, with_header};
 use crate::publisher::Message;
 use crate::rules::Millis;
+use crate::rules::presence::Role;
 use crate::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue, depth};
@@ -159,7 +160,7 @@ impl<'a> Sweeping<'a> {
             self.gauges
                 .sample(&channel, topology, members, &deferred, now)
                 .await?;
-            if leads && self.shared.unusable() > self.useless {
+            if self.must_reseed(members) {
                 self.reseed(connection).await;
             }
             // Limits the sweep rate, however fast the log grows.
@@ -264,6 +265,19 @@ impl<'a> Sweeping<'a> {
     async fn give_up(&self, judgement: JudgementId) {
         let reason = "the job was requeued five times and no judgehost returned a verdict";
         end(self.shared, judgement, reason).await;
+    }
+
+    /// Whether the stream must be recreated. If any gateway leads, it can read the stream. The
+    /// gateways take turns by name, so that none deletes what another has just created.
+    fn must_reseed(&self, members: &Members) -> bool {
+        let (mut has_leader, mut turn) = (false, 1);
+        members.each(|it| {
+            if it.role == Role::Gateway {
+                has_leader |= it.state.leads;
+                turn += u32::from(it.name < self.shared.name.as_str());
+            }
+        });
+        !has_leader && members.are_known() && self.shared.unusable() > self.useless * turn
     }
 
     /// Deletes and recreates the stream. Every replica then republishes its events.

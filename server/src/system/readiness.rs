@@ -103,7 +103,8 @@ impl Readiness {
                 let count = self.problems.arriving_since_start();
                 (count > 0).then(|| format!("this gateway is still fetching {count} problems"))
             };
-            return why_behind(gateway).or_else(fetching).or_else(|| {
+            let behind = why_behind(gateway).map(|it| self.why_store_fails().unwrap_or(it));
+            return behind.or_else(fetching).or_else(|| {
                 let is_drained = self.drain_list()?.contains(role, &link.name);
                 is_drained.then(|| "this gateway is drained; see gavel cluster resume".to_owned())
             });
@@ -113,6 +114,17 @@ impl Readiness {
         }
         let paused = own.why_paused().map(str::to_owned);
         self.jobs.as_ref()?.unfit().or(paused)
+    }
+
+    fn why_store_fails(&self) -> Option<String> {
+        let store = self.records.as_ref()?.store();
+        let cause = match store.is_out_of_space() {
+            true => "its disk is full".to_owned(),
+            false => store.shortage()?.to_string(),
+        };
+        Some(format!(
+            "this gateway is behind because it cannot write: {cause}"
+        ))
     }
 
     fn drain_list(&self) -> Option<DrainList> {

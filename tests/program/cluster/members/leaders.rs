@@ -6,11 +6,12 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::looks::system;
-use crate::cluster::fixture::client::{Acknowledged, Program};
+use crate::cluster::fixture::client::{self, Acknowledged, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
-use crate::common::http::post;
+use crate::common::disk::Disk;
+use crate::common::http::{get, post};
 use crate::common::waiting::within;
 
 fn leads(gateway: &Member) -> bool {
@@ -30,7 +31,7 @@ fn leader(gateways: &[Member], of: &[usize]) -> usize {
 /// Submits a program and removes its job from the queue. Only the leader republishes such a job.
 fn lost_job(fixture: &Fixture, at: &Member, mark: &str) -> Acknowledged {
     let program = Program::right(mark);
-    let reply = crate::cluster::fixture::client::submit(at.url(), &program, None).unwrap();
+    let reply = client::submit(at.url(), &program, None).unwrap();
     let queue = fixture.topology.job_queue("container", "normal");
     let wire = fixture.wire();
     assert!(wire.take(&queue).is_some(), "its job waits");
@@ -122,4 +123,33 @@ fn a_lost_backlog_is_queued_again_at_once_behind_newer_jobs() {
     }
     fixture.all_agree(&[&gateway], &lost);
     assert_eq!(gateway.metric("gavel_jobs_resent_total"), 12.0);
+}
+
+#[test]
+fn a_leader_with_a_full_disk_resigns_and_says_why() {
+    let (fixture, disk) = (Fixture::new(), Disk::new(256));
+    let mut start = fixture.member("gateway", "g1");
+    start.data = disk.path().join("data");
+    let full = fixture.start(start);
+    within("it leads", WAIT_TIMEOUT, || leads(&full));
+    let other = fixture.gateway("g2");
+    let submit = || {
+        disk.fill(0);
+        let program = Program::right(&client::random().repeat(2000));
+        client::submit(other.url(), &program, None);
+    };
+    within("the other one leads", WAIT_TIMEOUT, || {
+        submit();
+        leads(&other)
+    });
+    within("the cause is named", WAIT_TIMEOUT, || {
+        submit();
+        let warnings = system(&other)["cluster"]["warnings"].to_string();
+        [get(full.url(), "/readyz").text, warnings]
+            .iter()
+            .all(|it| it.contains("disk is full"))
+    });
+    std::fs::remove_file(disk.filler()).unwrap();
+    full.ready();
+    assert_eq!(full.metric("gavel_journal_repaired_total"), 0.0);
 }
