@@ -24,6 +24,7 @@ use actix_web::middleware::{Next, from_fn};
 use actix_web::web::Bytes;
 use actix_web::{App, Error, HttpResponse, HttpServer, web};
 use actors::problems::ProblemLibrary;
+use cluster::gateway::{Members, roster};
 use cluster::stream_log::StreamLog;
 use cluster::transfer::builds::BuildQueue;
 use cluster::transfer::{Secret, wire};
@@ -59,6 +60,8 @@ pub(crate) struct ClusterState {
     store: Store,
     /// The log that fills the store.
     pub(super) log: Option<StreamLog>,
+    /// The other processes of the cluster.
+    pub(super) members: Option<Arc<Members>>,
     /// Allows one export at a time, because a snapshot reads the whole store.
     exporting: Arc<Semaphore>,
     /// The directory with which workspace hosts register.
@@ -77,6 +80,7 @@ impl ClusterState {
             problems,
             store,
             log: None,
+            members: None,
             exporting: Arc::new(Semaphore::new(1)),
             directory: None,
             copies: None,
@@ -123,6 +127,10 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         .route("/auth/gateway", web::get().to(auth::gateway))
         .route("/problems", web::get().to(problems))
         .route("/replica", web::get().to(replica))
+        .route(
+            "/started/{name:[^/]{1,128}}/{instance}",
+            web::post().to(started),
+        )
         .route("/copies/{hash}", web::put().to(copies::hold))
         .route("/workspaces", web::get().to(super::tunnels::open))
         .route("/inventory", web::get().to(inventory))
@@ -175,6 +183,16 @@ async fn replica(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiErro
     log.suspect_outage();
     let status = log.status();
     Ok(HttpResponse::Ok().json(status.map_err(gavel_service::Refusal::from)?))
+}
+
+/// Notes that another gateway has started.
+async fn started(
+    state: web::Data<ClusterState>,
+    path: web::Path<(String, uuid::Uuid)>,
+) -> Result<HttpResponse, ApiError> {
+    let (name, instance) = path.into_inner();
+    roster::note_start(state.members.as_ref().ok_or_else(absent)?, name, instance);
+    Ok(HttpResponse::Ok().finish())
 }
 
 /// A problem and the hash of its active package.

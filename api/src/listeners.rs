@@ -184,6 +184,7 @@ fn serve_packages(
     let (members, speak) = (&gateway.link.members, &gateway.link.speak);
     let trials = &state.builds.trials;
     trials.enable(Arc::clone(members), Arc::clone(speak));
+    state.members = Some(Arc::clone(members));
     state.log = Some(gateway.log.clone());
     state.directory = Some(Arc::clone(system.service().directory()));
     let running = cluster::start(

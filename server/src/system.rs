@@ -11,6 +11,7 @@ use actors::descriptors::Descriptors;
 use actors::judge::Environment;
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
+use cluster::gateway::roster;
 use gavel_config::access::network;
 use gavel_config::model::{Config, Http, WebSocket};
 use gavel_service::{RunState, Service};
@@ -368,6 +369,16 @@ impl System {
         anyhow::anyhow!("judging failed; see the log for details")
     }
 
+    /// Lets the other gateways serve reads without this one during a broker outage.
+    async fn record_stop(&self, link: &ClusterLink) {
+        let Some(storage) = &self.storage else { return };
+        let recorded = roster::record_stop(&storage.records, &link.members, &link.name);
+        let recorded = tokio::time::timeout(TASK_STOP_TIMEOUT, recorded).await;
+        if !matches!(recorded, Ok(Ok(()))) {
+            tracing::warn!("failed to record the shutdown; the other gateways take it for a crash");
+        }
+    }
+
     /// Lets running judgements finish, requeues the rest and closes the store. Accepted submissions
     /// without a verdict remain on disk.
     pub async fn stop(&self, deadline: Duration) {
@@ -383,6 +394,7 @@ impl System {
         self.tasks.service.stop(TASK_STOP_TIMEOUT).await;
         if let Some(link) = &self.link {
             link.flush_replies().await;
+            self.record_stop(link).await;
             self.tasks.cluster.stop(TASK_STOP_TIMEOUT).await;
             link.close();
         }

@@ -131,13 +131,18 @@ impl ReadBarrier {
     }
 
     async fn run_rounds(&self) {
-        let mut failing_since = None;
+        let (mut failing_since, mut has_reported) = (None, false);
         loop {
             let (number, began) = (
                 self.begun.fetch_add(1, Ordering::SeqCst) + 1,
                 Instant::now(),
             );
             let result = self.round().await;
+            // The known gateways are up to date now, and no change has been accepted yet.
+            if result.is_ok() && !has_reported && self.peers.log.shared.has_broker() {
+                has_reported = true;
+                self.peers.report_start().await;
+            }
             failing_since = result.is_err().then(|| failing_since.unwrap_or(began));
             let is_lost = failing_since.is_some_and(|since| since.elapsed() >= MAX_WAIT);
             let is_news = self

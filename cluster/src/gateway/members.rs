@@ -176,6 +176,8 @@ pub struct Members {
     pub(super) resting: Mutex<Vec<JudgementId>>,
     /// A digest of this gateway's records, and the checksums of their buckets.
     pub(super) record_buckets: Mutex<Option<(String, Vec<u32>)>>,
+    /// The process of each gateway that has last reported its start to this one.
+    pub(super) started: Mutex<BTreeMap<String, uuid::Uuid>>,
     /// The time since which this process has been receiving announcements.
     listening: Mutex<Option<Millis>>,
 }
@@ -194,6 +196,7 @@ impl Members {
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
             record_buckets: Mutex::default(),
+            started: Mutex::default(),
             listening: Mutex::default(),
         })
     }

@@ -42,6 +42,7 @@ impl PeerChecks {
         }
         for (name, status) in self.ask_all().await.map_err(|_| Stale::Behind)? {
             let objection = match status {
+                None if self.has_stopped(&name) => continue,
                 None => "does not answer and may be ahead",
                 Some(peer) if peer.has_broker => "still reaches it",
                 Some(peer) if peer.may_be_ahead_of(&own) => "is ahead",

@@ -1,16 +1,22 @@
 //! The known gateways: all that were ever heard and that the operator has not removed. Unlike the
 //! live members, they are stored, so a gateway that is down or cut off still counts.
+//!
+//! A gateway that shuts down records that, so the others need not ask it during a broker outage.
+//! When it starts again, it tells them directly before it answers a request, because one that is
+//! cut off from the broker would not learn of it.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use judging::records::{CLUSTER, REVISION, RecordType};
 use serde::{Deserialize, Serialize};
 use store::event_log::LogError;
 use store::records::{RecordError, Records};
+use uuid::Uuid;
 
-use super::{Members, ReadBarrier};
-use crate::rules::presence::Role;
+use super::{Members, PeerChecks, ReadBarrier};
+use crate::rules::presence::{MEMBERS_MAX, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
@@ -30,6 +36,9 @@ pub struct KnownGateway {
     pub url: Option<String>,
     /// Whether its version reads commits.
     pub reads_commits: bool,
+    /// The id of its last process, if that has shut down cleanly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<Uuid>,
 }
 
 /// Returns the known gateways by name.
@@ -50,6 +59,63 @@ pub fn known_gateways(records: &Records) -> Result<Vec<(String, KnownGateway)>, 
 /// As [`Records::delete`].
 pub async fn forget_gateway(records: &Records, name: &str) -> Result<(), RecordError> {
     records.delete(&GATEWAYS.key([&name])).await
+}
+
+/// Records that this gateway has stopped. It must not acknowledge any change afterwards.
+///
+/// # Errors
+/// [`RecordError`] when the gateway is not up to date, or the record cannot be written.
+pub async fn record_stop(
+    records: &Records,
+    members: &Members,
+    name: &str,
+) -> Result<(), RecordError> {
+    records.catch_up().await?;
+    let all = with_live(known_gateways(records)?, members);
+    let Some((_, mut own)) = all.into_iter().find(|it| it.0 == name) else {
+        return Ok(());
+    };
+    own.stopped = Some(members.instance());
+    records.set(&GATEWAYS.key([&name]), &own).await
+}
+
+/// Notes that a gateway has told this one directly of its start.
+pub fn note_start(members: &Members, name: String, instance: Uuid) {
+    let mut started = members.started.lock();
+    if started.len() >= MEMBERS_MAX {
+        started.pop_first();
+    }
+    started.insert(name, instance);
+}
+
+impl PeerChecks {
+    /// Whether a gateway has shut down cleanly, and there is no sign of a later start.
+    pub(super) fn has_stopped(&self, name: &str) -> bool {
+        let started = self.members.started.lock().get(name).copied();
+        let known = self.roster().into_iter().find(|it| it.0 == name);
+        let stopped = known.and_then(|it| it.1.stopped);
+        stopped.is_some() && (started.is_none() || started == stopped)
+    }
+
+    /// Tells the reachable gateways that this one has started.
+    pub(super) async fn report_start(&self) {
+        let Some(client) = &self.client else { return };
+        let (name, mut requests) = (&self.log.shared.name, Vec::new());
+        for (other, peer) in self.roster() {
+            if other != *name
+                && let Some(url) = peer.url
+            {
+                requests.push(client.report_start(url, name, self.members.instance()));
+            }
+        }
+        join_all(requests).await;
+    }
+
+    fn roster(&self) -> Vec<(String, KnownGateway)> {
+        let store = &self.log.shared.store;
+        let known = known_gateways(&Records::new(store, store.clone()));
+        with_live(known.unwrap_or_default(), &self.members)
+    }
 }
 
 /// Whether the cluster has started to write commits. It does so with the first change after every
@@ -127,9 +193,12 @@ pub(super) fn with_live(
     members.each(|member| {
         if member.role == Role::Gateway {
             // A gateway announces no URL while it starts or stops.
-            let before = all.remove(member.name).and_then(|it| it.url);
+            let before = all.remove(member.name);
+            let instance = member.state.status.as_ref().map(|it| it.instance);
+            let stopped = before.as_ref().and_then(|it| it.stopped);
             let gateway = KnownGateway {
-                url: member.state.url.clone().or(before),
+                url: member.state.url.clone().or(before.and_then(|it| it.url)),
+                stopped: stopped.filter(|_| stopped == instance),
                 reads_commits: member.state.reads.iter().any(|it| it == REVISION),
             };
             all.insert(member.name.to_owned(), gateway);

@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::drains::DrainList;
 use super::secrets::{SecretCheck, SecretKind};
+use crate::gateway::Members;
 use crate::rules::presence::Role;
 
 /// The part of an announcement that operators need.
@@ -56,6 +57,14 @@ pub struct OwnStatus {
     pub(super) has_gateway_secret: bool,
     pub(super) secret_checks: Vec<SecretCheck>,
     pub(super) wrong_secret: Option<SecretKind>,
+}
+
+impl Members {
+    /// Returns the id of this process.
+    #[must_use]
+    pub fn instance(&self) -> Uuid {
+        self.own_status().instance
+    }
 }
 
 impl OwnStatus {

@@ -28,6 +28,16 @@ impl StatusClient {
         Self(Arc::new(Fetch::new(&config)))
     }
 
+    /// Tells the gateway at `url` that this one has started, if it can be reached.
+    pub(crate) async fn report_start(&self, url: String, name: &str, instance: uuid::Uuid) {
+        let fetch = Arc::clone(&self.0);
+        let path = format!("{}/started/{name}/{instance}", wire::BASE);
+        let sent = supervision::blocking(move || fetch.post(&url, &path, "").map(drop));
+        if let Ok(Err(error)) = sent.await {
+            tracing::debug!(?error, "a gateway was not told of this one's start");
+        }
+    }
+
     /// Returns `None` if the gateway at `url` gives no valid response in time.
     pub(crate) async fn ask(&self, url: String) -> Option<ReplicaStatus> {
         let fetch = Arc::clone(&self.0);

@@ -124,3 +124,22 @@ fn a_lost_commit_is_restored_or_else_undone_whole_and_reported() {
     assert_eq!(first.metric("gavel_commits_undone_total"), 1.0);
     assert!(first.log().contains("a change was undone"));
 }
+
+#[test]
+fn a_stopped_gateway_blocks_no_reads_until_it_starts_again() {
+    let fixture = Fixture::new();
+    let (first, relay) = relayed(&fixture, fixture.member("gateway", "g1"));
+    let mut second = fixture.gateway("g2");
+    create(&second, "cup");
+    assert!(second.terminate(WAIT_TIMEOUT).success());
+    assert_eq!(name(&first, "cup"), "Old");
+    relay.cut();
+    assert_eq!(name(&first, "cup"), "Old");
+    assert!(first.is_ready());
+
+    // It has another port now, so the first gateway cannot find it by asking.
+    second.start_again();
+    second.ready();
+    edit(&second, "cup", &json!({"name": "New"}));
+    assert_eq!(name(&first, "cup"), "broker_unavailable");
+}
