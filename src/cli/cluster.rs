@@ -175,10 +175,11 @@ fn table(status: &ClusterStatus) -> Table {
         ]);
     }
     for one in &status.absent {
-        let state = if one.drained {
-            "absent, drained"
-        } else {
-            "absent"
+        let state = match (one.stopped, one.drained) {
+            (true, true) => "stopped, drained",
+            (true, false) => "stopped",
+            (false, true) => "absent, drained",
+            (false, false) => "absent",
         };
         table.add_row([&*plain(&one.name), one.role.name(), "", state, "", "", ""]);
     }

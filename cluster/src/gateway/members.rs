@@ -176,6 +176,8 @@ pub struct Members {
     pub(super) resting: Mutex<Vec<JudgementId>>,
     /// A digest of this gateway's records, and the checksums of their buckets.
     pub(super) record_buckets: Mutex<Option<(String, Vec<u32>)>>,
+    /// Has a further reference for each build or trial that this process works on.
+    pub(crate) builds: Arc<()>,
     /// The process of each gateway that has last reported its start to this one.
     pub(super) started: Mutex<BTreeMap<String, uuid::Uuid>>,
     /// The time since which this process has been receiving announcements.
@@ -196,6 +198,7 @@ impl Members {
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
             record_buckets: Mutex::default(),
+            builds: Arc::default(),
             started: Mutex::default(),
             listening: Mutex::default(),
         })

@@ -14,6 +14,7 @@ use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
 use super::{ReadBarrier, Stale, roster};
+use crate::broker::BrokerState;
 use crate::messages::StreamMessage;
 use crate::rules::presence::Role;
 use crate::stream_log::{PUBLISH_TIMEOUT, StreamLog};
@@ -81,6 +82,13 @@ impl RecordLog for StreamRecords {
 
     fn takes_commits(&self, kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
         Box::pin(async move {
+            let is_blocked = matches!(
+                *self.log.shared.broker.state().borrow(),
+                BrokerState::Blocked { .. }
+            );
+            if is_blocked {
+                return Err(RecordError::CutOff);
+            }
             self.check_support(&kinds).await?;
             let records = Records::new(&self.log.shared.store, self.clone());
             roster::start_commits(&records, &self.members).await
@@ -105,7 +113,10 @@ impl RecordLog for StreamRecords {
 impl StreamRecords {
     /// Waits until all members are known, and fails if a gateway would ignore one of these kinds.
     async fn check_support(&self, kinds: &[&str]) -> Result<(), RecordError> {
-        roster::await_members(&self.members).await?;
+        match roster::await_members(&self.members).await {
+            Err(_) if !self.log.shared.has_broker() => return Err(RecordError::CutOff),
+            known => known?,
+        }
         for kind in kinds.iter().filter(|it| !OPTIONAL_KINDS.contains(it)) {
             if let Some(member) = self.members.gateway_ignoring(kind) {
                 let kind = (*kind).to_owned();

@@ -13,6 +13,8 @@ use crate::rules::presence::Role;
 
 /// The record of the list.
 pub const DRAINED: RecordType<DrainList, 0> = RecordType::new(CLUSTER, "drained");
+/// The order in which members were drained.
+pub const DRAIN_ORDER: RecordType<Vec<MemberName>, 0> = RecordType::new(CLUSTER, "drain-order");
 /// The maximum length of the list, which is part of every gateway's announcement.
 pub const MAX_DRAINED: usize = 200;
 
@@ -62,5 +64,37 @@ impl MemberName {
 impl fmt::Display for MemberName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.role.name(), self.name)
+    }
+}
+
+/// Shortens a list that is too long by forgetting judgehosts that are gone, the earliest first.
+/// Later ones may only be down for maintenance.
+pub fn make_room(
+    drained: &mut BTreeSet<MemberName>,
+    order: &[MemberName],
+    live: &BTreeSet<MemberName>,
+) {
+    let gone = drained
+        .difference(live)
+        .filter(|it| it.role == Role::Judgehost);
+    let mut gone = Vec::from_iter(gone.cloned());
+    gone.sort_by_cached_key(|member| order.iter().position(|it| it == member));
+    gone.truncate(drained.len().saturating_sub(MAX_DRAINED));
+    drained.retain(|it| !gone.contains(it));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_list_forgets_the_earliest_judgehost_that_is_gone() {
+        let host = |it: usize| MemberName::new(Role::Judgehost, &it.to_string());
+        let mut order = vec![MemberName::new(Role::Gateway, "g")];
+        order.extend((0..MAX_DRAINED).rev().map(host));
+        let mut drained = BTreeSet::from_iter(order.clone());
+        make_room(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
+        order.remove(2);
+        assert_eq!(drained, BTreeSet::from_iter(order));
     }
 }

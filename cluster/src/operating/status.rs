@@ -1,6 +1,7 @@
 //! What a process knows about its own state, and how it announces that.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -20,6 +21,8 @@ pub struct MemberStatus {
     pub instance: Uuid,
     /// Whether the member knows that it is drained.
     pub drained: bool,
+    /// Judgehosts only: whether it is building tests or trying an upload.
+    pub building: bool,
     /// The reason why it is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
@@ -60,6 +63,18 @@ pub struct OwnStatus {
 }
 
 impl Members {
+    /// Counts this process as building tests or trying an upload, until the result is dropped.
+    #[must_use]
+    pub fn begin_build(&self) -> Arc<()> {
+        Arc::clone(&self.builds)
+    }
+
+    /// Whether this process is building tests or trying an upload.
+    #[must_use]
+    pub fn is_building(&self) -> bool {
+        Arc::strong_count(&self.builds) > 1
+    }
+
     /// Returns the id of this process.
     #[must_use]
     pub fn instance(&self) -> Uuid {

@@ -75,6 +75,7 @@ impl Readiness {
             status.listed_versions = Some(versions.unwrap_or_default());
             status.drain_list = list.filter(|_| is_current);
         } else {
+            status.building = link.members.is_building();
             // These fields keep gateways of any version from counting on the judgehost.
             announcement.draining |= status.drained;
             if let Some(kind) = status.wrong_secret {

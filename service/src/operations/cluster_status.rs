@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use cluster::gateway::Announcement;
-use cluster::gateway::roster::{commits_started, known_gateways};
+use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways};
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use judging::records::REVISION;
@@ -29,7 +29,7 @@ pub struct ClusterStatus {
 pub struct MemberView {
     /// The time since its last announcement.
     pub silent_ms: u64,
-    /// `ready`, `unready`, `draining` (it still has jobs), `drained`, `stopping`, `silent` (it has
+    /// `ready`, `unready`, `draining` (it still has work), `drained`, `stopping`, `silent` (it has
     /// missed announcements), or `up` for a member older than 0.3.0, which reports no readiness.
     pub state: String,
     /// Whether an operator has drained it.
@@ -40,13 +40,16 @@ pub struct MemberView {
     pub says: Announcement,
 }
 
-/// A known gateway or a drained judgehost that does not announce itself.
+/// A known gateway that does not announce itself.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct AbsentMember {
     pub role: Role,
     pub name: String,
     /// Whether an operator has drained it.
     pub drained: bool,
+    /// Whether it has shut down cleanly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
 }
 
 /// Whether changes are atomic, conditional commits.
@@ -72,16 +75,25 @@ impl Service {
         };
         let records = &self.operations.records;
         let drained = DrainList::read(records).unwrap_or_default();
+        let hosting = self
+            .directory()
+            .select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
+        let (instance, mut hears_itself) = (Some(members.instance()), false);
         members.each(|member| {
+            let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
+            hears_itself |= is_own && member.silent_ms < SILENT_MS;
+            let is_hosting = hosting.iter().any(|it| it == member.name);
             let drained = drained.contains(member.role, member.name);
             status.members.push(MemberView {
                 silent_ms: member.silent_ms,
-                state: state(member.state, member.silent_ms, drained).to_owned(),
+                state: state(member.state, member.silent_ms, drained, is_hosting).to_owned(),
                 drained,
                 says: member.state.clone(),
             });
         });
-        if !members.are_known() {
+        if !hears_itself {
+            status.warn("the broker delivers no announcements, so the members' states are unknown");
+        } else if !members.are_known() {
             status.warn("this gateway has not heard all members, so the list may be incomplete");
         }
         status.check_members();
@@ -89,15 +101,23 @@ impl Service {
         for mismatch in self.toolchain_mismatches() {
             status.warn(mismatch.to_string());
         }
-        if let Err(error) = status.add_roster(records, &drained, members.are_known()) {
+        let listed = known_gateways(records).and_then(|known| {
+            if hears_itself {
+                status.add_absent(&known, &drained, members.are_known());
+            }
+            status.add_commits(records, known)
+        });
+        if let Err(error) = listed {
             status.warn(format!("the known gateways cannot be listed: {error}"));
         }
         Ok(status)
     }
 }
 
-fn state(says: &Announcement, silent_ms: u64, drained: bool) -> &'static str {
-    let is_idle = says.role == Role::Gateway || says.running.is_empty() && says.resting.is_empty();
+fn state(says: &Announcement, silent_ms: u64, drained: bool, is_hosting: bool) -> &'static str {
+    let has_jobs = !says.running.is_empty() || !says.resting.is_empty();
+    let is_building = says.status.as_ref().is_some_and(|it| it.building);
+    let is_idle = says.role == Role::Gateway || !(has_jobs || is_building || is_hosting);
     match &says.status {
         _ if silent_ms >= SILENT_MS => "silent",
         Some(status) if status.drained && is_idle => "drained",
@@ -191,29 +211,37 @@ impl ClusterStatus {
         }
     }
 
-    fn add_roster(
+    fn add_absent(
         &mut self,
-        records: &Records,
+        known: &[(String, KnownGateway)],
         drained: &DrainList,
         has_heard_all: bool,
-    ) -> Result<(), RecordError> {
-        let known = known_gateways(records)?;
-        let live = BTreeSet::from_iter(self.members.iter().map(MemberView::id));
-        let mut expected = drained.members.clone();
-        expected.extend(known.iter().map(|it| MemberName::new(Role::Gateway, &it.0)));
-        for MemberName { role, name } in &expected - &live {
-            let drained = drained.contains(role, &name);
-            if has_heard_all && !drained {
+    ) {
+        let role = Role::Gateway;
+        for (name, gateway) in known {
+            if self.with_role(role).any(|it| it.says.name == *name) {
+                continue;
+            }
+            let (drained, stopped) = (drained.contains(role, name), gateway.stopped.is_some());
+            if has_heard_all && !drained && !stopped {
                 self.warn(format!(
                     "gateway {name}: it is absent; start it or remove it"
                 ));
             }
             self.absent.push(AbsentMember {
                 role,
-                name,
+                name: name.clone(),
                 drained,
+                stopped,
             });
         }
+    }
+
+    fn add_commits(
+        &mut self,
+        records: &Records,
+        known: Vec<(String, KnownGateway)>,
+    ) -> Result<(), RecordError> {
         let gateways = self.with_role(Role::Gateway).map(|it| &it.says);
         let older = gateways.filter(|it| it.reads.iter().all(|kind| kind != REVISION));
         let mut older = BTreeSet::from_iter(older.map(|it| it.name.clone()));

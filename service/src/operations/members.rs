@@ -1,11 +1,14 @@
 //! The operator's commands for the members of a cluster: drain, resume and remove.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::gateway::Members;
 use cluster::gateway::roster::{forget_gateway, known_gateways};
-use cluster::operating::drains::{DRAINED, DrainList, MAX_DRAINED, MemberName};
+use cluster::operating::drains::{
+    DRAIN_ORDER, DRAINED, DrainList, MAX_DRAINED, MemberName, make_room,
+};
 use cluster::rules::presence::Role;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
@@ -53,7 +56,9 @@ impl Service {
         let members = self.members_to_operate(caller).await?;
         let is_named = |role, other: &str| other == name && query.role.is_none_or(|it| it == role);
         let (mut live, mut older) = (BTreeSet::new(), None);
+        let mut present = BTreeSet::new();
         members.each(|member| {
+            present.insert(MemberName::new(member.role, member.name));
             if is_named(member.role, member.name) {
                 let id = MemberName::new(member.role, name);
                 if drained && member.state.status.is_none() {
@@ -74,13 +79,21 @@ impl Service {
             if named.is_empty() {
                 return Err(Refusal::NoSuch("member of the cluster"));
             }
-            let (action, changed) = if drained {
+            let (action, mut changed) = if drained {
                 ("cluster.drain", &list.members | &named)
             } else {
                 ("cluster.resume", &list.members - &named)
             };
             for member in &changed ^ &list.members {
                 add_audit_entry(&mut tx, caller, action, &member);
+            }
+            if changed != list.members {
+                let key = DRAIN_ORDER.key([]);
+                let mut order = self.operations.records.get(&key)?.unwrap_or_default();
+                order.retain(|it| list.members.contains(it));
+                order.extend(&changed - &list.members);
+                make_room(&mut changed, &order, &present);
+                tx.set(&key, &order);
             }
             replace(&mut tx, &list, changed)?;
             tx.commit().await?;
@@ -149,6 +162,12 @@ impl Service {
         members.is_some_and(|it| it.own_status().why_paused().is_some())
     }
 
+    /// See [`Members::begin_build`].
+    pub(crate) fn begin_build(&self) -> Option<Arc<()>> {
+        let members = self.operations.availability.members.as_ref();
+        members.map(|it| it.begin_build())
+    }
+
     /// Authorises a command, and waits until this gateway has heard every member.
     async fn members_to_operate(&self, caller: &Caller) -> Result<&Members, Refusal> {
         caller.operates(Scope::Admin)?;
@@ -182,7 +201,7 @@ fn replace(
 ) -> Result<(), Refusal> {
     if members.len() > MAX_DRAINED {
         return Err(Refusal::Conflict(format!(
-            "at most {MAX_DRAINED} members can be drained; resume those that are gone"
+            "at most {MAX_DRAINED} members can be drained; resume or stop some"
         )));
     }
     if members != list.members {

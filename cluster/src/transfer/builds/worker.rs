@@ -57,6 +57,7 @@ impl BuildWorker {
         self.clean().await;
         loop {
             for gateway in self.gateways(|it| it.waiting_builds) {
+                let _building = self.members.begin_build();
                 match self
                     .ask::<Option<Claim>>(&gateway, wire::builds(), &self.env.judgehost)
                     .await

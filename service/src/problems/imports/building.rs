@@ -34,6 +34,7 @@ impl Service {
         loop {
             let (host, built) = match here.filter(|_| !self.is_host_paused()) {
                 Some(env) => {
+                    let _building = self.begin_build();
                     let _permit = self.problems.imports.local_builds.acquire().await;
                     progress.send_replace(Some(Progress::default()));
                     let built = builds::build_here(env, &spec, &job.package(), progress).await;

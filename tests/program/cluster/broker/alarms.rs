@@ -3,10 +3,12 @@
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use serde_json::json;
 
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::http::post;
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
@@ -17,6 +19,18 @@ impl Drop for Alarm<'_> {
     fn drop(&mut self) {
         self.0.broker.ctl(1, &self.1);
     }
+}
+
+fn names_the_broker(url: &str) {
+    let body = json!({"name": "Cup", "startTime": "2047-01-09T09:00:00Z", "duration": "5h"});
+    post(url, "/api/v1/contests", &body, &[]).refused(503, "broker_unavailable");
+    let status = || client::get(url, "/api/v1/system").unwrap().json()["cluster"].take();
+    within("nobody is heard", WAIT_TIMEOUT, || {
+        status()["members"] == json!([])
+    });
+    let cause = "the broker delivers no announcements, so the members' states are unknown";
+    assert_eq!(status()["warnings"], json!([cause]));
+    assert_eq!(status()["absent"], json!([]));
 }
 
 fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2]) {
@@ -78,6 +92,7 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
         quiet.0
     );
     assert!(host.metric("gavel_panics_total") == 0.0);
+    names_the_broker(gateway.url());
     drop(alarm);
     taken.push(fixture.submit(&Program::right("after")));
     taken.push(early);

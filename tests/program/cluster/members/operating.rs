@@ -6,10 +6,11 @@ use serde_json::{Value, json};
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
-use crate::common::http::{get, post};
+use crate::common::http::{delete, get, post};
 use crate::common::people::gavel;
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
+use crate::common::workspaces;
 
 /// Runs `gavel cluster`, and checks its exit code and that it prints `expected`.
 #[track_caller]
@@ -197,4 +198,23 @@ fn wrong_secrets_and_duplicate_names_are_reported_and_harm_no_submission() {
     for member in hosts.iter().chain([&gateway]) {
         assert!(member.is_ready() && !member.log().contains("secret is wrong"));
     }
+}
+
+#[test]
+fn a_judgehost_is_draining_while_it_has_a_workspace_and_is_unlisted_once_it_is_gone() {
+    let fixture = Fixture::new();
+    let (gateway, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let start = fixture.member("judgehost", "j1");
+    let mut host = fixture.start(start.set("workspaces.host=true"));
+    gateway.logs("a workspace host connected", WAIT_TIMEOUT);
+    let id = workspaces::make(gateway.url(), &json!({}));
+    run(&gateway, "drain j1 --json", 0, r#""confirmed":true"#);
+    assert_eq!(status(&gateway)["members"][2]["state"], "draining");
+    delete(gateway.url(), &format!("{}/{id}", workspaces::ALL));
+    becomes(&gateway, "j1", "state", "drained");
+    host.kill();
+    second.terminate(WAIT_TIMEOUT);
+    shows(&gateway, r#""stopped":true"#);
+    let text = run(&gateway, "status", 0, "stopped");
+    assert!(!text.contains("j1") && !text.contains("warning"), "{text}");
 }

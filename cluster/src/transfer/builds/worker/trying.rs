@@ -60,6 +60,7 @@ impl BuildWorker {
     }
 
     async fn try_and_report(&self, gateway: String, claim: TrialClaim) {
+        let _building = self.members.begin_build();
         let report = self.try_out(&gateway, &claim).await.unwrap_or_else(|error| {
             tracing::warn!(gateway, problem = %claim.problem, %error, "failed to try an upload");
             let why = "its programs were not checked: a judgehost could not fetch them";
