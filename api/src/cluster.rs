@@ -97,6 +97,7 @@ pub(crate) fn start(
     listener: TcpListener,
     state: web::Data<ClusterState>,
     max_connections: usize,
+    tls: Option<rustls::ServerConfig>,
 ) -> io::Result<Running> {
     let address = listener.local_addr()?;
     let server = HttpServer::new(move || {
@@ -110,8 +111,13 @@ pub(crate) fn start(
     .keep_alive(KEEP_ALIVE)
     .shutdown_timeout(3)
     .disable_signals()
-    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS))
-    .listen(listener)?;
+    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS));
+    let server = match tls {
+        Some(tls) => server
+            .tls_handshake_timeout(CONNECTION_TIMEOUTS.request)
+            .listen_rustls_0_23(listener, tls)?,
+        None => server.listen(listener)?,
+    };
     Ok(Running::spawn(address, server.run(), "cluster"))
 }
 

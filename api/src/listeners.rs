@@ -26,6 +26,7 @@ pub struct Addresses {
     health: Option<BoundAddress>,
     foreign: Vec<(Api, BoundAddress)>,
     tls: Option<ServerConfig>,
+    cluster_tls: Option<ServerConfig>,
 }
 
 /// The running servers.
@@ -47,12 +48,17 @@ impl Addresses {
                 .transpose()
         };
         let is_gateway = role.has_store() && config.amqp.is_on();
+        let cluster_tls = Some(&config.cluster.tls).filter(|tls| is_gateway && tls.is_on());
         let foreign = Api::ports(config)
             .filter(|_| role.has_store())
             .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
         Ok(Self {
             foreign: foreign.collect::<Result<_, _>>()?,
             tls: tls.map(tls::open).transpose().context("http.tls")?,
+            cluster_tls: cluster_tls
+                .map(tls::open)
+                .transpose()
+                .context("cluster.tls")?,
             api: bind(role.has_store(), Some(config.http.listen), "--listen")?,
             apps: bind(role.has_store(), Some(config.apps.listen), "apps.listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
@@ -69,7 +75,7 @@ impl Addresses {
         counters: &PrometheusHandle,
     ) -> anyhow::Result<Listeners> {
         metrics::keep_up(counters.clone());
-        let packages = serve_packages(config, system, self.packages)?;
+        let packages = serve_packages(config, system, self.packages, self.cluster_tls)?;
         if self.api.is_some() {
             check_exposure(config, system).await?;
             if system.connections.api < config.http.max_connections {
@@ -172,6 +178,7 @@ fn serve_packages(
     config: &Config,
     system: &web::Data<System>,
     bound: Option<BoundAddress>,
+    tls: Option<ServerConfig>,
 ) -> anyhow::Result<Option<Running>> {
     let (Some(gateway), Some(bound)) = (system.gateway(), bound) else {
         return Ok(None);
@@ -187,14 +194,16 @@ fn serve_packages(
     state.members = Some(Arc::clone(members));
     state.log = Some(gateway.log.clone());
     state.directory = Some(Arc::clone(system.service().directory()));
+    let scheme = if tls.is_some() { "https" } else { "http" };
     let running = cluster::start(
         bound.listen()?,
         web::Data::new(state),
         system.connections.members,
+        tls,
     )?;
     let advertise = &config.cluster.advertise;
     let url = if advertise.is_empty() {
-        format!("http://{}", running.address)
+        format!("{scheme}://{}", running.address)
     } else {
         advertise.clone()
     };

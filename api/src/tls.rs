@@ -1,4 +1,4 @@
-//! TLS for the listener. New connections use a renewed certificate as soon as the key matches it.
+//! TLS for listeners. New connections use a renewed certificate as soon as the key matches it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -29,10 +29,10 @@ fn read(files: &[Vec<u8>]) -> Result<CertifiedKey, String> {
     let chain = chain.ok().filter(|chain| !chain.is_empty());
     let chain = chain.ok_or("the file has no PEM certificate")?;
     let key = PrivateKeyDer::from_pem_slice(key)
-        .map_err(|_| "http.tls.key has no unencrypted private key in PEM")?;
+        .map_err(|_| "the key file has no unencrypted private key in PEM")?;
     CertifiedKey::from_der(chain, key, &default_provider()).map_err(|error| {
         format!(
-            "its first certificate does not fit http.tls.key ({error}); the file must begin with \
+            "its first certificate does not fit the key file ({error}); the file must begin with \
              the server's own certificate, like certbot's fullchain.pem and unlike its chain.pem"
         )
     })

@@ -21,7 +21,7 @@ mod stored;
 
 pub(crate) use chunks::{Chunks, ChunksError};
 pub use config::{BrokerConfig, NodeUrl, Secret};
-pub use connecting::Purpose;
+pub use connecting::{Purpose, read_certificates};
 pub use error::BrokerError;
 pub use state::BrokerState;
 pub(crate) use stored::Stored;

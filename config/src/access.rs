@@ -47,7 +47,7 @@ pub enum ProxyHeader {
     XForwardedFor,
 }
 
-/// The TLS certificate of the HTTP server.
+/// The TLS certificate of a listener.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tls {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use judging::submissions::Priority;
 use serde::{Deserialize, Serialize, Serializer};
 
+use super::access::Tls;
 use super::check::Found;
 use super::model::one_or_many;
 use super::units::{Size, Span, parse_address};
@@ -79,8 +80,8 @@ pub struct Cluster {
     pub accepted_secret_file: PathBuf,
     /// Gateways: the same for a rotation of `cluster.gateway_secret_file`.
     pub accepted_gateway_secret_file: PathBuf,
-    /// Judgehosts: gateway URLs (`http://host:port`) to use in addition to those that are
-    /// announced.
+    /// Judgehosts: gateway URLs (`http://host:port` or `https://`) to use in addition to those that
+    /// are announced.
     #[serde(deserialize_with = "one_or_many")]
     pub gateways: Vec<String>,
     /// Disk space for packages in transit and packages fetched by judgehosts.
@@ -94,6 +95,11 @@ pub struct Cluster {
     /// Gateways: stay ready and serve reads without the broker, even if another gateway may be
     /// ahead. Revoked keys and old scoreboards then remain in use until the broker is back.
     pub stale_reads: bool,
+    /// PEM file with the certificate authorities of the gateways. Required for `https://` URLs of
+    /// gateways. No other authority is trusted.
+    pub ca_file: PathBuf,
+    /// Gateways: TLS for `cluster.listen`.
+    pub tls: Tls,
 }
 
 impl Default for Cluster {
@@ -111,6 +117,8 @@ impl Default for Cluster {
             health: None,
             accept_missing_history: false,
             stale_reads: false,
+            ca_file: PathBuf::new(),
+            tls: Tls::default(),
         }
     }
 }
@@ -215,16 +223,43 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
             "requires cluster.secret_file, the secret shared with judgehosts",
         );
     }
-    let is_url = |url: &String| url.starts_with("http://");
+    check_urls(cluster, found);
+}
+
+fn check_urls(cluster: &Cluster, found: &mut Found) {
+    let Cluster {
+        advertise,
+        gateways,
+        tls,
+        ..
+    } = cluster;
+    let is_url = ::cluster::transfer::wire::is_url;
     found.must(
-        cluster.gateways.iter().all(is_url),
+        gateways.iter().all(|it| is_url(it)),
         "cluster.gateways",
-        "expected URLs like http://gateway:8081; https:// is not supported",
+        "expected URLs like http://gateway:8081 or https://gateway:8081",
     );
     found.must(
-        cluster.advertise.is_empty() || is_url(&cluster.advertise),
+        advertise.is_empty() || is_url(advertise),
         "cluster.advertise",
-        "expected a URL like http://gateway:8081; https:// is not supported",
+        "expected a URL like http://gateway:8081 or https://gateway:8081",
+    );
+    found.must(
+        !tls.is_on() || !advertise.starts_with("http://"),
+        "cluster.advertise",
+        "must begin with https:// when cluster.tls.certificate is set",
+    );
+    found.must(
+        tls.is_on() != tls.key.as_os_str().is_empty(),
+        "cluster.tls.key",
+        "must be set together with cluster.tls.certificate",
+    );
+    let mut urls = gateways.iter().chain([advertise]);
+    let uses_tls = tls.is_on() || urls.any(|it| it.starts_with("https://"));
+    found.must(
+        !uses_tls || !cluster.ca_file.as_os_str().is_empty(),
+        "cluster.ca_file",
+        "must be set when gateways use TLS",
     );
 }
 
@@ -284,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn https_urls_of_gateways_are_refused() {
+    fn https_urls_of_gateways_need_an_authority() {
         let check = |url: &str, expected: &[&str]| {
             let cluster = Cluster {
                 advertise: url.to_owned(),
@@ -297,10 +332,8 @@ mod tests {
             assert_eq!(keys, expected, "{url}");
         };
         check("http://gateway:8081", &[]);
-        check(
-            "https://gateway:8081",
-            &["cluster.gateways", "cluster.advertise"],
-        );
+        check("https://gateway:8081", &["cluster.ca_file"]);
+        check("gateway:8081", &["cluster.gateways", "cluster.advertise"]);
     }
 
     #[test]

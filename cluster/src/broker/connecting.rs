@@ -203,20 +203,26 @@ impl Tls {
     }
 }
 
-/// Reads the certificates of a PEM file. A file without certificates is an error.
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, BrokerError> {
-    let failed = |source| BrokerError::CaFile {
-        path: path.to_owned(),
-        source,
-    };
-    let pem = std::fs::read(path).map_err(failed)?;
-    let found = CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>();
-    match found {
+/// Reads the certificates of a PEM file.
+///
+/// # Errors
+/// If the file cannot be read or has no certificate.
+pub fn read_certificates(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+    let pem = std::fs::read(path)?;
+    let found = CertificateDer::pem_slice_iter(judging::text::strip_bom(&pem));
+    match found.collect::<Result<Vec<_>, _>>() {
         Ok(found) if !found.is_empty() => Ok(found),
-        Ok(_) => Err(failed(io::Error::new(
+        Ok(_) => Err(io::Error::new(
             io::ErrorKind::InvalidData,
             "it holds no certificate (PEM)",
-        ))),
-        Err(error) => Err(failed(io::Error::new(io::ErrorKind::InvalidData, error))),
+        )),
+        Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
     }
+}
+
+fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, BrokerError> {
+    read_certificates(path).map_err(|source| BrokerError::CaFile {
+        path: path.to_owned(),
+        source,
+    })
 }

@@ -11,7 +11,6 @@ use futures_util::{FutureExt, StreamExt};
 use judging::packages::ProblemPackage;
 use judging::records::REVISION;
 use tokio::time::{Instant, sleep, timeout};
-use ureq::Agent;
 
 use super::members::Members;
 use super::roster::{KnownGateway, with_live};
@@ -113,9 +112,9 @@ impl Copies {
     }
 
     async fn ask(&self, url: String, (problem, hash): VersionKey) -> bool {
-        // Proxies and redirects are disabled, so that the secret goes only to the named gateway.
-        let config = Agent::config_builder().proxy(None).max_redirects(0);
-        let agent = config
+        let agent = self
+            .secret
+            .client()
             .timeout_global(Some(FIRST_TIMEOUT))
             .build()
             .new_agent();

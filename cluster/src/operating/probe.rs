@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use ureq::Agent;
-
 use super::secrets::SecretKind;
 use crate::transfer::{Secret, wire};
 
@@ -11,29 +9,30 @@ use crate::transfer::{Secret, wire};
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns whether the gateway at `url` accepts the secret, or `None` if it gave no clear answer.
-pub(super) async fn accepts(url: &str, secret: &Secret, kind: SecretKind) -> Option<bool> {
+/// Fails with the reason if its certificate is not trusted.
+pub(super) async fn accepts(
+    url: &str,
+    secret: &Secret,
+    kind: SecretKind,
+) -> Result<Option<bool>, String> {
     let (role, bearer) = match kind {
         SecretKind::Cluster => ("member", secret.bearer()),
         SecretKind::Gateway => ("gateway", secret.gateways_bearer()),
     };
-    let address = url.strip_prefix("http://")?.trim_end_matches('/');
-    let url = format!("http://{address}{}/auth/{role}", wire::BASE);
+    let url = format!("{}{}/auth/{role}", url.trim_end_matches('/'), wire::BASE);
+    let config = secret.client().timeout_global(Some(TIMEOUT)).build();
     let status = supervision::blocking(move || {
-        // Proxies and redirects are disabled, so that the secret goes only to the named gateway.
-        let agent = Agent::config_builder()
-            .http_status_as_error(false)
-            .proxy(None)
-            .max_redirects(0)
-            .timeout_global(Some(TIMEOUT))
-            .build()
-            .new_agent();
-        let response = agent.get(url).header("authorization", bearer).call();
-        response.ok().map(|it| it.status().as_u16())
+        let request = config.new_agent().get(url).header("authorization", bearer);
+        let response = request
+            .call()
+            .map_err(|it| format!("{:.300}", it.to_string()));
+        response.map(|it| it.status().as_u16())
     });
-    match status.await.ok()?? {
+    match status.await {
         // A gateway older than 0.3.0 lacks the route, but checks the secret first.
-        204 | 404 => Some(true),
-        401 => Some(false),
-        _ => None,
+        Ok(Ok(204 | 404)) => Ok(Some(true)),
+        Ok(Ok(401)) => Ok(Some(false)),
+        Ok(Err(error)) if error.contains("invalid peer certificate") => Err(error),
+        _ => Ok(None),
     }
 }

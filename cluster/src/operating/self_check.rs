@@ -72,9 +72,7 @@ impl SelfCheck {
             self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
             if targets != probed || probed_at.elapsed() >= PROBE_INTERVAL {
-                let checks = targets.iter().map(|it| self.probe(it, &own.secret_checks));
-                let checks = join_all(checks).await;
-                own.secret_checks = checks.into_iter().flatten().collect();
+                self.probe_all(&targets, &mut own).await;
                 (probed, probed_at) = (targets, Instant::now());
             }
             self.judge_secrets(&mut own, &all);
@@ -176,17 +174,42 @@ impl SelfCheck {
         targets
     }
 
-    /// Tries a secret. If the gateway does not answer, its earlier answer stays valid.
-    async fn probe(&self, target: &Target, earlier: &[SecretCheck]) -> Option<SecretCheck> {
+    async fn probe_all(&self, targets: &[Target], own: &mut OwnStatus) {
+        let answers = join_all(targets.iter().map(|it| self.probe(it))).await;
+        let earlier = std::mem::take(&mut own.secret_checks);
+        let reported = std::mem::take(&mut own.certificate_errors);
+        for (target, answer) in targets.iter().zip(answers) {
+            let answer = answer.unwrap_or_else(|error| {
+                let gateway = target.gateway.clone();
+                if !reported.contains_key(&gateway) {
+                    tracing::error!(gateway, error, "a certificate is not trusted");
+                }
+                own.certificate_errors.insert(gateway, error);
+                None
+            });
+            own.secret_checks
+                .extend(Self::check_of(target, answer, &earlier));
+        }
+    }
+
+    async fn probe(&self, target: &Target) -> Result<Option<bool>, String> {
+        match target.url.as_ref().zip(self.secret.as_ref()) {
+            Some((url, secret)) => probe::accepts(url, secret, target.kind).await,
+            None => Ok(None),
+        }
+    }
+
+    /// If the gateway has not answered, its earlier answer stays valid.
+    fn check_of(
+        target: &Target,
+        answer: Option<bool>,
+        earlier: &[SecretCheck],
+    ) -> Option<SecretCheck> {
         let (gateway, kind) = (target.gateway.clone(), target.kind);
         let earlier = earlier
             .iter()
             .find(|it| it.gateway == gateway && it.kind == kind);
         let earlier = earlier.map(|it| it.accepted);
-        let answer = match &target.url {
-            Some(url) => probe::accepts(url, self.secret.as_ref()?, kind).await,
-            None => None,
-        };
         if answer == Some(false) && earlier != answer {
             tracing::warn!(
                 gateway,

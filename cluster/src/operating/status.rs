@@ -39,6 +39,9 @@ pub struct MemberStatus {
     pub has_gateway_secret: bool,
     /// Which gateways accept its secrets.
     pub secret_checks: Vec<SecretCheck>,
+    /// The gateways whose certificates it does not trust, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub certificate_errors: BTreeMap<String, String>,
     /// The secret that it considers wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wrong_secret: Option<SecretKind>,
@@ -59,6 +62,7 @@ pub struct OwnStatus {
     pub(super) is_host_drained: bool,
     pub(super) has_gateway_secret: bool,
     pub(super) secret_checks: Vec<SecretCheck>,
+    pub(super) certificate_errors: BTreeMap<String, String>,
     pub(super) wrong_secret: Option<SecretKind>,
 }
 
@@ -90,6 +94,7 @@ impl OwnStatus {
             is_host_drained: false,
             has_gateway_secret: false,
             secret_checks: Vec::new(),
+            certificate_errors: BTreeMap::new(),
             wrong_secret: None,
         }
     }
@@ -121,6 +126,7 @@ impl OwnStatus {
             drained: role == Role::Judgehost && self.is_host_drained,
             has_gateway_secret: role == Role::Gateway && self.has_gateway_secret,
             secret_checks: self.secret_checks.clone(),
+            certificate_errors: self.certificate_errors.clone(),
             wrong_secret: self.wrong_secret(role),
             ..MemberStatus::default()
         }

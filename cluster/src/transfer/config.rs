@@ -12,7 +12,7 @@ use super::secret::Secret;
 /// The settings of a [`super::Transfer`].
 #[derive(Clone)]
 pub struct TransferConfig {
-    /// The current gateway URLs, as `http://HOST:PORT`.
+    /// The current gateway URLs, as `http://HOST:PORT` or `https://HOST:PORT`.
     pub gateways: watch::Receiver<Vec<String>>,
     /// The secret of the cluster.
     pub secret: Secret,

@@ -66,11 +66,9 @@ struct ErrorBody {
 
 impl Fetch {
     pub(super) fn new(config: &TransferConfig) -> Self {
-        // Proxies and redirects are disabled, so that the secret goes only to the named gateway.
-        let agent = Agent::config_builder()
-            .http_status_as_error(false)
-            .proxy(None)
-            .max_redirects(0)
+        let agent = config
+            .secret
+            .client()
             .timeout_resolve(Some(config.connect))
             .timeout_connect(Some(config.connect))
             .timeout_per_read(Some(config.stalled))
@@ -150,8 +148,8 @@ impl Fetch {
 }
 
 fn url(gateway: &str, path: &str) -> Result<String, Failure> {
-    if !gateway.starts_with("http://") {
-        let sentence = "is not an address of a gateway: expected http://HOST:PORT";
+    if !wire::is_url(gateway) {
+        let sentence = "is not an address of a gateway: expected http[s]://HOST:PORT";
         return Err(Failure::Gateway(sentence.to_owned()));
     }
     Ok(format!("{}{path}", gateway.trim_end_matches('/')))

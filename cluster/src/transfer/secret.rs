@@ -7,7 +7,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustls_pki_types::CertificateDer;
+use ureq::config::ConfigBuilder;
 use ureq::http::HeaderValue;
+use ureq::tls::{Certificate, TlsConfig};
+use ureq::typestate::AgentScope;
 
 /// A shorter secret could be guessed.
 const MIN_CHARACTERS: usize = 16;
@@ -23,6 +27,8 @@ pub struct Secret {
     /// The other value of each during a rotation. Otherwise it is the same.
     accepted_shared: Arc<str>,
     accepted_gateways: Arc<str>,
+    /// Over TLS, the secret is sent only to gateways with a certificate from one of these.
+    authorities: Arc<[CertificateDer<'static>]>,
 }
 
 /// Why the secret is unusable. Never contains any part of the secret.
@@ -94,6 +100,7 @@ impl Secret {
             accepted_shared: Arc::clone(&shared),
             accepted_gateways: Arc::clone(&shared),
             shared,
+            authorities: Arc::default(),
         })
     }
 
@@ -116,6 +123,35 @@ impl Secret {
             accepted_gateways: other.gateways,
             ..self
         }
+    }
+
+    /// Sets the certificate authorities of the gateways. By default, none is trusted.
+    #[must_use]
+    pub fn trusting(self, authorities: Vec<CertificateDer<'static>>) -> Self {
+        Self {
+            authorities: authorities.into(),
+            ..self
+        }
+    }
+
+    /// Returns the certificate authorities of the gateways.
+    #[must_use]
+    pub fn authorities(&self) -> Vec<CertificateDer<'static>> {
+        self.authorities.to_vec()
+    }
+
+    /// Returns the settings of an HTTP client that may send this secret. It verifies certificates,
+    /// and uses no proxies or redirects, so that the secret goes only to the named gateway.
+    pub(crate) fn client(&self) -> ConfigBuilder<AgentScope> {
+        // This only fails if a provider is already installed.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let roots = self.authorities.iter();
+        let roots = roots.map(|der| Certificate::from_der(der).to_owned());
+        ureq::Agent::config_builder()
+            .http_status_as_error(false)
+            .proxy(None)
+            .max_redirects(0)
+            .tls_config(TlsConfig::builder().root_certs(roots.into()).build())
     }
 
     /// Derives a key for `purpose` from each secret. The first is that of the gateways' current

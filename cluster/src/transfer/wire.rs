@@ -15,6 +15,12 @@ pub const TIME_LIMITS: &str = "x-gavel-time-limits";
 /// the gateway is older than 0.3.0.
 pub const MANIFEST: &str = "application/vnd.gavel.manifest.v1";
 
+/// Whether a text has the scheme of a gateway's URL.
+#[must_use]
+pub fn is_url(text: &str) -> bool {
+    text.starts_with("http://") || text.starts_with("https://")
+}
+
 /// Returns the path of a package's manifest or tar archive.
 #[must_use]
 pub fn package(hash: ContentHash) -> String {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
-use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
+use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret, read_certificates};
 use cluster::gateway::Members;
 use cluster::publisher::Publisher;
 use cluster::topology::Topology;
@@ -188,7 +188,13 @@ pub fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
         other.unwrap_or_else(|| shared.clone()),
         other_gateways.as_ref().or(gateways.as_ref()),
     );
-    Ok(Some(pair(shared, gateways.as_ref()).accepting(accepted)))
+    let secret = pair(shared, gateways.as_ref()).accepting(accepted);
+    if cluster.ca_file.as_os_str().is_empty() {
+        return Ok(Some(secret));
+    }
+    let authorities = read_certificates(&cluster.ca_file)
+        .with_context(|| format!("cluster.ca_file: cannot use {}", cluster.ca_file.display()))?;
+    Ok(Some(secret.trusting(authorities)))
 }
 
 /// Builds the broker configuration, including credentials and certificates.

@@ -205,11 +205,11 @@ impl System {
             (Some(host), Some(link)) => {
                 let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
                 let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
-                let state = (host, link.members.gateways(), path, secret.bearer());
+                let state = (host, link.members.gateways(), path, secret);
                 self.tasks
                     .cluster
-                    .thread("tunnels", state, |(host, gateways, path, bearer)| {
-                        tunnel::dial(host, gateways, path, bearer)
+                    .thread("tunnels", state, |(host, gateways, path, secret)| {
+                        tunnel::dial(host, gateways, path, secret.bearer(), secret.authorities())
                     })?;
             }
             (Some(host), None) => {

@@ -198,6 +198,11 @@ impl ClusterStatus {
                     "{id}: cluster.gateway_secret_file is set on other gateways, but not on this one"
                 ));
             }
+            for (gateway, error) in &status.certificate_errors {
+                self.warnings.push(format!(
+                    "{id}: it does not trust gateway {gateway} ({error}); check cluster.ca_file"
+                ));
+            }
             for check in status.secret_checks.iter().filter(|it| !it.accepted) {
                 let (other, setting) = (
                     MemberName::new(Role::Gateway, &check.gateway),

@@ -7,21 +7,30 @@ use std::time::Duration;
 
 use futures_util::stream::{BoxStream, FuturesUnordered, StreamExt};
 use hyper::header::{AUTHORIZATION, HeaderValue};
+use rustls::pki_types::CertificateDer;
+use rustls::{ClientConfig, RootCertStore};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio_tungstenite::Connector;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 use super::{Call, HEARTBEAT_INTERVAL, Stream, drive, receive, send};
 use crate::link::{Input, Link};
 
-/// Maintains a tunnel to `path` on each of the `gateways`. Never returns.
+/// Maintains a tunnel to `path` on each of the `gateways`. One with TLS needs a certificate from
+/// the `authorities`. Never returns.
 pub async fn dial(
     host: Arc<dyn Link>,
     gateways: watch::Receiver<Vec<String>>,
     path: String,
     credentials: HeaderValue,
+    authorities: Vec<CertificateDer<'static>>,
 ) {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(authorities);
+    let tls = ClientConfig::builder().with_root_certificates(roots);
+    let tls = &Arc::new(tls.with_no_client_auth());
     let (mut open, mut called, mut failing) =
         (FuturesUnordered::new(), HashSet::new(), HashSet::new());
     let mut again = tokio::time::interval(Duration::from_millis(500));
@@ -35,6 +44,7 @@ pub async fn dial(
                     gateway.trim_end_matches('/').replacen("http", "ws", 1)
                 ),
                 credentials,
+                Connector::Rustls(Arc::clone(tls)),
             )
             .await,
             gateway,
@@ -56,7 +66,12 @@ pub async fn dial(
 }
 
 /// Serves one tunnel until it closes. Fails only if the tunnel could not be established.
-async fn serve(host: &Arc<dyn Link>, url: String, credentials: &HeaderValue) -> io::Result<()> {
+async fn serve(
+    host: &Arc<dyn Link>,
+    url: String,
+    credentials: &HeaderValue,
+    tls: Connector,
+) -> io::Result<()> {
     let mut request = url
         .as_str()
         .into_client_request()
@@ -66,7 +81,7 @@ async fn serve(host: &Arc<dyn Link>, url: String, credentials: &HeaderValue) -> 
         .insert(AUTHORIZATION, credentials.clone());
     let (socket, _) = tokio::time::timeout(
         HEARTBEAT_INTERVAL,
-        tokio_tungstenite::connect_async_with_config(request, None, true),
+        tokio_tungstenite::connect_async_tls_with_config(request, None, true, Some(tls)),
     )
     .await?
     .map_err(io::Error::other)?;

@@ -38,6 +38,7 @@ mod staleness;
 mod statements;
 mod streams;
 mod tasks;
+mod tls;
 mod toolchains;
 mod transfers;
 mod unlike;
