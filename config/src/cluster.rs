@@ -80,6 +80,9 @@ pub struct Cluster {
     pub accepted_secret_file: PathBuf,
     /// Gateways: the same for a rotation of `cluster.gateway_secret_file`.
     pub accepted_gateway_secret_file: PathBuf,
+    /// Gateways: derive each tenant's default webhook secret from the current secret from now on.
+    /// Set it when you replace a secret that has leaked.
+    pub renew_webhook_secrets: bool,
     /// Judgehosts: gateway URLs (`http://host:port` or `https://`) to use in addition to those that
     /// are announced.
     #[serde(deserialize_with = "one_or_many")]
@@ -112,6 +115,7 @@ impl Default for Cluster {
             gateway_secret_file: PathBuf::new(),
             accepted_secret_file: PathBuf::new(),
             accepted_gateway_secret_file: PathBuf::new(),
+            renew_webhook_secrets: false,
             gateways: Vec::new(),
             package_cache: Size(20 << 30),
             health: None,

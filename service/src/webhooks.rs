@@ -33,7 +33,7 @@ use self::guard::Guard;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::ConfiguredKeys;
 pub use self::sealing::KeySource;
-pub(crate) use self::sealing::{KEY_FILE, Key as SealingKey};
+pub(crate) use self::sealing::{CLUSTER_KEYS_FILE, KEY_FILE, Key as SealingKey};
 use super::access::{Secret, random_bytes};
 use super::commands::retrying;
 use super::operations::audit::{self, Subject};
@@ -50,6 +50,8 @@ pub struct Webhooks {
     public_url: String,
     guard: Guard,
     keys: ConfiguredKeys,
+    /// The setting `cluster.renew_webhook_secrets`.
+    renews_secrets: bool,
     agent: OnceLock<ureq::Agent>,
     /// Builds the body of a Judge0 callback.
     callback: fn(&RunState) -> Value,
@@ -62,6 +64,7 @@ impl Webhooks {
             public_url: config.http.public_url.trim_end_matches('/').to_owned(),
             guard: Guard::new(&config.webhooks.allow),
             keys: ConfiguredKeys::new(key),
+            renews_secrets: config.cluster.renew_webhook_secrets,
             agent: OnceLock::new(),
             callback,
         }

@@ -199,11 +199,17 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLi
 
 /// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
 pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<Webhooks> {
-    let key = match config.amqp.is_on() {
-        true => crate::amqp::secret(config)?.map_or(KeySource::Nowhere, |it| {
-            KeySource::Cluster(it.keys_for("gavel webhooks 1"))
-        }),
-        false => KeySource::Directory(config.paths.data.clone()),
+    let is_in_cluster = config.amqp.is_on();
+    let secret = match crate::amqp::secret(config) {
+        // A single server needs the secrets only for the data of a gateway of version 0.3.0.
+        Err(_) if !is_in_cluster => None,
+        secret => secret?,
+    };
+    let keys = secret.iter().flat_map(|it| it.keys_for("gavel webhooks 1"));
+    let key = KeySource {
+        directory: config.paths.data.clone(),
+        of_secrets: keys.collect(),
+        is_in_cluster,
     };
     Ok(Webhooks::new(config, key, launch.judge0_callback))
 }

@@ -31,8 +31,9 @@ use crate::{Service, webhooks};
 /// The directory of uploaded packages, in the data directory.
 const PACKAGES: &str = "packages";
 /// The files of the data directory that have a checksum and cannot be rebuilt.
-const CHECKSUMMED: [&str; 3] = [
+const CHECKSUMMED: [&str; 4] = [
     webhooks::KEY_FILE,
+    webhooks::CLUSTER_KEYS_FILE,
     contest_files::FIRST_SEEN,
     contest_files::LAST_READ,
 ];

@@ -2,7 +2,7 @@
 //!
 //! Each secret yields one key. Old keys stay necessary: submissions contain secrets that they
 //! sealed, and tenants hold signing secrets that derive from the first. So the history stores them,
-//! sealed with the key that replaced them.
+//! sealed with the key that replaced them. A former single server's key is one of them.
 //!
 //! **Invariant**: a key never opens a later one, so a leaked secret reveals no key after it.
 
@@ -11,8 +11,9 @@ use std::time::Duration;
 use cluster::gateway::roster::commits_started;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
+use store::records::Records;
 
-use super::records::KEY_HISTORY;
+use super::records::{IN_USE_SINCE, KEY_HISTORY};
 use super::sealing::Key;
 use crate::{Refusal, Service};
 
@@ -24,6 +25,24 @@ pub(super) struct Generation {
     fingerprint: String,
     /// Earlier keys, sealed with this one.
     earlier: Vec<String>,
+    /// Whether the tenants' default secrets derive from this key instead of an earlier one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    renews: bool,
+}
+
+/// What the store had before this process read the stream.
+pub(super) struct StateAtStart {
+    has_history: bool,
+    in_use_since: Option<u64>,
+}
+
+impl StateAtStart {
+    pub(super) fn read(records: &Records) -> Self {
+        Self {
+            has_history: !matches!(records.get(&KEY_HISTORY.key([])), Ok(None)),
+            in_use_since: records.get(&IN_USE_SINCE.key([])).ok().flatten(),
+        }
+    }
 }
 
 /// The keys that this server can use.
@@ -32,12 +51,41 @@ pub(super) struct Keyring {
     keys: Vec<Key>,
     /// The oldest generation comes first.
     history: Vec<Generation>,
+    /// Whether the history differs from the stored one.
+    has_changed: bool,
+    /// A key that no other gateway has unless the history contains it.
+    of_single_server: Option<Key>,
 }
 
 impl Keyring {
     fn new(keys: Vec<Key>, history: Vec<Generation>) -> Self {
         let keys = with_earlier(keys, &history);
-        Self { keys, history }
+        Self {
+            keys,
+            history,
+            has_changed: false,
+            of_single_server: None,
+        }
+    }
+
+    /// Adds the key of a single server. It comes first if the tenants' secrets derive from it: the
+    /// cluster grew from that server (`is_origin`), or no other key of the history is known.
+    fn inherit(&mut self, key: Key, is_origin: bool) {
+        self.of_single_server = Some(key);
+        let lists = |keys: &[Key]| self.history.iter().any(|it| it.key_among(keys).is_some());
+        if !lists(&[key]) && (is_origin || !lists(&self.keys)) {
+            self.history.insert(0, Generation::new(key));
+            self.has_changed = true;
+        }
+    }
+
+    /// Makes the tenants' default secrets derive from the current key, once the history has it.
+    fn renew(&mut self) {
+        for generation in &mut self.history {
+            if generation.key_among(&self.keys[..1]).is_some() {
+                self.has_changed |= !std::mem::replace(&mut generation.renews, true);
+            }
+        }
     }
 
     /// Decrypts a secret. Returns `None` if its key is unknown.
@@ -45,9 +93,12 @@ impl Keyring {
         self.keys.iter().find_map(|key| key.open(sealed))
     }
 
-    /// Derives a tenant's default signing secret from the oldest known key.
+    /// Derives a tenant's default signing secret from the oldest known key since the last renewal.
     pub(super) fn of_tenant(&self, tenant: &str) -> Vec<u8> {
-        let oldest = self.history.iter().find_map(|it| it.key_among(&self.keys));
+        let renewal = self.history.iter().rposition(|it| it.renews).unwrap_or(0);
+        let oldest = self.history[renewal..]
+            .iter()
+            .find_map(|it| it.key_among(&self.keys));
         oldest.unwrap_or(self.keys[0]).of_tenant(tenant)
     }
 
@@ -64,17 +115,16 @@ impl Keyring {
         let place = place_of(current).unwrap_or(history.len());
         let mut has_changed = place == history.len();
         if has_changed {
-            history.push(Generation {
-                fingerprint: current.fingerprint(),
-                earlier: Vec::new(),
-            });
+            history.push(Generation::new(current));
         }
         let listed = self.history[..place]
             .iter()
             .rev()
             .filter_map(|it| it.key_among(&self.keys));
         let unlisted = self.keys.iter().copied().filter(|key| {
-            place_of(*key).is_none() && sealed.iter().any(|it| key.open(it).is_some())
+            let is_used = Some(*key) == self.of_single_server
+                || sealed.iter().any(|it| key.open(it).is_some());
+            is_used && place_of(*key).is_none()
         });
         let mut reached = with_earlier(vec![current], &history);
         for key in listed.chain(unlisted) {
@@ -84,11 +134,19 @@ impl Keyring {
                 has_changed = true;
             }
         }
-        has_changed.then_some(history)
+        (has_changed || self.has_changed).then_some(history)
     }
 }
 
 impl Generation {
+    fn new(key: Key) -> Self {
+        Self {
+            fingerprint: key.fingerprint(),
+            earlier: Vec::new(),
+            renews: false,
+        }
+    }
+
     fn key_among(&self, keys: &[Key]) -> Option<Key> {
         keys.iter()
             .copied()
@@ -108,11 +166,23 @@ fn with_earlier(mut keys: Vec<Key>, history: &[Generation]) -> Vec<Key> {
 }
 
 impl Service {
-    /// Seals the earlier keys with the current one, and logs what no key opens.
+    /// Seals the earlier keys with the current one, and logs what no key opens. A gateway repeats
+    /// this if a snapshot or another gateway has replaced the history.
     pub async fn reseal_webhook_keys(&self) {
-        while let Err(error) = self.try_resealing().await {
-            tracing::debug!(%error, "failed to reseal the webhook keys; retrying");
-            tokio::time::sleep(RETRY_DELAY).await;
+        loop {
+            while let Err(error) = self.try_resealing().await {
+                tracing::debug!(%error, "failed to reseal the webhook keys; retrying");
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            if !self.webhooks.settings.keys.are_of_cluster() {
+                return;
+            }
+            loop {
+                tokio::time::sleep(RETRY_DELAY).await;
+                if self.keyring().is_ok_and(|it| it.resealed(&[]).is_some()) {
+                    break;
+                }
+            }
         }
     }
 
@@ -127,7 +197,19 @@ impl Service {
     pub(super) fn keyring(&self) -> Result<Keyring, Refusal> {
         let history = self.webhooks.records.get(&KEY_HISTORY.key([]))?;
         let keys = self.webhooks.settings.keys.all()?;
-        Ok(Keyring::new(keys, history.unwrap_or_default()))
+        let mut keyring = Keyring::new(keys, history.unwrap_or_default());
+        if let Some(key) = self.webhooks.settings.keys.of_single_server() {
+            // Another gateway may have begun the history. If it has no webhooks of its own, then
+            // the cluster still grew from this server.
+            let before = &self.webhooks.at_start;
+            let is_origin = !before.has_history
+                && before.in_use_since == self.webhooks.records.get(&IN_USE_SINCE.key([]))?;
+            keyring.inherit(key, is_origin);
+        }
+        if self.webhooks.settings.renews_secrets {
+            keyring.renew();
+        }
+        Ok(keyring)
     }
 
     async fn try_resealing(&self) -> Result<(), Refusal> {
@@ -187,6 +269,20 @@ mod tests {
         let keyring = Keyring::new(keys(), history.clone());
         assert!(keyring.resealed(sealed).is_none());
         keyring
+    }
+
+    #[test]
+    fn other_gateways_get_the_key_of_a_single_server_even_if_they_started_first() {
+        let (cluster, single) = (Key([1; 32]), Key([9; 32]));
+        for (is_origin, base) in [(true, single), (false, cluster)] {
+            let history = &mut Vec::new();
+            start(&[1], &[], history);
+            let mut grown = Keyring::new(vec![cluster, single], history.clone());
+            grown.inherit(single, is_origin);
+            let other = start(&[1], &[], &mut grown.resealed(&[]).unwrap());
+            assert_eq!(other.open(&single.seal(b"secret")).unwrap(), b"secret");
+            assert_eq!(other.of_tenant("a"), base.of_tenant("a"));
+        }
     }
 
     #[test]

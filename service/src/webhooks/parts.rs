@@ -7,6 +7,7 @@ use store::event_log::EventLog;
 use store::records::{Records, SortedKeys};
 
 use super::Webhooks;
+use super::keyring::StateAtStart;
 use crate::Parts;
 
 pub(crate) struct WebhookParts {
@@ -15,6 +16,7 @@ pub(crate) struct WebhookParts {
     pub(super) records: Records,
     pub(super) settings: Arc<Webhooks>,
     pub(super) dead_letter_ids: SortedKeys<u64>,
+    pub(super) at_start: StateAtStart,
 }
 
 impl WebhookParts {
@@ -24,6 +26,7 @@ impl WebhookParts {
             log: Arc::clone(&parts.log),
             records: parts.records.clone(),
             settings: Arc::clone(&parts.webhooks),
+            at_start: StateAtStart::read(&parts.records),
             dead_letter_ids: SortedKeys::default(),
         }
     }

@@ -1,5 +1,8 @@
 //! Encodes webhook signing secrets and encrypts them (ChaCha20-Poly1305) with a key that is kept
 //! outside the store.
+//!
+//! **Invariant**: the data directory keeps every key that this server has had, in a cluster or
+//! alone. A backup, or a start in the other mode, therefore opens everything that is stored.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,24 +17,30 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use crate::Refusal;
 use crate::access::{Secret, random_bytes};
 
-/// The key file in the data directory.
+/// The file with the key that a single server has created.
 pub(crate) const KEY_FILE: &str = "webhooks.key";
+/// The file with the keys of the cluster's secrets, newest first.
+pub(crate) const CLUSTER_KEYS_FILE: &str = "webhooks-cluster.keys";
+/// The key history in the store has older ones.
+const MAX_CLUSTER_KEYS: usize = 16;
 const PREFIX: &str = "whsec_";
 
-/// The source of the encryption key.
-pub enum KeySource {
-    /// The keys of the cluster's secrets, with the current one first.
-    Cluster([[u8; 32]; 4]),
-    /// A key file in this directory, created on first use.
-    Directory(PathBuf),
-    /// No key is available, because the gateways share no secret.
-    Nowhere,
+/// Where the keys come from.
+pub struct KeySource {
+    /// The data directory.
+    pub directory: PathBuf,
+    /// The keys of the configured cluster secrets, with the current one first.
+    pub of_secrets: Vec<[u8; 32]>,
+    /// Whether this is a gateway.
+    pub is_in_cluster: bool,
 }
 
 /// The keys that this server has without reading the store.
 pub(super) struct ConfiguredKeys {
     source: KeySource,
-    /// The content of the key file, once it has been read.
+    /// The content of [`CLUSTER_KEYS_FILE`].
+    of_cluster: Vec<[u8; 32]>,
+    /// The content of [`KEY_FILE`], once it exists.
     of_file: Mutex<Option<[u8; 32]>>,
 }
 
@@ -41,45 +50,57 @@ pub(crate) struct Key(pub(super) [u8; 32]);
 
 impl ConfiguredKeys {
     pub(super) fn new(source: KeySource) -> Self {
-        if let KeySource::Directory(dir) = &source {
-            checksummed::verify(&dir.join(KEY_FILE));
-        }
+        let path = source.directory.join(KEY_FILE);
+        checksummed::verify(&path);
+        let of_file = std::fs::read(path).ok().and_then(|it| it.try_into().ok());
         Self {
+            of_cluster: cluster_keys(&source),
+            of_file: Mutex::new(of_file),
             source,
-            of_file: Mutex::default(),
         }
     }
 
+    /// Whether new secrets can be sealed. Gateways without a secret have no key in common.
     pub(super) fn exist(&self) -> bool {
-        !matches!(self.source, KeySource::Nowhere)
+        !self.source.is_in_cluster || self.are_of_cluster()
     }
 
     pub(super) fn are_of_cluster(&self) -> bool {
-        matches!(self.source, KeySource::Cluster(_))
+        self.source.is_in_cluster && !self.source.of_secrets.is_empty()
     }
 
-    /// Returns the key that seals new secrets.
+    /// Returns the key that this data directory got as a single server, if it has one.
+    pub(super) fn of_single_server(&self) -> Option<Key> {
+        self.of_file.lock().map(Key)
+    }
+
+    /// Returns the key that seals new secrets. A former gateway goes on with that of its cluster.
     pub(super) fn current(&self) -> Result<Key, Refusal> {
-        match &self.source {
-            KeySource::Cluster([current, ..]) => Ok(Key(*current)),
-            KeySource::Directory(dir) => {
-                let mut known = self.of_file.lock();
-                let key = known.map_or_else(|| kept_in(dir), Ok);
-                let key = key.map_err(|error| Refusal::failed("keep webhooks.key", &error))?;
-                Ok(Key(*known.insert(key)))
-            }
-            KeySource::Nowhere => Err(Refusal::invalid(
+        if !self.exist() {
+            return Err(Refusal::invalid(
                 "webhooks in a cluster need cluster.gateway_secret_file",
-            )),
+            ));
         }
+        if let Some(key) = self.of_cluster.first() {
+            return Ok(Key(*key));
+        }
+        let mut known = self.of_file.lock();
+        let key = known.map_or_else(|| kept_in(&self.source.directory), Ok);
+        let key = key.map_err(|error| Refusal::failed("keep webhooks.key", &error))?;
+        Ok(Key(*known.insert(key)))
     }
 
-    /// Returns the current key, followed by the others.
+    /// Returns at least one key. The current one comes first.
     pub(super) fn all(&self) -> Result<Vec<Key>, Refusal> {
-        match &self.source {
-            KeySource::Cluster(keys) => Ok(keys.map(Key).to_vec()),
-            _ => Ok(vec![self.current()?]),
+        let mut all = Vec::from_iter(self.of_cluster.iter().copied().map(Key));
+        all.extend(self.of_single_server());
+        if all.is_empty() {
+            all.push(self.current()?);
         }
+        if !self.source.is_in_cluster {
+            all.extend(self.source.of_secrets.iter().copied().map(Key));
+        }
+        Ok(all)
     }
 
     /// Validates and encrypts a signing secret.
@@ -149,6 +170,29 @@ impl Key {
 /// Encodes a secret in the format that Standard Webhooks libraries expect.
 pub(super) fn spelled(bytes: &[u8]) -> Secret {
     Secret(format!("{PREFIX}{}", STANDARD.encode(bytes)))
+}
+
+/// Reads the keys of cluster secrets. A gateway first adds those of its configuration to the file.
+fn cluster_keys(source: &KeySource) -> Vec<[u8; 32]> {
+    let path = source.directory.join(CLUSTER_KEYS_FILE);
+    checksummed::verify(&path);
+    let (stored, mut keys) = (
+        std::fs::read(&path).unwrap_or_default(),
+        Vec::<[u8; 32]>::new(),
+    );
+    let configured = source.of_secrets.iter().filter(|_| source.is_in_cluster);
+    for key in configured.chain(stored.as_chunks::<32>().0) {
+        if keys.len() < MAX_CLUSTER_KEYS && !keys.contains(key) {
+            keys.push(*key);
+        }
+    }
+    if source.is_in_cluster
+        && keys.as_flattened() != stored.as_slice()
+        && let Err(error) = checksummed::write(&path, keys.as_flattened())
+    {
+        tracing::warn!(%error, "failed to save the webhook keys; backups will lack them");
+    }
+    keys
 }
 
 fn kept_in(dir: &Path) -> io::Result<[u8; 32]> {

@@ -33,6 +33,7 @@ mod round;
 mod runs;
 mod secret_rotation;
 mod secrets;
+mod sharing;
 mod socket;
 mod staleness;
 mod statements;

@@ -24,6 +24,10 @@ fn start(fixture: &Fixture, files: &str, expected: &str) -> Member {
         start = start.set(&format!("cluster.{setting}_file={}", file.display()));
     }
     std::fs::write(&start.log, "").unwrap();
+    // Like a new gateway, it knows only the configured secrets.
+    for name in ["webhooks-cluster.keys", "webhooks-cluster.keys.checksum"] {
+        std::fs::remove_file(start.data.join(name)).ok();
+    }
     let gateway = fixture.start(start);
     gateway.ready();
     gateway.logs(expected, WAIT_TIMEOUT);
