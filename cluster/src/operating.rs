@@ -5,11 +5,13 @@
 
 pub mod drains;
 pub mod erasures;
+mod pauses;
 mod probe;
 mod secrets;
 mod self_check;
 mod status;
 
+pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};
 pub use self_check::SelfCheck;
 pub use status::{MemberStatus, OwnStatus};

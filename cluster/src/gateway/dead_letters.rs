@@ -18,6 +18,7 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicNackOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 
+use super::leader::can_lead;
 use super::members::FORGET_AFTER;
 use super::sweeping::publish_end;
 use super::{ClusterLanguages, Members};
@@ -133,6 +134,7 @@ async fn handle(
         }
     }
     match known(shared, &envelope).await {
+        Known::Accepted if passed.is_paused => resume(shared, judgement, *envelope, passed).await,
         Known::Accepted => {
             find_another(shared, members, languages, judgement, *envelope, passed).await;
         }
@@ -191,6 +193,28 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
         }
     }
     Known::Unknown
+}
+
+/// Holds a job while its problem is paused, and requeues it with the version that is then in use.
+async fn resume(
+    shared: &Arc<Shared>,
+    judgement: JudgementId,
+    mut envelope: Envelope,
+    mut passed: Passed,
+) {
+    loop {
+        // This also slows down a job that returns because a judgehost still knows of the pause.
+        tokio::time::sleep(PAUSE * 2).await;
+        if shared.store.has_verdict(judgement).unwrap_or(false) {
+            return;
+        }
+        if can_lead(shared) && matches!(shared.store.is_paused(envelope.head()), Ok(false)) {
+            break;
+        }
+    }
+    envelope.package = (shared.route)(envelope.head()).package;
+    (passed.is_paused, passed.is_resumed) = (false, true);
+    hand_over(shared, judgement, envelope, passed).await;
 }
 
 /// Holds a job until another judgehost can take it, or fails it if none ever will.

@@ -40,7 +40,7 @@ impl Leading {
 }
 
 /// Whether this gateway may work for the whole cluster.
-fn can_lead(shared: &Shared) -> bool {
+pub(super) fn can_lead(shared: &Shared) -> bool {
     shared.lag().is_some_and(|lag| lag <= MAX_LAG)
         && !shared.store.is_out_of_space()
         && shared.store.shortage().is_none()

@@ -143,6 +143,11 @@ impl AmqpJobs {
         }
     }
 
+    /// Sets the problems whose jobs are passed on because the jury has paused them.
+    pub(crate) fn set_problem_pauses(&self, pauses: Vec<crate::operating::AnnouncedPause>) {
+        self.shared.state.lock().problem_pauses = pauses;
+    }
+
     /// Stops pulling and requeues the jobs that have not started, so that other hosts need not wait
     /// for this one to exit.
     pub fn stop_pulling(&self) {

@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use super::outbox::Receipt;
 use super::shared::{Held, Shared};
 use crate::messages::{Envelope, passed_job};
+use crate::operating::AnnouncedPause;
 use crate::publisher::Message;
 use crate::rules::passing::{Lack, Passed};
 use crate::topology;
@@ -81,6 +82,13 @@ impl Shared {
             }
             package => self.lacking(envelope, package.as_deref()),
         }
+    }
+
+    /// Returns the history to pass a job on with, if a pause keeps it from starting.
+    pub(super) fn pausing(&self, envelope: &Envelope, passed: &Passed) -> Option<Passed> {
+        let stops = |pause: &AnnouncedPause| pause.stops(envelope, passed);
+        let is_stopped = self.state.lock().problem_pauses.iter().any(stops);
+        is_stopped.then(|| passed.clone().paused())
     }
 
     /// Returns the history to pass a job on with, if this host should leave it to one with the

@@ -126,7 +126,9 @@ impl Arrived {
         };
         match prepared {
             Ok((submission, package)) => {
-                let yielding = shared.yielding(&self.envelope, package.as_deref(), &self.passed);
+                let yielding = shared
+                    .pausing(&self.envelope, &self.passed)
+                    .or_else(|| shared.yielding(&self.envelope, package.as_deref(), &self.passed));
                 if let Some(passed) = yielding {
                     let message = shared.passed(judgement, &self.envelope, &passed);
                     return shared.hand_on(self.guard, message, self.acker);

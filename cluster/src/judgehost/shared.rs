@@ -28,6 +28,7 @@ use super::outbox::Outbox;
 use super::shelf::Shelf;
 use crate::broker::Broker;
 use crate::messages::Envelope;
+use crate::operating::AnnouncedPause;
 use crate::publisher::Publisher;
 use crate::rules::Millis;
 use crate::rules::delivery::{Origin, Pull, PullOrder, Slots, Waiting};
@@ -93,6 +94,8 @@ pub(super) struct State {
     pub(super) health: HostHealth,
     /// Whether the host pulls no jobs, for example because it is drained.
     pub(super) is_paused: bool,
+    /// The pauses of judging that the gateways have announced.
+    pub(super) problem_pauses: Vec<AnnouncedPause>,
     /// Whether a self-test is running.
     pub(super) testing: bool,
     /// The time at which the host became unfit.

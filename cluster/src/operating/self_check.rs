@@ -77,12 +77,17 @@ impl SelfCheck {
             }
             self.judge_secrets(&mut own, &all);
             if let Some(jobs) = &self.jobs {
+                let gateways = all.iter().filter(|it| it.role == Role::Gateway);
+                let lists = Vec::from_iter(gateways.filter_map(|it| it.status.pauses.as_deref()));
+                if !lists.is_empty() {
+                    jobs.set_problem_pauses(lists.concat());
+                }
                 jobs.set_paused(own.why_paused().is_some());
             }
             let list = self
                 .records
                 .as_ref()
-                .and_then(|it| DrainList::read(it).ok());
+                .map(|it| (DrainList::read(it).ok(), it.store().pauses().ok()));
             if own != self.members.own_status() || list != stored {
                 stored = list;
                 self.members.set_own_status(own.clone());

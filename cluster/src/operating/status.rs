@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use uuid::Uuid;
 
 use super::drains::DrainList;
+use super::pauses::AnnouncedPause;
 use super::secrets::{SecretCheck, SecretKind};
 use crate::gateway::Members;
 use crate::rules::presence::Role;
@@ -32,6 +33,9 @@ pub struct MemberStatus {
     /// Gateways only: the drained members. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain_list: Option<DrainList>,
+    /// Gateways only: the pauses of judging. Absent while the gateway is behind.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pauses: Option<Vec<AnnouncedPause>>,
     /// Gateways only: the toolchain versions that the API lists, by language.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listed_versions: Option<BTreeMap<String, String>>,

@@ -76,6 +76,12 @@ pub struct Passed {
     /// Those of them for which any toolchain is accepted.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub waived: BTreeSet<String>,
+    /// Whether it was passed on because of a pause of judging.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_paused: bool,
+    /// Whether a gateway has chosen its version again after a pause.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_resumed: bool,
 }
 
 impl Passed {
@@ -100,6 +106,18 @@ impl Passed {
         self.why = "a judgehost has another toolchain than the listed one".to_owned();
         self.refused = self.refused.saturating_add(1);
         self.languages = languages;
+    }
+
+    /// Records that a judgehost did not start the job because of a pause. It counts as a refusal,
+    /// so that a gateway of version 0.3.0 requeues it with a delay.
+    #[must_use]
+    pub fn paused(self) -> Self {
+        Self {
+            lack: Lack::Ability,
+            refused: self.refused.saturating_add(1),
+            is_paused: true,
+            ..self
+        }
     }
 
     /// Returns the kind of queue that the job goes to next. Call it once each time the job is

@@ -9,6 +9,7 @@ use actors::toolchains::ToolchainState;
 use cluster::broker::BrokerState;
 use cluster::gateway::Announcement;
 use cluster::judgehost::AmqpJobs;
+use cluster::operating::AnnouncedPause;
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role;
 use store::records::Records;
@@ -73,6 +74,9 @@ impl Readiness {
             let is_current = why_behind(gateway).is_none();
             let versions = is_current.then(|| gateway.languages.table().listed_versions());
             status.listed_versions = Some(versions.unwrap_or_default());
+            let records = self.records.as_ref().filter(|_| is_current);
+            status.pauses = records
+                .and_then(|it| AnnouncedPause::all(it.store(), |id| self.problems.in_use(id)));
             status.drain_list = list.filter(|_| is_current);
         } else {
             status.building = link.members.is_building();

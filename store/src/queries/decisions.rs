@@ -1,7 +1,7 @@
 //! Reads the jury's [decisions about contests](contests::decisions).
 
-use contests::decisions::{ContestDecision, PAUSES};
-use judging::ids::{ContestId, ProblemId};
+use contests::decisions::{ContestDecision, Effect, PAUSES};
+use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
 
@@ -34,6 +34,28 @@ impl Store {
         let all = self.decisions(PAUSES, contest)?.into_iter();
         let own = all.filter(|it| it.is_pause_of(problem));
         Ok(own.map(|it| it.undone.is_none()).max())
+    }
+
+    /// Returns every readable pause, with its end if it has been undone.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn pauses(&self) -> Result<Vec<(ContestId, ProblemId, Option<Timestamp>)>, StoreError> {
+        let prefix = PAUSES.all().text;
+        let all = self.records(Some((DECISION, &prefix)))?.into_iter();
+        let pauses = all.filter_map(|record| {
+            let (contest, _) = record.key.strip_prefix(prefix.as_str())?.rsplit_once('/')?;
+            let decision: ContestDecision = serde_json::from_str(&record.value).ok()?;
+            let Effect::Pause { problem } = decision.effect else {
+                return None;
+            };
+            Some((
+                ContestId(contest.to_owned()),
+                problem,
+                decision.undone.map(|it| it.at),
+            ))
+        });
+        Ok(pauses.collect())
     }
 
     /// Whether a submission's problem has been paused at any time since it was received.

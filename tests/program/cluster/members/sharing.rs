@@ -2,12 +2,13 @@
 
 use serde_json::{Value, json};
 
+use super::looks::{system, view};
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::{get, post};
 use crate::common::people::{Caller, admin};
 use crate::common::receiver::{OK, Receiver};
-use crate::common::rejudging::text;
+use crate::common::rejudging::{Jury, RIGHT, text};
 use crate::common::server::{Options, Server};
 use crate::common::waiting::within;
 
@@ -79,4 +80,31 @@ fn webhook_secrets_survive_growing_and_shrinking_until_they_are_renewed() {
     let third = gateway(&fixture, "g3", "cluster.renew_webhook_secrets=true");
     assert_ne!(default_secret(second.url()), usual);
     assert_eq!(default_secret(second.url()), default_secret(third.url()));
+}
+
+#[test]
+fn a_pause_holds_queued_jobs_and_they_get_the_corrected_problem() {
+    for is_pulled_during_pause in [true, false] {
+        let fixture = Fixture::new();
+        let gateway = fixture.gateway("g1");
+        let url = gateway.url();
+        let jury = Jury::new(Caller::default(), url);
+        let id = jury.submit(url, "otters", RIGHT);
+        let pause = json!({"type": "pause", "contest": jury.contest, "problem": "own"});
+        let pause = jury.decide(url, pause);
+        let host = is_pulled_during_pause.then(|| {
+            let host = fixture.judgehost("j1");
+            within("the gateway holds the job", WAIT_TIMEOUT, || {
+                system(&gateway)["cluster"]["members"][0]["resting"]
+                    .to_string()
+                    .contains(&id)
+            });
+            host
+        });
+        jury.correct(url);
+        assert_eq!(view(&gateway, &id)["status"], "queued");
+        jury.undo(url, &pause);
+        let _host = host.unwrap_or_else(|| fixture.judgehost("j1"));
+        assert_eq!(verdict(&gateway, &id, WAIT_TIMEOUT), "AC");
+    }
 }

@@ -1,0 +1,65 @@
+//! The jury's pauses of judging. Gateways announce them, because a job that is already queued
+//! reaches a judgehost first. The judgehost passes it on, and a gateway holds it until the pause
+//! ends and gives it the version that is then in use.
+
+use std::cmp::Reverse;
+
+use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
+use serde::{Deserialize, Serialize};
+use store::Store;
+use utoipa::ToSchema;
+
+use crate::messages::Envelope;
+use crate::rules::passing::Passed;
+
+/// How long a pause is announced after its end, for the jobs that were queued throughout.
+const ANNOUNCED_FOR_MS: i64 = 86_400_000;
+/// The most pauses in an announcement.
+const MAX_PAUSES: usize = 256;
+
+/// A current or recent pause of judging.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AnnouncedPause {
+    #[schema(value_type = String)]
+    contest: ContestId,
+    #[schema(value_type = String)]
+    problem: ProblemId,
+    /// When it ended, in milliseconds since 1970.
+    #[schema(value_type = Option<i64>)]
+    ended_ms: Option<Timestamp>,
+    /// The version of the problem that is in use.
+    #[schema(value_type = Option<String>)]
+    version: Option<ContentHash>,
+}
+
+impl AnnouncedPause {
+    /// Returns the pauses to announce, or `None` if the store cannot be read.
+    pub fn all(
+        store: &Store,
+        in_use: impl Fn(&ProblemId) -> Option<ContentHash>,
+    ) -> Option<Vec<Self>> {
+        let (mut all, now) = (store.pauses().ok()?, store.clock().now());
+        all.retain(|it| it.2.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
+        all.sort_by_key(|it| it.2.map(Reverse));
+        all.truncate(MAX_PAUSES);
+        let all = all.into_iter().map(|(contest, problem, ended_ms)| Self {
+            version: in_use(&problem),
+            contest,
+            problem,
+            ended_ms,
+        });
+        Some(all.collect())
+    }
+
+    /// Whether a job must wait for this pause, or names a version from before its end.
+    pub(crate) fn stops(&self, job: &Envelope, passed: &Passed) -> bool {
+        let head = job.head();
+        let is_outdated = |end: Timestamp| {
+            head.received_at <= end && job.package != self.version && !passed.is_resumed
+        };
+        head.contest.as_ref() == Some(&self.contest)
+            && head.problem == self.problem
+            && self.ended_ms.is_none_or(is_outdated)
+    }
+}
