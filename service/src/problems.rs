@@ -7,6 +7,7 @@
 mod availability;
 mod bundles;
 mod committing;
+mod deletion_marks;
 mod error;
 mod footprint;
 mod foreign;

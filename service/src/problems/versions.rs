@@ -13,6 +13,7 @@ use store::records::Transaction;
 use utoipa::ToSchema;
 
 use super::ProblemError;
+use super::deletion_marks::mark_of;
 use super::sources::broken;
 use super::uploading::blocking;
 use crate::commands::retrying;
@@ -157,7 +158,7 @@ impl Service {
             let mut tx = self
                 .problems
                 .records
-                .begin([Aggregate::problem(&id)])
+                .begin([Aggregate::problem(&id), mark_of(&id)])
                 .await?;
             let library = &self.problems.library;
             library.in_use(&id).ok_or(Refusal::NoProblem)?;
@@ -179,6 +180,11 @@ impl Service {
                         users: self.describe_uses(caller, &uses),
                         is_temporary: uses.contests.is_empty() && uses.rejudgings.is_empty(),
                     }));
+                }
+                if kept.is_empty() && !self.has_deletion_mark(&id)? {
+                    drop(tx);
+                    self.set_deletion_mark(&id).await?;
+                    return Err(Refusal::Contended);
                 }
             }
             let (library, problem) = (library.clone(), id.clone());

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use judging::events::Event;
-use judging::ids::{JudgementId, SubmissionId};
+use judging::ids::{JudgementId, ProblemId, SubmissionId};
 use judging::judgements::Cancellation;
 use store::State;
 
@@ -52,6 +52,31 @@ impl Service {
             return Err(Refusal::AlreadyJudged);
         }
         self.view(caller, id).await
+    }
+
+    /// Cancels a submission that was stored just after the deletion of its problem. Returns whether
+    /// it did. The submission is accepted, so a failure is only logged.
+    pub(super) async fn cancel_if_deleted(
+        &self,
+        caller: &Caller,
+        problem: &ProblemId,
+        id: SubmissionId,
+    ) -> bool {
+        if !matches!(self.has_deletion_mark(problem), Ok(true)) {
+            return false;
+        }
+        // The allocation keeps the future of every submission small.
+        let cancelled = Box::pin(async {
+            if self.interrupt_deletion(problem).await? {
+                return Ok(false);
+            }
+            let judgement = self.end(caller, id).await?;
+            Ok::<_, Refusal>(self.submissions.store.is_cancelled(judgement))
+        });
+        cancelled.await.unwrap_or_else(|error| {
+            tracing::warn!(submission = %id, %error, "failed to check for a deletion");
+            false
+        })
     }
 
     async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {

@@ -56,7 +56,17 @@ impl Service {
         );
         let metadata = submission.extras.metadata.clone();
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
-            Ok(()) => self.take(caller, submission).await?,
+            Ok(()) => {
+                let id = submission.problem.clone();
+                let receipt = self.take(caller, submission).await?;
+                if self
+                    .cancel_if_deleted(caller, &id, receipt.submission)
+                    .await
+                {
+                    return Err(unknown_problem());
+                }
+                receipt
+            }
             // A submission accepted before the contest ended can still be repeated afterwards.
             Err(refusal) => match self.submissions.reception.earlier(&submission)? {
                 Some(receipt) => receipt,
@@ -82,7 +92,14 @@ impl Service {
         let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
         let may_be_new = |it: &Submission| self.may_be_new(caller, it, package.as_deref());
-        self.take_by_id(caller, submission, may_be_new).await
+        let id = submission.problem.clone();
+        let receipt = self.take_by_id(caller, submission, may_be_new).await?;
+        // The producer gets the cancellation as its one final reply.
+        if !receipt.repeated {
+            self.cancel_if_deleted(caller, &id, receipt.submission)
+                .await;
+        }
+        Ok(receipt)
     }
 
     /// Passes a submission to admission, unless its id is known. `may_be_new` has the checks that
@@ -281,8 +298,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         let Some(package) = package else {
             self.may_take_part_blindly(caller, submission)?;
-            let sentence = "there is no problem with this id; see /api/v1/problems";
-            return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
+            return Err(unknown_problem());
         };
         if !package.kind.submit_answer {
             self.submissions.availability.check(&submission.language)?;
@@ -292,4 +308,9 @@ impl Service {
         }
         self.may_take_part(caller, submission)
     }
+}
+
+fn unknown_problem() -> Refusal {
+    let sentence = "there is no problem with this id; see /api/v1/problems";
+    drafts::DraftError::new(Code::UnknownProblem, sentence).into()
 }

@@ -1,11 +1,14 @@
 //! What one member knows must reach the others: keys, pauses, deletions and broken contest files.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use super::looks::{system, view};
+use super::uploads::upload;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
-use crate::common::http::{get, post};
+use crate::common::http::{delete, get, post};
 use crate::common::people::{Caller, admin};
 use crate::common::receiver::{OK, Receiver};
 use crate::common::rejudging::{Jury, RIGHT, text};
@@ -106,5 +109,28 @@ fn a_pause_holds_queued_jobs_and_they_get_the_corrected_problem() {
         jury.undo(url, &pause);
         let _host = host.unwrap_or_else(|| fixture.judgehost("j1"));
         assert_eq!(verdict(&gateway, &id, WAIT_TIMEOUT), "AC");
+    }
+}
+
+#[test]
+fn a_deletion_and_a_simultaneous_submission_never_both_succeed() {
+    let fixture = Fixture::new();
+    let gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    let urls = gateways.each_ref().map(|it| it.url());
+    for round in 0..30_u8 {
+        let id = format!("p{round}");
+        upload(&fixture, &gateways[0], &id, "42");
+        let (deleted, submitted) = std::thread::scope(|scope| {
+            let deleted = scope.spawn(|| delete(urls[0], &format!("/api/v1/problems/{id}")));
+            // Each round meets another step of the deletion.
+            std::thread::sleep(Duration::from_millis(round.into()));
+            let url = urls[usize::from(round % 2)];
+            let submitted = Caller::default().offer(url, &json!({"problem": id}));
+            (deleted.join().unwrap(), submitted)
+        });
+        match deleted.status {
+            204 => assert_eq!(submitted.json()["code"], "unknown_problem"),
+            status => assert_eq!([status, submitted.status], [409, 202]),
+        }
     }
 }
