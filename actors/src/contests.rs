@@ -13,6 +13,8 @@ use std::path::PathBuf;
 
 use contests::ContestFile;
 use judging::ids::{ContestId, Timestamp};
+use judging::records::{CLUSTER, RecordType};
+use serde::{Deserialize, Serialize};
 
 pub use self::index::Contests;
 pub use self::registry::Registry;
@@ -22,6 +24,8 @@ pub use self::registry::Registry;
 pub struct Files {
     /// When they were read.
     pub read_at: Timestamp,
+    /// Whether the broken files of other gateways count too.
+    pub is_in_cluster: bool,
     /// The valid files.
     pub valid: BTreeMap<ContestId, ContestFile>,
     /// Where each valid file is.
@@ -34,8 +38,12 @@ pub struct Files {
     pub remarks: Vec<(ContestId, String)>,
 }
 
+/// The broken files that each gateway has reported to the others.
+pub const BROKEN_FILES: RecordType<BrokenFile, 2> =
+    RecordType::new(CLUSTER, "broken-file/{gateway}/{number}");
+
 /// A contest file that could not be loaded.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokenFile {
     /// The file.
     pub path: PathBuf,

@@ -6,6 +6,7 @@
 //! stays unacknowledged for long.
 
 mod barrier;
+mod broken_files;
 mod copies;
 mod dead_letters;
 mod doubts;
@@ -32,6 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use barrier::{ReadBarrier, Stale};
+pub use broken_files::BrokenFileReports;
 pub use copies::Copies;
 pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;

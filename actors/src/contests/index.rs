@@ -7,7 +7,7 @@ use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR;
 
-use super::Files;
+use super::{BrokenFile, Files};
 
 /// All contests at one moment.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +24,8 @@ pub struct Contests {
     pub withheld: BTreeMap<ContestId, Arc<Contest>>,
     /// The names of the tenants that were removed.
     pub removed_tenants: Arc<BTreeSet<String>>,
+    /// The broken files of this server and of the other gateways.
+    pub broken: Arc<Vec<BrokenFile>>,
     /// The contests that list or dropped a problem, by its name without the owner.
     by_problem: Arc<HashMap<String, Vec<ContestId>>>,
     /// The permanent id of each account, with each contest in which it is a member of a team.
@@ -92,7 +94,7 @@ impl Contests {
     }
 
     /// Replaces or removes a contest. Returns whether [`Contests::reindex`] is needed.
-    pub(super) fn put(&mut self, id: &ContestId, new: Option<Contest>, files: &Files) -> bool {
+    pub(super) fn put(&mut self, id: &ContestId, new: Option<Contest>) -> bool {
         let old = self.by_id.remove(id).or(self.withheld.remove(id));
         if let Some(old) = &old {
             self.index(old, false);
@@ -112,7 +114,7 @@ impl Contests {
         let is_removed = new.file.as_ref().is_some_and(|it| it.removed.is_some());
         // A contest that has started goes on as it was. One that has not must not start at a time
         // that the broken edit may have been meant to change.
-        let mut broken = files
+        let mut broken = self
             .broken
             .iter()
             .filter(|it| it.contest.as_ref() == Some(id));
@@ -142,7 +144,7 @@ impl Contests {
                 ids.push(contest.id.clone());
             }
         }
-        let embargoes = files.broken.iter().map(|file| {
+        let embargoes = self.broken.iter().map(|file| {
             let going_on = file.contest.as_ref().and_then(|id| self.by_id.get(id));
             let is_released = |word: &str| going_on.is_some_and(|it| it.lists(&word.into()));
             let words = file.words.iter().filter(|word| !is_released(word));
@@ -217,7 +219,7 @@ mod tests {
         let mut contest = Contest::parse(text, Timestamp(hour * HOUR)).unwrap();
         (contest.id, contest.tenant) = (id.into(), tenant.into());
         contest.schedule.paused_at = is_paused.then_some(Timestamp((hour + 1) * HOUR));
-        all.put(&id.into(), Some(contest), &Files::default());
+        all.put(&id.into(), Some(contest));
     }
 
     #[test]
@@ -228,7 +230,7 @@ mod tests {
         put(&mut all, "b", "two", 1, true);
         put(&mut all, "c", "removed", 1, false);
         put(&mut all, "d", "one", 1, false);
-        all.put(&"d".into(), None, &Files::default());
+        all.put(&"d".into(), None);
         for (order, ids) in [(&all.earliest_first, "ba"), (&all.latest_first, "ab")] {
             assert_eq!(
                 String::from_iter(order.values().map(|it| it.id.as_str())),

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use contests::records::{Assembly, FILE_TEXTS, Write, split_key, writes};
 use contests::{Contest, ContestFile, FileState};
 use judging::ids::{ContestId, Timestamp};
-use judging::records::{CONTEST, RecordSet, TENANT};
+use judging::records::{CLUSTER, CONTEST, RecordSet, TENANT};
 use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
 
 use super::taken_ids::{reject_files, why_taken};
-use super::{Contests, Files};
+use super::{BROKEN_FILES, BrokenFile, Contests, Files};
 
 /// The source of the current contests.
 pub struct Registry {
@@ -114,9 +114,13 @@ impl Registry {
         let (since, mut contests) = self.current.read().clone();
         let (count, records) = self.store.records_since(CONTEST, since)?;
         let (_, keys) = self.store.journal_since(since);
-        let has_removal = keys.is_none_or(|keys| keys.iter().any(|it| it.0 == TENANT))
-            && self.removed_tenants()? != *contests.removed_tenants;
-        let Some(records) = records.filter(|_| !has_removal) else {
+        let has = |kind: &str| {
+            keys.as_ref()
+                .is_none_or(|keys| keys.iter().any(|it| it.0 == kind))
+        };
+        let must_load = has(TENANT) && self.removed_tenants()? != *contests.removed_tenants
+            || has(CLUSTER) && self.broken_files()? != *contests.broken;
+        let Some(records) = records.filter(|_| !must_load) else {
             let contests = Arc::new(self.load(state)?);
             *self.current.write() = (count, Arc::clone(&contests));
             return Ok(contests);
@@ -139,10 +143,37 @@ impl Registry {
                 .into_iter()
                 .map(|record| state.set(&record, Some(now))),
         );
-        let empty = Contests::without(self.removed_tenants()?);
+        let mut empty = Contests::without(self.removed_tenants()?);
+        empty.broken = Arc::new(self.broken_files()?);
         let mut contests = self.assemble(state, empty, ids)?;
         contests.reindex(&self.files);
         Ok(contests)
+    }
+
+    fn broken_files(&self) -> Result<Vec<BrokenFile>, StoreError> {
+        let mut all = self.files.broken.clone();
+        if !self.files.is_in_cluster {
+            return Ok(all);
+        }
+        for record in self
+            .store
+            .records(Some((CLUSTER, &BROKEN_FILES.all().text)))?
+        {
+            let Ok(file) = serde_json::from_str::<BrokenFile>(&record.value) else {
+                continue;
+            };
+            match all
+                .iter_mut()
+                .find(|it| (&it.path, &it.contest) == (&file.path, &file.contest))
+            {
+                Some(same) => {
+                    same.since = same.since.min(file.since);
+                    same.words.extend(file.words);
+                }
+                None => all.push(file),
+            }
+        }
+        Ok(all)
     }
 
     fn removed_tenants(&self) -> Result<BTreeSet<String>, StoreError> {
@@ -164,7 +195,7 @@ impl Registry {
         for id in ids {
             let stored = state.assemblies.get(&id).and_then(|it| it.contest(&id));
             let contest = self.with_file(state, &id, stored.as_ref())?.or(stored);
-            is_stale |= contests.put(&id, contest, &self.files);
+            is_stale |= contests.put(&id, contest);
         }
         if is_stale {
             contests.reindex(&self.files);

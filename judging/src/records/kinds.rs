@@ -29,7 +29,7 @@ kinds! {
     /// The id of the last commit that changed an aggregate.
     REVISION = "revision" [Quiet];
     /// What the cluster remembers about its members.
-    CLUSTER = "cluster" [];
+    CLUSTER = "cluster" [Journaled];
     /// Who holds a name that was used before; see [`crate::identities`].
     NAME = "name" [];
     /// The last action on a version of an uploaded package.

@@ -42,7 +42,7 @@ pub(super) struct Storage {
     pub(super) records: Records,
     pub(super) janitor: Addr<Janitor>,
     boards: Arc<Boards>,
-    contests: Arc<Registry>,
+    pub(super) contests: Arc<Registry>,
     _followers: Followers,
 }
 
@@ -90,7 +90,9 @@ impl SubsystemBuilder<'_> {
             Arc::clone(clock),
         ));
         let admission = Admission::new(Arc::clone(&gate), Arc::clone(&log));
-        let files = contest_files::load(&config.paths.contests, &config.paths.data, clock.now());
+        let mut files =
+            contest_files::load(&config.paths.contests, &config.paths.data, clock.now());
+        files.is_in_cluster = cluster.is_some();
         let contests = Registry::open(&store, files).context("failed to read the contests")?;
         let boards = Boards::new(
             Arc::clone(clock),

@@ -9,7 +9,9 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use cluster::duty::Duty;
-use cluster::gateway::{Housekeeping, announce_and_listen, report_usage, roster};
+use cluster::gateway::{
+    BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
+};
 use cluster::operating::{SelfCheck, erasures};
 use cluster::stream_log::{self, HistorySource};
 use cluster::transfer::builds::BuildWorker;
@@ -60,6 +62,7 @@ impl System {
         if let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) {
             self.share_limits_and_languages(storage, gateway);
             self.start_gateway_tasks(config, storage, gateway)?;
+            self.share_broken_files(storage, gateway);
             self.start_housekeeping(config, gateway)?;
         }
         if launch.in_background {
@@ -369,6 +372,19 @@ impl System {
                 let languages = Arc::clone(&gateway.languages);
                 languages.record(records, move || why_behind(&gateway).is_some())
             });
+    }
+
+    fn share_broken_files(&self, storage: &Storage, gateway: &Gateway) {
+        let reports = BrokenFileReports {
+            name: gateway.link.name.clone(),
+            contests: Arc::clone(&storage.contests),
+            records: storage.records.clone(),
+            members: Arc::clone(&gateway.link.members),
+            barrier: Arc::clone(&gateway.barrier),
+        };
+        self.tasks
+            .service
+            .actor("broken-contest-files", reports, BrokenFileReports::run);
     }
 
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {

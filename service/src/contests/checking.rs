@@ -180,7 +180,7 @@ impl Check<'_> {
 
     fn file(&mut self) {
         let (files, id) = (self.service.contests.registry.files(), &self.contest.id);
-        for broken in &files.broken {
+        for broken in self.service.contests.registry.current().broken.iter() {
             let name = broken.path.file_name().unwrap_or_default().display();
             let message = format!("the contest file {name} is broken: {}", broken.reason);
             match &broken.contest {

@@ -114,7 +114,7 @@ impl Service {
             next_cursor: page.next_cursor,
         };
         if caller.is_operator() && pager.after.is_none() {
-            for broken in &self.contests.registry.files().broken {
+            for broken in self.contests.registry.current().broken.iter() {
                 let file = broken.path.file_name().unwrap_or_default();
                 list.broken.push(BrokenContest {
                     file: file.display().to_string(),

@@ -13,6 +13,7 @@ use crate::common::people::{Caller, admin};
 use crate::common::receiver::{OK, Receiver};
 use crate::common::rejudging::{Jury, RIGHT, text};
 use crate::common::server::{Options, Server};
+use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 const ALLOW: &str = "webhooks.allow=127.0.0.1";
@@ -132,5 +133,23 @@ fn a_deletion_and_a_simultaneous_submission_never_both_succeed() {
             204 => assert_eq!(submitted.json()["code"], "unknown_problem"),
             status => assert_eq!([status, submitted.status], [409, 202]),
         }
+    }
+}
+
+#[test]
+fn a_contest_file_that_is_broken_at_one_gateway_counts_at_all() {
+    const VALID: &str = "id: cup\nstart_time: now+1:00:00\nduration: 2h\nteams: [{id: a}]\n\
+        problems: [{id: slow}]\n";
+    let fixture = Fixture::new();
+    let (other, file) = (fixture.gateway("g2"), fixture.dir.join("none/cup.yaml"));
+    let broken = VALID.replace("[{id: slow}]", "[{id: slow}, {id: sum}");
+    for (content, counts) in [(VALID, [1, 0]), (broken.as_str(), [0, 1]), (VALID, [1, 0])] {
+        std::fs::write(&file, content).unwrap();
+        panic_after_start("broken-contest-files");
+        let _gateway = fixture.gateway("g1");
+        within(content, WAIT_TIMEOUT, || {
+            let list = get(other.url(), "/api/v1/contests").json();
+            ["contests", "broken"].map(|it| list[it].as_array().map_or(0, Vec::len)) == counts
+        });
     }
 }

@@ -1,0 +1,100 @@
+//! Reports this gateway's broken contest files, so that all gateways hide their problems.
+//!
+//! A report ends when its gateway starts without the fault or is removed. It also ends when that
+//! gateway is absent and one that started later has a valid file of that name, as after a
+//! deployment that gives gateways new names.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::contests::{BROKEN_FILES, BrokenFile, Registry};
+use store::records::{RecordError, Records};
+
+use super::{Members, ReadBarrier, roster};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// The most files that a gateway reports.
+const MAX_FILES: usize = 256;
+/// The space for the names in a file, so that its report fits into a record.
+const MAX_WORD_BYTES: usize = 48 << 10;
+
+/// The dependencies of the task.
+#[derive(Clone)]
+pub struct BrokenFileReports {
+    /// The name of this gateway.
+    pub name: String,
+    /// Its contests.
+    pub contests: Arc<Registry>,
+    /// The records of the cluster.
+    pub records: Records,
+    /// The other processes of the cluster.
+    pub members: Arc<Members>,
+    /// The read barrier of this gateway.
+    pub barrier: Arc<ReadBarrier>,
+}
+
+impl BrokenFileReports {
+    /// Runs forever.
+    pub async fn run(self) {
+        let mut own = BTreeMap::new();
+        for (file, number) in self.contests.files().broken.iter().zip(0..MAX_FILES) {
+            own.insert(
+                BROKEN_FILES.key([&self.name, &number]).text,
+                self.report(file),
+            );
+        }
+        loop {
+            if self.barrier.state().is_ok()
+                && let Err(error) = self.update(&own).await
+            {
+                tracing::debug!(%error, "failed to report the broken contest files; will retry");
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    fn report(&self, file: &BrokenFile) -> BrokenFile {
+        let (mut file, mut room) = (file.clone(), MAX_WORD_BYTES);
+        file.path = file.path.to_string_lossy().into_owned().into();
+        file.reason = format!("at gateway {}: {:.1000}", self.name, file.reason);
+        file.words.retain(|word| {
+            let left = room.checked_sub(serde_json::json!(word).to_string().len() + 1);
+            room = left.unwrap_or(room);
+            left.is_some()
+        });
+        file
+    }
+
+    async fn update(&self, own: &BTreeMap<String, BrokenFile>) -> Result<(), RecordError> {
+        let stored = BTreeMap::from_iter(self.records.all(&BROKEN_FILES.all())?);
+        for (key, file) in own {
+            if stored.get(key) != Some(file) {
+                self.records
+                    .set(&BROKEN_FILES.stored_key(key), file)
+                    .await?;
+            }
+        }
+        for (key, file) in &stored {
+            let gateway = key.split('/').nth(1).unwrap_or_default();
+            if !own.contains_key(key) && self.has_ended(gateway, file)? {
+                self.records.delete(&BROKEN_FILES.stored_key(key)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn has_ended(&self, gateway: &str, file: &BrokenFile) -> Result<bool, RecordError> {
+        if gateway == self.name {
+            return Ok(true);
+        }
+        if !self.members.are_known() || self.members.has_gateway(gateway) {
+            return Ok(false);
+        }
+        let files = self.contests.files();
+        let is_corrected =
+            files.read_at > file.since && files.paths.values().any(|it| *it == file.path);
+        let known = roster::known_gateways(&self.records)?;
+        Ok(is_corrected || known.iter().all(|it| it.0 != gateway))
+    }
+}
