@@ -6,6 +6,7 @@
 
 mod credentials;
 mod streams;
+mod users;
 
 use std::sync::{Arc, mpsc};
 use std::time::Duration;

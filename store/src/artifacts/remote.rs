@@ -2,11 +2,13 @@
 //! Reference counts are local, so each data directory has a random id and objects of its own.
 //!
 //! **Invariants**: the id is durable before any file is evicted. An object counts as lost only if
-//! the marker object beside it can be read, so a wrong or empty bucket is an outage.
+//! the marker object beside it can be read, so a wrong or empty bucket is an outage. Nothing is
+//! deleted while a copy of the data directory, which has the same id, is known.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, io};
 
 use judging::ids::ContentHash;
@@ -36,6 +38,8 @@ pub(super) struct Remote {
     pub(super) tier: Option<ObjectTier>,
     id_file: PathBuf,
     id: OnceLock<Uuid>,
+    /// The name of this copy of the data directory, once the bucket knows it.
+    user: OnceLock<String>,
     /// Why the last probe failed. Reads then fail at once instead of waiting for a timeout.
     outage: Mutex<Option<BucketError>>,
 }
@@ -47,6 +51,10 @@ impl ObjectTier {
             self.prefix.trim_end_matches('/')
         );
         key.trim_start_matches('/').to_owned()
+    }
+
+    fn directory(&self, id: Uuid) -> String {
+        self.key(id, "").trim_end_matches('/').to_owned()
     }
 
     fn key_of(&self, id: Uuid, hash: &ContentHash) -> String {
@@ -66,6 +74,7 @@ impl Remote {
             tier,
             id_file,
             id,
+            user: OnceLock::new(),
             outage: Mutex::default(),
         })
     }
@@ -100,7 +109,22 @@ impl Remote {
         }
         let checked = self.check_marker();
         *self.outage.lock() = checked.clone().err();
-        Ok(checked?)
+        checked?;
+        if self.user.get().is_none() {
+            let (tier, id) = self.location()?;
+            let user = copy_name(&self.id_file).map_err(StoreError::file(&self.id_file))?;
+            // A full bucket takes no object, and must still allow deletions.
+            if tier
+                .bucket
+                .names_in(&tier.key(id, "users"))?
+                .iter()
+                .all(|it| *it != user)
+            {
+                tier.bucket.add_user(&tier.directory(id), &user)?;
+            }
+            self.user.get_or_init(|| user);
+        }
+        Ok(())
     }
 
     fn check_marker(&self) -> Result<(), BucketError> {
@@ -144,6 +168,14 @@ impl Remote {
 
     pub(super) fn delete(&self, hashes: &[ContentHash]) -> Result<(), BucketError> {
         let (tier, id) = self.location()?;
+        if !hashes.is_empty() {
+            let user = self.user.get().map_or("", String::as_str);
+            tier.bucket.check_only_user(
+                &tier.directory(id),
+                user,
+                "a copy of this data directory",
+            )?;
+        }
         let keys = hashes.iter().map(|hash| tier.key_of(id, hash));
         tier.bucket.delete_all(keys.collect())?;
         metrics::counter!("gavel_object_store_deletions_total").increment(hashes.len() as u64);
@@ -157,4 +189,16 @@ impl Remote {
             .names_in(&tier.key(id, &format!("{shard:02x}")))?;
         Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
     }
+}
+
+/// Returns a name that stays when a file is renamed, and differs for a copy of it.
+fn copy_name(file: &Path) -> io::Result<String> {
+    let file = fs::metadata(file)?;
+    let created = file
+        .created()
+        .ok()
+        .and_then(|it| it.duration_since(UNIX_EPOCH).ok());
+    Ok(created
+        .map_or(u128::from(file.ino()), |it| it.as_nanos())
+        .to_string())
 }

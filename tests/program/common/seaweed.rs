@@ -100,7 +100,12 @@ impl Seaweed {
             .skip(1)
             .filter_map(|it| it.split('<').next());
         let keys = keys.filter(|it| it.starts_with(prefix) && !it.ends_with("/marker"));
+        let keys = keys.filter(|it| !it.contains("/users/"));
         keys.map(str::to_owned).collect()
+    }
+
+    pub(crate) fn delete(&self, key: &str) {
+        self.request("DELETE", &format!("/{key}"), "").unwrap();
     }
 
     pub(crate) fn put(&self, key: &str, content: &str) {

@@ -1,7 +1,8 @@
 //! Removes deleted versions from the bucket.
 //!
 //! **Invariant**: only a recorded deletion removes anything. A version that was stored but never
-//! committed stays until all versions of its problem are deleted.
+//! committed stays until all versions of its problem are deleted. Nothing is removed while another
+//! cluster uses the same prefix.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -9,11 +10,15 @@ use std::time::Duration;
 
 use actors::problems::{Inventory, VersionState};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
+use judging::records::{CLUSTER, RecordType};
 use store::records::{RecordError, Records};
 use supervision::clock::Clock;
 
 use super::{PackageBucket, SWEEP_MARKER, directory};
 use crate::transfer::TransferError;
+
+/// The random name of this cluster in the bucket.
+const BUCKET_USER: RecordType<String, 0> = RecordType::new(CLUSTER, "bucket-user");
 
 /// How long a deleted version stays. It is far longer than an upload, or the skew between clocks.
 const GRACE_MS: i64 = 24 * 3_600_000;
@@ -31,8 +36,19 @@ impl PackageBucket {
         clock: &dyn Clock,
     ) -> Result<Infallible, RecordError> {
         loop {
+            let key = BUCKET_USER.key([]);
+            let Some(user) = records.get(&key)? else {
+                records.set(&key, &uuid::Uuid::new_v4().to_string()).await?;
+                continue;
+            };
             let (own, versions, now) = (self.clone(), Inventory::recorded(records)?, clock.now());
-            let swept = supervision::blocking(move || own.sweep(&versions, now)).await;
+            let swept = supervision::blocking(move || {
+                own.bucket.add_user(&own.root, &user)?;
+                own.bucket
+                    .check_only_user(&own.root, &user, "another cluster")?;
+                own.sweep(&versions, now)
+            })
+            .await;
             let delay = match swept.unwrap_or(Err(TransferError::Ended)) {
                 Ok(()) => INTERVAL,
                 Err(error) => {

@@ -149,3 +149,10 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
     ));
     assert_eq!(sweep(2, 0, VersionState::Deleted), 0);
 }
+
+#[test]
+fn a_cluster_removes_no_packages_under_the_prefix_of_another() {
+    let (fixture, s3) = (Fixture::new(), Seaweed::start());
+    s3.tier().bucket.add_user("site/packages", "other").unwrap();
+    gateway(&fixture, &s3, "g1").logs("another cluster uses the same objects", WAIT_TIMEOUT);
+}

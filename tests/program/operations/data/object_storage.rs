@@ -356,3 +356,32 @@ fn an_object_is_written_in_several_parts() {
     let is_same = bucket.get_all(vec!["large".to_owned()]).unwrap() == [Some(content)];
     assert!(is_same);
 }
+
+#[test]
+fn a_copy_of_a_data_directory_deletes_nothing_until_the_original_is_given_up() {
+    let (s3, dir) = (Seaweed::start(), tempfile::tempdir().unwrap());
+    let (mut original, data) = (Server::start(options(&s3)), dir.path().join("copy"));
+    run(original.url());
+    wait_for_eviction(&original);
+    original.terminate();
+    let copied = std::process::Command::new("cp")
+        .arg("-a")
+        .args([&original.data(), &data])
+        .status();
+    assert!(copied.unwrap().success());
+    let copy = Server::start(Options {
+        data: Some(data),
+        ..options(&s3).with("retention.keep_output_seconds=1")
+    });
+    let advice = "gone for good, delete s3://gavel/";
+    within("it is reported", WAIT_TIMEOUT, || {
+        copy.log().contains(advice)
+    });
+    assert_eq!(s3.keys("site").len(), 2);
+    let log = copy.log();
+    let (_, rest) = log.split_once(advice).unwrap();
+    s3.delete(rest.split(['"', ' ', '\n']).next().unwrap());
+    within("the output is deleted", WAIT_TIMEOUT, || {
+        s3.keys("site").len() == 1
+    });
+}
