@@ -7,6 +7,7 @@
 mod making;
 mod proc_files;
 mod throttling;
+mod withheld;
 
 use std::fs::File;
 use std::io;
@@ -27,6 +28,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 use self::making::Resources;
 pub use self::making::{Site, SiteConfig};
 pub use self::proc_files::ProcFiles;
+pub use self::withheld::Withheld;
 use crate::link::faults::{backend_error, step};
 use crate::link::socket::Socket;
 pub use crate::native::Usage;
@@ -106,6 +108,18 @@ impl WorkspaceSandbox {
             .as_ref()
             .map(|it| it.site.throttling.total())
             .unwrap_or_default()
+    }
+
+    /// Returns the time that the host has withheld. Call this at least once a second, because it
+    /// also takes the samples.
+    pub fn withheld(&self) -> Withheld {
+        let read = |it: &mut Resources| {
+            it.clock.read(|| {
+                let (used, threads) = it.groups.cpu_and_threads();
+                withheld::Sample::take(used, it.site.throttling.total(), &threads)
+            })
+        };
+        self.remains().as_mut().map(read).unwrap_or_default()
     }
 
     /// Updates the figures that `ps`, `top` and `free` show in a native sandbox.

@@ -13,6 +13,7 @@ use runner::workspace::{Plan, WORK};
 
 use super::WorkspaceSandbox;
 use super::throttling::Throttling;
+use super::withheld::Clock;
 use crate::docker::workspaces::{Container, Containers};
 use crate::link::{embedded, faults::step, socket::Socket};
 use crate::native::{Mode, WorkspaceGroups, entries};
@@ -55,6 +56,7 @@ pub(super) struct Resources {
     _container: Option<Container>,
     pub(super) groups: WorkspaceGroups,
     pub(super) site: Arc<Site>,
+    pub(super) clock: Clock,
 }
 
 impl Site {
@@ -167,6 +169,7 @@ impl Site {
                 _container,
                 groups,
                 site: self,
+                clock: Clock::default(),
             },
         ))
     }

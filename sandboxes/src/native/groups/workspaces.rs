@@ -161,6 +161,13 @@ impl WorkspaceGroups {
             .collect()
     }
 
+    /// Returns the CPU time so far, and the ids of all threads, one on each line.
+    pub(crate) fn cpu_and_threads(&self) -> (Duration, String) {
+        let list = find(&self.directories, &["tasks", "cgroup.threads"]);
+        let threads = list.and_then(|it| std::fs::read_to_string(it).ok());
+        (cpu_of(&self.directories), threads.unwrap_or_default())
+    }
+
     pub(crate) fn usage(&self) -> Usage {
         let number = |files: &[&str], key| number(&self.directories, files, key);
         Usage {
