@@ -212,8 +212,28 @@ fn serve_packages(
     Ok(Some(running))
 }
 
+/// The port is a part of each app's URL, so a port that was picked freely is used again.
+fn listen_for_apps(config: &Config, bound: BoundAddress) -> anyhow::Result<std::net::TcpListener> {
+    let (mut address, file) = (config.apps.listen, config.paths.data.join("apps.port"));
+    if address.port() != 0 {
+        return Ok(bound.listen()?);
+    }
+    if let Ok(port) = std::fs::read_to_string(&file).unwrap_or_default().parse() {
+        address.set_port(port);
+        match BoundAddress::bind(address, "apps.listen").and_then(BoundAddress::listen) {
+            Ok(listener) => return Ok(listener),
+            Err(error) => tracing::info!(%error, "apps get a new port"),
+        }
+    }
+    let listener = bound.listen()?;
+    if let Err(error) = std::fs::write(file, listener.local_addr()?.port().to_string()) {
+        tracing::warn!(%error, "failed to store the port of apps");
+    }
+    Ok(listener)
+}
+
 fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::Result<()> {
-    let (listener, proxies) = (bound.listen()?, system.proxies.clone());
+    let (listener, proxies) = (listen_for_apps(config, bound)?, system.proxies.clone());
     listener.set_nonblocking(true)?;
     let usual = format!("http://*.localhost:{}", listener.local_addr()?.port());
     let addresses = apps::Addresses::of(&config.apps.url)

@@ -169,6 +169,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         workspaces::read,
         workspaces::end,
         workspaces::extend,
+        workspaces::change,
         workspaces::recording,
         workspaces::download,
         workspaces::upload,

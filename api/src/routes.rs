@@ -351,6 +351,7 @@ fn of_workspaces(all: &mut Routes) {
     all.add("GET /api/v1/workspaces/{id}", workspaces::read);
     all.add("DELETE /api/v1/workspaces/{id}", workspaces::end);
     all.add("POST /api/v1/workspaces/{id}/extend", workspaces::extend);
+    all.add("POST /api/v1/workspaces/{id}/change", workspaces::change);
     all.add(
         "GET /api/v1/workspaces/{id}/recording",
         workspaces::recording,

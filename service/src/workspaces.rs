@@ -1,6 +1,7 @@
 //! Access to workspaces and races. A workspace is visible to its user and to its tenant's services
 //! and admins. Other callers get a not-found error.
 
+mod changing;
 mod files;
 pub mod following;
 pub mod making;

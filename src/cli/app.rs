@@ -13,12 +13,19 @@ use serde_json::{Value, json};
 use super::submit::ServerArgs;
 use super::workspace::{ALL, state};
 use super::workspace_files::read_folder;
+use crate::client::api::Api;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A description of the app, or a folder to upload (hidden files and links are skipped)
-    #[arg(value_name = "PROMPT|FOLDER", required_unless_present = "repository")]
+    #[arg(value_name = "PROMPT|FOLDER", required_unless_present_any = ["repository", "prompt"])]
     wish: Option<String>,
+    /// A description that may look like a path, or a change to the folder or the repository
+    #[arg(long, value_name = "TEXT")]
+    prompt: Option<String>,
+    /// Runs the generator even if the same prompt was generated within the last hour
+    #[arg(long)]
+    regenerate: bool,
     /// A repository with the app's sources
     #[arg(long)]
     repository: Option<String>,
@@ -39,10 +46,9 @@ pub(crate) struct Args {
 /// Creates the app. The exit code is 1 if its workspace ends before the app is ready.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (api, body) = (args.server.api()?, request(args)?);
-    let mut view: WorkspaceView = api.ask("POST", ALL, Some(&body), &[])?.read()?;
-    let (own, mut last_line) = (format!("{ALL}/{}", view.id), String::new());
+    let view: WorkspaceView = api.ask("POST", ALL, Some(&body), &[])?.read()?;
     if !view.app {
-        api.ask("DELETE", &own, None, &[])?;
+        api.ask("DELETE", &format!("{ALL}/{}", view.id), None, &[])?;
         anyhow::bail!("the profile {} has no port", view.profile);
     }
     if args.profile.is_none() && body["prompt"].is_string() && view.profile == "static-site" {
@@ -50,8 +56,20 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             "note: the server has no model (apps.model_url), so the prompt only fills a template"
         );
     }
+    follow(&api, view)
+}
+
+pub(super) fn is_changing(view: &WorkspaceView) -> bool {
+    view.change
+        .as_ref()
+        .is_some_and(|it| json!(it.state) == "running")
+}
+
+/// Shows the progress of a new or changed app, and prints its URL.
+pub(super) fn follow(api: &Api, mut view: WorkspaceView) -> anyhow::Result<ExitCode> {
+    let (own, mut last_line) = (format!("{ALL}/{}", view.id), String::new());
     let mut shown = HashSet::new();
-    while view.url.is_none() && view.reason.is_none() {
+    while (view.url.is_none() || is_changing(&view)) && view.reason.is_none() {
         let line = format!(
             "{:3} % {} {}",
             view.progress,
@@ -73,6 +91,13 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         print_failure(&view);
         return Ok(ExitCode::FAILURE);
     };
+    if let Some(why) = view.change.as_ref().and_then(|it| it.message.as_ref()) {
+        anstream::eprintln!("gavel: {why}\nthe earlier version is running at {url}");
+        return Ok(ExitCode::FAILURE);
+    }
+    if view.reused && view.change.is_none() {
+        anstream::eprintln!("note: the files are from the cache; --regenerate writes new ones");
+    }
     anstream::eprintln!(
         "100 % ready until {}, or: gavel workspace rm {:.8}",
         view.expires_at.unwrap_or_default(),
@@ -88,20 +113,47 @@ fn request(args: &Args) -> anyhow::Result<Value> {
     if let Some(name) = &args.git_ref {
         body["ref"] = json!(name);
     }
-    let is_folder = |wish: &str| {
-        Path::new(wish).is_dir() || ["./", "../", "/"].iter().any(|it| wish.starts_with(it))
-    };
+    if args.regenerate {
+        body["regenerate"] = json!(true);
+    }
+    body["prompt"] = json!(args.prompt);
     match &args.wish {
-        Some(folder) if is_folder(folder) => {
+        Some(folder) if Path::new(folder).is_dir() => {
             let files = read_folder(Path::new(folder))
                 .with_context(|| format!("failed to read the folder {folder}"))?;
             ensure!(!files.is_empty(), "{folder} has no files");
             body["files"] = json!(files);
         }
+        Some(url) if is_url(url) => {
+            anyhow::bail!("a URL is not a prompt; use --repository URL to start a repository")
+        }
+        Some(path) if is_path(path) || args.prompt.is_some() => {
+            anyhow::bail!("{path} is not a folder; use --prompt if it describes the app")
+        }
         Some(prompt) => body["prompt"] = json!(prompt),
+        None if args.prompt.is_some() => {}
         None => body["profile"] = json!(args.profile.as_deref().unwrap_or("static-site")),
     }
     Ok(body)
+}
+
+fn is_url(text: &str) -> bool {
+    let text = text.trim();
+    !text.contains(char::is_whitespace) && (text.contains("://") || text.starts_with("git@"))
+}
+
+/// Whether a text looks more like the name of a file or folder than like a description.
+fn is_path(text: &str) -> bool {
+    let text = text.trim();
+    // Some languages write sentences without spaces.
+    let is_name = !text.contains(char::is_whitespace)
+        && (text.contains(['/', '\\']) || text.is_ascii() && text.contains(['.', '-', '_']));
+    is_name
+        || Path::new(text).exists()
+        || text.ends_with('/') && !text.contains("://")
+        || ["./", "../", "/", "~/"]
+            .iter()
+            .any(|it| text.starts_with(it))
 }
 
 fn print_failure(view: &WorkspaceView) {

@@ -5,6 +5,7 @@ mod panes;
 
 use std::process::ExitCode;
 
+use anyhow::Context;
 use gavel_api::OneJob;
 use gavel_config::units::{Span, parse_span};
 use gavel_service::workspaces::views::JobView;
@@ -13,6 +14,8 @@ use serde_json::{Value, json};
 use self::panes::Panes;
 use super::submit::ServerArgs;
 use crate::client::terminal;
+
+const AGENTS: [&str; 2] = ["claude-alternative", "claude-standard"];
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -24,6 +27,15 @@ pub(crate) struct Args {
     /// Comma-separated profiles to compare, such as npm,pnpm or pip,uv [default: set by the server]
     #[arg(long, value_delimiter = ',', value_name = "PROFILES")]
     contenders: Option<Vec<String>>,
+    /// Races the two bundled agents, claude-alternative and claude-standard
+    #[arg(long, conflicts_with = "contenders")]
+    agents: bool,
+    /// Replaces the instructions of an agent; can be repeated
+    #[arg(long, value_name = "PROFILE=FILE")]
+    instructions: Vec<String>,
+    /// A shell command that must succeed after each build [default: the project's tests]
+    #[arg(long, value_name = "COMMAND")]
+    check: Option<String>,
     /// Time limit for the builds [default: set by the profiles]
     #[arg(long, value_parser = parse_span)]
     timeout: Option<Span>,
@@ -36,6 +48,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let api = args.server.api()?;
     let contenders = match &args.contenders {
         Some(named) => json!(named),
+        None if args.agents => json!(AGENTS),
         None => api
             .ask("GET", "/api/v1/profiles", None, &[])?
             .read::<Value>()?["suggested"]
@@ -44,6 +57,17 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let mut body = json!({"repositoryUrl": address(&args.repository), "contenders": contenders, "timeout": args.timeout});
     if let Some(name) = &args.git_ref {
         body["ref"] = json!(name);
+    }
+    if let Some(command) = &args.check {
+        body["check"] = json!(command);
+    }
+    for given in &args.instructions {
+        let (profile, file) = given
+            .split_once('=')
+            .context("--instructions takes PROFILE=FILE")?;
+        let text = judging::text::read(std::path::Path::new(file))
+            .with_context(|| format!("failed to read {file}"))?;
+        body["instructions"][profile] = json!(text);
     }
     let made: Value = api.ask("POST", "/api/jobs", Some(&body), &[])?.read()?;
     let id = made["jobId"].as_str().unwrap_or_default();
@@ -61,11 +85,20 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 fn print_results(job: &JobView) {
     let number =
         |value: Option<f64>, unit| value.map_or("-".to_owned(), |it| format!("{it:.2} {unit}"));
-    let line = |[a, b, c, d, e, f]: [&str; 6]| {
-        anstream::println!("{a:14} {b:>9} {c:>9} {d:>9} {e:>12}  {f}")
+    let line = |[a, b, c, d, e, f, g, h]: [&str; 8]| {
+        anstream::println!("{a:18} {b:>9} {c:>9} {d:>9} {e:>12} {f:>9}  {g:8}  {h}")
     };
     anstream::println!();
-    line(["contender", "bell", "time", "CPU", "memory", "end"]);
+    line([
+        "contender",
+        "bell",
+        "time",
+        "CPU",
+        "memory",
+        "counted",
+        "check",
+        "end",
+    ]);
     for it in &job.results {
         let end = format!(
             "{}: {}",
@@ -78,6 +111,8 @@ fn print_results(job: &JobView) {
             &number(it.seconds, "s"),
             &number(it.cpu_ms.map(|it| it / 1e3), "s"),
             &number(it.memory_bytes.map(|it| it as f64 / 1_048_576.0), "MiB"),
+            &number(it.counted_seconds, "s"),
+            json!(it.check).as_str().unwrap_or("-"),
             &end,
         ]);
     }
@@ -86,10 +121,20 @@ fn print_results(job: &JobView) {
             anstream::println!("{}: {notice}", it.profile);
         }
     }
+    let has = |check: &str| job.results.iter().any(|it| json!(it.check) == check);
+    let remark = if has("untested") && !has("passed") {
+        " (untested)"
+    } else {
+        ""
+    };
     match &job.winner {
-        Some(winner) => anstream::println!("{winner} wins"),
+        Some(winner) if job.walkover => anstream::println!("{winner} wins by walkover{remark}"),
+        Some(winner) => anstream::println!("{winner} wins{remark}"),
+        None if job.tied.is_empty() && has("failed") => {
+            anstream::println!("no winner: no contender passed the tests")
+        }
         None if job.tied.is_empty() => anstream::println!("no winner: {}", job.status),
-        None => anstream::println!("tie between {}", job.tied.join(" and ")),
+        None => anstream::println!("tie between {}{remark}", job.tied.join(" and ")),
     }
 }
 

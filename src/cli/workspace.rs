@@ -45,6 +45,13 @@ pub(crate) enum Args {
         #[arg(value_parser = parse_span)]
         ttl: Option<Span>,
     },
+    /// Changes a ready app with a follow-up prompt, and waits for the result
+    Change {
+        #[command(flatten)]
+        one: One,
+        /// What to change
+        prompt: String,
+    },
     /// Saves the files of a running workspace or a failed app as a .tar.gz archive
     Download {
         #[command(flatten)]
@@ -135,6 +142,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
                 .expires_at
                 .unwrap_or_default()
         ),
+        Args::Change { one, prompt } => {
+            let begun = one.ask("POST", "/change", Some(&json!({"prompt": prompt})))?;
+            return super::app::follow(&one.server.api()?, begun);
+        }
         Args::Download { one, output } => {
             let id = one.ask("GET", "", None)?.id;
             workspace_files::download(&one.server.api()?, &id, output.clone())?;
@@ -186,6 +197,12 @@ fn list(api: &Api) -> anyhow::Result<Vec<WorkspaceView>> {
 pub(super) fn state(view: &WorkspaceView) -> String {
     if view.throttled {
         return "throttled".to_owned();
+    }
+    if super::app::is_changing(view) {
+        return "changing".to_owned();
+    }
+    if view.unresponsive {
+        return "unresponsive".to_owned();
     }
     if view.restarting {
         return "restarting".to_owned();

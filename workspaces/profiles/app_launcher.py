@@ -1,194 +1,116 @@
-"""Detects the kind of app in the current directory, installs its dependencies and starts it."""
+"""Installs and starts the app in the current directory. A declared command goes before a guess."""
 
 from __future__ import annotations
 
-import importlib.util
-import json
 import os
 import re
 import shlex
 import shutil
 import subprocess
-import sys
-from dataclasses import dataclass, field
 from pathlib import Path
 
-from app_site import EXAMPLES, project_files, read, refuse_servers
-from app_status import announce, fail, report
+import app_plans as plans
+from app_plans import OWN, PREPARED, VIRTUAL_ENVIRONMENT, Plan, Step
+from app_site import read
+from app_status import fail, report, show, warn
 
-OWN = Path(__file__).parent
-# These are outside /work, so that they are neither served nor downloaded.
-VIRTUAL_ENVIRONMENT = OWN / "app-venv"
-PREPARED = OWN / "app-prepared"
-
-NODE_ENTRIES = ["index.js", "app.js", "server.mjs", "index.mjs", "src/index.js", "src/server.js"]
-PYTHON_ENTRIES = ["main.py", "server.py", "run.py", "wsgi.py", "asgi.py", "*.py"]
-NESTED_PYTHON_ENTRIES = ["*/main.py", "*/app.py", "*/__init__.py"]
-FRAMEWORK_PACKAGES = {"Flask": ["flask"], "FastAPI": ["fastapi", "uvicorn"]}
-INSTALL_FAILED = (
-    "the dependencies could not be installed with {}; "
-    "check their names, and that the server's workspaces.registries allows {}"
-)
-
-
-@dataclass
-class Step:
-    """A command that prepares the app, with the messages for its start and its failure."""
-
-    title: str
-    command: list[str]
-    failure: str
+PYTHON_SERVERS = re.compile(r"\b(gunicorn|uvicorn|hypercorn|daphne|waitress|flask)\b")
+USES_PYTHON = re.compile(rf"\bpython3?\b|\.py\b|{PYTHON_SERVERS.pattern}")
+# Beside a Python app, a start script with one of these only watches the assets.
+ASSET_TOOLS = re.compile(r"\b(webpack|vite|parcel|gulp|grunt|sass|tailwindcss|react-scripts|watch)")
+# The files with a start command for another platform, and the pattern of that command.
+OTHER_PLATFORMS = {
+    "Dockerfile": r"(?m)^(?:CMD|ENTRYPOINT)\s+(.+)",
+    "render.yaml": r"startCommand:\s*(.+)",
+    "app.yaml": r"(?m)^entrypoint:\s*(.+)",
+}
+# The lines in which pip and npm say why they failed, the most telling kind first.
+CAUSES = [
+    r"ERROR: .*(requires a different Python.*)",
+    r"ERROR: (No matching distribution.*|Cannot install.*)",
+    r"npm (?:error|ERR!) (?:notarget|404|403|gyp ERR! stack) +(.+)",
+    r"(.*(?i:error): .+|.*: (?:command )?not found)",
+]
 
 
-@dataclass
-class Plan:
-    kind: str
-    command: list[str]
-    steps: list[Step] = field(default_factory=list)
+def read_procfile() -> dict[str, str]:
+    text = read(Path("Procfile")) if Path("Procfile").is_file() else ""
+    return dict(re.findall(r"(?m)^[ \t]*([\w-]+)[ \t]*:[ \t]*(\S.*?)\s*$", text))
 
 
-def read_package() -> dict[str, object]:
-    try:
-        package = json.loads(read(Path("package.json")))
-    except FileNotFoundError:
-        return {}
-    except (ValueError, RecursionError) as error:
-        fail(f"package.json is not valid JSON in UTF-8: {error}")
-    if not isinstance(package, dict):
-        fail("package.json must contain an object")
-    return package
-
-
-def section(package: dict[str, object], name: str) -> dict[str, str]:
-    found = package.get(name)
-    return {key: str(value) for key, value in found.items()} if isinstance(found, dict) else {}
-
-
-def vite_command(scripts: dict[str, str]) -> list[str]:
-    options = ["--host", "127.0.0.1", "--port", os.environ["PORT"], "--strictPort"]
-    options += ["--clearScreen", "false"]
-    for name in "dev", "start":
-        # npm appends the options to the script, so Vite must be its last command.
-        if re.search(r"(^|\s)vite(?! build| preview)( [^&|;\"']*)?$", scripts.get(name, "")):
-            return ["npm", "run", name, "--", *options]
-    return ["node", "node_modules/vite/bin/vite.js", *options]
-
-
-def node_plan() -> Plan | None:
-    package = read_package()
-    scripts = section(package, "scripts")
-    dependencies = section(package, "dependencies") | section(package, "devDependencies")
-    kind = "Express" if "express" in dependencies else "Node.js"
-    entries = [it for it in [str(package.get("main")), *NODE_ENTRIES] if os.path.isfile(it)]
-    if Path("server.js").is_file():
-        plan = Plan(kind, ["node", "server.js"])
-    elif "vite" in dependencies and re.search(
-        r"\b(vite|run dev)( |$)", scripts.get("start", "vite")
-    ):
-        if not PREPARED.exists():
-            refuse_servers(project_files())  # Vite serves every file of the project.
-        plan = Plan("Vite", vite_command(scripts))
-    elif "start" in scripts:
-        plan = Plan(kind, ["npm", "start"])
-    elif kind == "Express" and entries:
-        plan = Plan(kind, ["node", entries[0]])
-    elif kind == "Express" and not Path("index.html").exists():
-        fail("package.json needs a start script, or a main file that exists")
-    else:
-        return None
-    if not all(os.path.exists(f"node_modules/{name}") for name in dependencies):
-        install = ["npm", "install", "--no-audit", "--no-fund", "--no-progress", "--include=dev"]
-        failure = INSTALL_FAILED.format("npm", "npm")
-        plan.steps.append(Step("Installing dependencies with npm", install, failure))
-        if "build" in scripts and plan.kind != "Vite":
-            plan.steps.append(Step("Building", ["npm", "run", "build"], "npm run build failed"))
-    return plan
-
-
-def declared_requirements(folder: Path = Path()) -> list[str]:
-    """Returns the project's dependencies as arguments for pip."""
-    if (folder / "requirements.txt").is_file():
-        return ["-r", str(folder / "requirements.txt")]
-    if not (folder / "pyproject.toml").is_file():
+def django_steps(declared: str) -> list[Step]:
+    """Adapts Django to the app's address, and returns what the declared commands leave undone."""
+    text = read(Path("manage.py")) if Path("manage.py").is_file() else ""
+    if not (module := re.search(r"""DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)""", text)):
         return []
-    if sys.version_info < (3, 11):
-        return [str(folder.resolve())]
-    import tomllib
-
-    try:
-        settings = tomllib.loads(read(folder / "pyproject.toml"))
-    except ValueError as error:
-        fail(f"pyproject.toml is not valid TOML in UTF-8: {error}")
-    project = settings.get("project", {})
-    if "dependencies" in project:
-        return [str(it) for it in project["dependencies"]]
-    return [str(folder.resolve())] if "build-system" in settings else []
-
-
-def python_sources() -> dict[Path, str]:
-    """Returns the files that may define a Python app, the most likely one first."""
-    patterns = ["app.py", *PYTHON_ENTRIES, *NESTED_PYTHON_ENTRIES]
-    paths = [path for pattern in patterns for path in sorted(Path().glob(pattern))[:100]]
-    ignored = (".", "test", "conftest")
-    return {it: read(it) for it in paths if it.is_file() and not str(it).startswith(ignored)}
-
-
-def python_plan() -> Plan | None:
-    sources = python_sources()
-    framework = re.search(r"\b(Flask|FastAPI)\(", "\n".join(sources.values()))
-    creates_app = re.compile(r"\b(Flask|FastAPI|create_app)\(|\b(app|uvicorn)\.run\(")
-    entries = [
-        path
-        for path, text in sources.items()
-        if path == Path("app.py") or (framework and creates_app.search(text))
-    ]
-    if not entries:
-        return None
-    requirements = declared_requirements()
-    if entries[0].parent.name and Path("index.html").exists() and not requirements:
-        return None  # This may be a static site with example code.
-    plan = Plan("Python", ["python3", "app.py"])
-    if framework:
-        plan = Plan(framework[1], ["python3", str(OWN / "app_python.py"), str(entries[0])])
-        packages = FRAMEWORK_PACKAGES[plan.kind]
-        requirements += [it for it in packages if not importlib.util.find_spec(it)]
-    return with_requirements(plan, requirements)
-
-
-def django_plan(pattern: str) -> Plan | None:
-    for script in sorted(Path().glob(pattern)):
-        is_example = EXAMPLES.search(str(script)) and Path("index.html").exists()
-        if script.is_file() and "django" in read(script) and not is_example:
-            requirements = declared_requirements(script.parent) or declared_requirements()
-            requirements += [] if importlib.util.find_spec("django") else ["django"]
-            plan = Plan("Django", ["python3", str(OWN / "app_django.py"), str(script)])
-            return with_requirements(plan, requirements)
-    return None
-
-
-def with_requirements(plan: Plan, requirements: list[str]) -> Plan:
-    if requirements:
-        plan.steps = pip_steps(requirements)
-        os.environ["PATH"] = f"{VIRTUAL_ENVIRONMENT}/bin:{os.environ['PATH']}"
-    return plan
-
-
-def pip_steps(requirements: list[str]) -> list[Step]:
-    create = [sys.executable, "-m", "venv", "--system-site-packages", str(VIRTUAL_ENVIRONMENT)]
-    if importlib.util.find_spec("pip"):
-        create.append("--without-pip")  # This saves several seconds.
-    install = ["python3", "-m", "pip", "install", "--disable-pip-version-check", "--no-input"]
-    install += ["--no-cache-dir", "--no-compile", "--retries", "2", *requirements]
+    os.environ["GAVEL_DJANGO_SETTINGS"] = os.environ.get("DJANGO_SETTINGS_MODULE", module[1])
+    os.environ["DJANGO_SETTINGS_MODULE"] = "app_django_settings"
+    os.environ["PYTHONPATH"] = f"{os.environ.get('PYTHONPATH', '.')}:{OWN}"
     return [
-        Step("Creating a virtual environment", create, "the server needs python3-venv"),
-        Step("Installing dependencies with pip", install, INSTALL_FAILED.format("pip", "pypi")),
+        Step(f"Running {it}", ["python3", "manage.py", it, "--noinput"], f"{it} failed", True)
+        for it in ("migrate", "collectstatic")
+        if it not in declared
     ]
+
+
+def python_steps(declared: str) -> list[Step]:
+    requirements = plans.declared_requirements()
+    if not requirements and not USES_PYTHON.search(declared):
+        return []
+    requirements += [it for it in PYTHON_SERVERS.findall(declared) if not shutil.which(it)]
+    port = os.environ["PORT"]
+    os.environ.update(FLASK_RUN_PORT=port, UVICORN_PORT=port, FLASK_DEBUG="0")
+    return plans.pip_steps(requirements) + django_steps(declared)
+
+
+def procfile_plan(web: str, release: str) -> Plan:
+    # Flask and FastAPI get the port and lose their debugger here too.
+    script = re.search(r"\bpython3? ([\w/]+\.py)$", web)
+    text = read(Path(script[1])) if script and os.path.isfile(script[1]) else ""
+    if script and re.search(r"\b(Flask|FastAPI|create_app)\(", text) and ".run(" in text:
+        web = f"{web[: script.start(1)]}{OWN}/app_python.py {script[1]}"
+    steps = plans.npm_steps() + python_steps(f"{release}; {web}")
+    # With -e, a failed migration in `a; b` does not go unnoticed.
+    return Plan("Procfile", ["bash", "-ec", web], steps)
+
+
+def guess(scripts: dict[str, str]) -> Plan:
+    for name, pattern in OTHER_PLATFORMS.items():
+        if os.path.isfile(name) and (found := re.findall(pattern, read(Path(name)))):
+            warn(f"the command in {name} is not used; a Procfile can name it: {found[-1]}")
+    plan = plans.python_plan() if Path("app.py").is_file() else plans.django_plan("manage.py")
+    if not plan and (node := plans.node_plan()):
+        return node
+    plan = plan or plans.python_plan() or plans.django_plan("[!.]*/manage.py")
+    plan = plan or Plan("static", ["python3", str(OWN / "app_static.py")])
+    for name in sorted(scripts.keys() & {"start", "dev", "serve"}):
+        warn(f"the {name} script in package.json is not used; a Procfile can name it")
+    # The project may have its built assets already.
+    for step in plans.npm_steps() if "build" in scripts else []:
+        step.is_optional = True
+        plan.steps.append(step)
+    return plan
 
 
 def detect() -> Plan:
-    plan = python_plan() if Path("app.py").is_file() else django_plan("manage.py")
-    plan = plan or node_plan() or python_plan() or django_plan("[!.]*/manage.py")
-    return plan or Plan("static", ["python3", str(OWN / "app_static.py")])
+    processes, scripts = read_procfile(), plans.section(plans.read_package(), "scripts")
+    web, release = processes.pop("web", ""), processes.pop("release", "")
+    start = scripts.get("start", "")
+    has_python_app = any(map(os.path.isfile, ["app.py", "manage.py"]))
+    is_for_assets = has_python_app and ASSET_TOOLS.search(start) and not USES_PYTHON.search(start)
+    if web and not (start and re.fullmatch(r"npm( run)? start", web)):
+        plan = procfile_plan(web, release)
+    elif start and (web or not is_for_assets) and (node := plans.node_plan()):
+        plan = node
+        plan.steps += python_steps(start) if USES_PYTHON.search(start) or has_python_app else []
+    else:
+        plan = guess(scripts)
+    if release:
+        failure = "the release command of the Procfile failed"
+        plan.steps.append(Step("Running the release command", ["bash", "-ec", release], failure))
+    if processes:
+        warn(f"these processes of the Procfile are not started: {', '.join(processes)}")
+    return plan
 
 
 def begin(title: str, command: list[str]) -> None:
@@ -198,27 +120,45 @@ def begin(title: str, command: list[str]) -> None:
         fail(f"{command[0]} is not installed on the server; install it or set workspaces.tools")
 
 
+def run(step: Step) -> str | None:
+    """Returns the message of a step that fails, with the cause that its command printed."""
+    begin(step.title, step.command)
+    tail = ""
+    with subprocess.Popen(step.command, stderr=subprocess.PIPE) as process:
+        assert process.stderr
+        while text := process.stderr.readline(4096).decode(errors="replace"):
+            show(text)
+            tail = f"{tail[-20_000:]}{text[:300].rstrip()}\n"
+    if process.returncode == 0:
+        return None
+    causes = (found[1] for it in CAUSES if (found := re.search(f"(?m)^(?:{it})", tail)))
+    what, separator, advice = step.failure.partition("; ")
+    cause = next(causes, f"exit code {process.returncode}")
+    return f"{what} ({cause[:200]}){separator}{advice}"
+
+
 def prepare(plan: Plan) -> str | None:
-    """Runs the steps, except after a restart. Returns the message of the step that failed."""
-    if not PREPARED.exists():
+    """Runs the steps, unless they have succeeded before. Returns the first failure."""
+    first = None
+    for step in [] if PREPARED.exists() else plan.steps:
+        if failure := run(step):
+            first = first or failure
+            if not step.is_optional:
+                fail(first)
+            warn(failure)
+    if first is None:
         PREPARED.touch()
-        for step in plan.steps:
-            begin(step.title, step.command)
-            if subprocess.call(step.command) != 0:
-                return step.failure
-    return None
+    return first
 
 
 def main() -> None:
     os.environ.setdefault("npm_config_update_notifier", "false")
     plan = detect()
+    os.environ["PATH"] = f"{VIRTUAL_ENVIRONMENT}/bin:{os.environ['PATH']}:/work/node_modules/.bin"
     failure = prepare(plan)
-    if failure:
-        announce(f"Warning: {failure}")
     begin(f"Starting the {plan.kind} app", plan.command)
     if failure is None:
         os.execvp(plan.command[0], plan.command)
-    # The app may work anyway, for example if only a linter is missing.
     if subprocess.call(plan.command) != 0:
         fail(failure)
 

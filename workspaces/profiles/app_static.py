@@ -5,9 +5,10 @@ from pathlib import Path
 
 import serve
 from app_site import ADVICE, ASSET, linked_files, missing_parts, project_files, read, refuse_servers
-from app_status import announce, fail
+from app_status import announce, fail, warn
 
 MANIFESTS = {"package.json", "deno.json", "composer.json", "requirements.txt", "pom.xml"}
+SITE_FOLDERS = ["public", "dist", "build", "_site", "site", "www", "public_html", "web", "static"]
 
 
 def check(files: list[Path], withheld: list[Path]) -> None:
@@ -26,7 +27,18 @@ def check(files: list[Path], withheld: list[Path]) -> None:
         fail(f"the project has no index.html, and Gavel cannot start {unknown[0]}; {ADVICE}")
 
 
+def enter_site() -> None:
+    """Changes to the folder with the site, if the project's root has no page."""
+    folders = [it for it in SITE_FOLDERS if os.path.isfile(f"{it}/index.html")]
+    if folders and not os.path.islink(folders[0]) and not any(Path().glob("*.htm*")):
+        refuse_servers(project_files())
+        announce(f"Serving the folder {folders[0]}")
+        os.chdir(folders[0])
+        serve.ROOT = os.getcwd()
+
+
 def main() -> None:
+    enter_site()
     files = project_files()
     others = [it for it in files if not ASSET.search(str(it))]
     linked = linked_files(files) if others else set()
@@ -36,7 +48,7 @@ def main() -> None:
         names = ", ".join(map(str, withheld[:8]))
         announce(f"Not served, because no page links to them ({len(withheld)}): {names}")
     if missing := missing_parts():
-        announce(f"index.html refers to missing files: {', '.join(missing[:8])}")
+        warn(f"index.html refers to missing files: {', '.join(missing[:8])}")
 
     class Handler(serve.Handler):
         def may_serve(self, path: str) -> bool:

@@ -1,9 +1,11 @@
 # Installs the dependencies of the project in the current directory, builds it and runs its tests.
 # The optional argument is a build tool, or `alternative` for a rival of the project's usual tool.
+# With `check`, it uses the dependencies that a contender has installed, where it finds them.
 # shellcheck shell=sh
 set -eu
 # Test runners on a terminal would otherwise wait for changes.
 export CI=true
+mode=${1:-}
 
 fail() {
   printf '\033[31m%s\033[0m\n' "$*" >&2
@@ -12,19 +14,36 @@ fail() {
 }
 
 # A project without tests succeeds, but its result says so.
-no_tests() { printf 'no tests were found' >"$GAVEL_NOTE_FILE"; echo "No tests found."; }
+no_tests() {
+  printf none >"$GAVEL_TESTS_FILE"
+  printf 'no tests were found' >"$GAVEL_NOTE_FILE"
+  echo "No tests found."
+}
 
-# Notes that there are no tests, unless a file matches these arguments of find.
-expect_tests() { [ -n "$(find . -type f "$@" -print -quit)" ] || no_tests; }
+# A check that cannot run says nothing against the build.
+unable() {
+  [ "$mode" = check ] || fail "$@"
+  printf none >"$GAVEL_TESTS_FILE"
+  printf 'the tests were not run: %s' "$*" | tee "$GAVEL_NOTE_FILE"
+  exit 0
+}
+
+has_file() { [ -n "$(find . -type f "$@" -print -quit)" ]; }
 
 has() { command -v "$1" >/dev/null; }
 
-need() { has "$1" || fail "$1 is not installed; add its directory to workspaces.tools"; }
+need() { has "$1" || unable "$1 is not installed; add its directory to workspaces.tools"; }
 
 run() {
   need "$1"
   printf '\033[1m$ %s\033[0m\n' "$*"
   "$@" || { code=$? && fail "$* failed"; }
+}
+
+run_tests() {
+  need "$1"
+  printf started >"$GAVEL_TESTS_FILE"
+  run "$@"
 }
 
 exists() {
@@ -46,25 +65,37 @@ node_workspaces() {
     all ? JSON.stringify(all.packages ?? all) : process.exit(1)'
 }
 
-# Runs a script of the project, or else that script of each package in a monorepo.
+is_pnpm_monorepo() { grep -qs ^packages: pnpm-workspace.yaml; }
+
+has_node_tests() {
+  exists package.json && has node || return
+  if has_script test; then return; fi
+  if node_workspaces >/dev/null; then npm pkg get scripts.test --workspaces --json | grep '": *"'
+  elif is_pnpm_monorepo; then grep -rh --include=package.json --exclude-dir=node_modules '"test" *:' .
+  fi | grep -qv 'no test specified'
+}
+
+# node_script RUN NAME: runs a script of the project, or else of each package in a monorepo.
 node_script() {
-  if has_script "$1"; then run "$tool" run "$1"
-  elif [ "$tool" = pnpm ] && grep -qs ^packages: pnpm-workspace.yaml; then
-    run pnpm --recursive --if-present run "$1"
-  elif node_workspaces >/dev/null; then run npm run "$1" --workspaces --if-present
-  elif [ "$1" = test ]; then no_tests
-  else echo "There is no $1 script."
+  if has_script "$2"; then "$1" "$tool" run "$2"
+  elif [ "$tool" = pnpm ] && is_pnpm_monorepo; then "$1" pnpm --recursive --if-present run "$2"
+  elif node_workspaces >/dev/null; then "$1" npm run "$2" --workspaces --if-present
+  else echo "There is no $2 script."
   fi
 }
 
+test_node() { if has_node_tests; then node_script run_tests test; else no_tests; fi; }
+
 build_node() {
   exists package.json || fail "$1 needs a package.json"
-  if [ "$1" = npm ] && grep -qs ^packages: pnpm-workspace.yaml && ! node_workspaces >/dev/null; then
-    fail "this monorepo needs pnpm"
+  if [ "$1" = npm ] && is_pnpm_monorepo && ! node_workspaces >/dev/null; then
+    unable "this monorepo needs pnpm"
   fi
   # A race may use another package manager than the one that the project names.
   [ "$1" != pnpm ] || export COREPACK_ENABLE_STRICT=0
-  if [ "$1" = npm ] && exists package-lock.json npm-shrinkwrap.json; then
+  if [ "$mode" = check ] && [ -d node_modules ]; then
+    echo "The dependencies are installed."
+  elif [ "$1" = npm ] && exists package-lock.json npm-shrinkwrap.json; then
     run npm ci --no-audit --no-fund
   elif [ "$1" = npm ]; then
     run npm install --no-audit --no-fund
@@ -78,8 +109,8 @@ build_node() {
   else
     run "$1" install
   fi
-  node_script build
-  node_script test
+  node_script run build
+  test_node
 }
 
 is_python_package() {
@@ -88,7 +119,7 @@ is_python_package() {
 
 # Passes its arguments to find, for each file with Python tests.
 python_tests() {
-  find . -name '.?*' -prune -o \
+  find . \( -name '.?*' -o -name node_modules -o -name site-packages \) -prune -o \
     \( -name 'test_*.py' -o -name '*_test.py' -o -name test.py -o -name tests.py \) "$@"
 }
 
@@ -126,8 +157,13 @@ python_install() {
 }
 
 build_python() {
-  exists pyproject.toml setup.py requirements.txt ||
+  exists pyproject.toml setup.py requirements.txt || has_tests pip ||
     fail "$tool needs a pyproject.toml, setup.py or requirements.txt"
+  if [ "$mode" = check ]; then
+    for venv in "$PWD/.venv" "$PWD/venv" /tmp/venv /tmp/.venv; do
+      if exists "$venv/bin/pytest" && has_tests pip; then run_tests "$venv/bin/python" -m pytest; return; fi
+    done
+  fi
   if [ "$tool" = uv ]; then
     run uv venv --python "$(command -v python3)" /tmp/venv
   else
@@ -151,17 +187,18 @@ test_python() {
     run python -m compileall -q .
     no_tests
   elif exists /tmp/venv/bin/pytest; then
-    run python -m pytest
+    run_tests python -m pytest
   elif exists manage.py; then
-    run python manage.py test
+    run_tests python manage.py test
   elif [ -n "$(python_tests -exec grep -lE 'pytest|^(async )?def test|^class Test\w*(\((object)?\))?:' {} +)" ]; then
     python_install pytest
-    run python -m pytest
+    run_tests python -m pytest
   else
     # The files are named, because discovery skips directories without an __init__.py.
     python_tests -print | cut -c3- >/tmp/tests.txt
     while read -r file; do set -- "$@" "$file"; done </tmp/tests.txt
-    run env PYTHONPATH=src:tests:test python -m unittest "$@"
+    run_tests env PYTHONPATH=src:tests:test python -m unittest "$@"
+    grep -q "def test\|assert" "$@" || no_tests
   fi
 }
 
@@ -175,7 +212,7 @@ build_make() {
   targets=$(make -qp .DEFAULT 2>/dev/null | sed '/^# Not a target/,+1d')
   for target in test check; do
     if printf '%s\n' "$targets" | grep -q "^$target:"; then
-      run make "$@" "$target"
+      run_tests make "$@" "$target"
       return
     fi
   done
@@ -183,10 +220,11 @@ build_make() {
 }
 
 build_cmake() {
+  [ "$mode" != check ] || rm -rf /tmp/build
   run cmake -S . -B /tmp/build "$@"
   run cmake --build /tmp/build --parallel "$(nproc)"
   cd /tmp/build
-  run ctest --output-on-failure
+  run_tests ctest --output-on-failure
   ctest -N | grep -q '^Total Tests: [1-9]' || no_tests
 }
 
@@ -204,31 +242,55 @@ build_jvm() {
   wrapper=$1 installed=$2
   shift 2
   if exists "$wrapper" && chmod +x "$wrapper" && { ! has "$installed" || "./$wrapper" --version; }; then
-    run "./$wrapper" "$@"
+    run_tests "./$wrapper" "$@"
   else
-    run "$installed" "$@"
+    run_tests "$installed" "$@"
   fi
 }
 
-usual_tool() {
-  if exists build.sh; then echo build.sh
-  elif exists gradlew build.gradle build.gradle.kts settings.gradle settings.gradle.kts; then echo gradle
-  elif exists pom.xml; then echo maven
-  elif exists Cargo.toml; then echo cargo
-  elif exists go.mod; then echo go
-  elif exists CMakeLists.txt; then echo cmake
-  elif is_python_package; then echo pip
-  elif exists package.json && { ! has_makefile || has_script build || has_script test; }; then
+# Prints the tools that could build the project, the most likely one first.
+possible_tools() {
+  if exists build.sh; then echo build.sh; fi
+  if exists gradlew build.gradle build.gradle.kts settings.gradle settings.gradle.kts; then echo gradle; fi
+  if exists pom.xml; then echo maven; fi
+  if exists Cargo.toml; then echo cargo; fi
+  if exists go.mod; then echo go; fi
+  if exists CMakeLists.txt; then echo cmake; fi
+  if is_python_package; then echo pip; fi
+  if exists package.json && { ! has_makefile || has_script build || has_script test; }; then
     if exists pnpm-lock.yaml && has pnpm; then echo pnpm
     elif exists yarn.lock && has yarn; then echo yarn
     else echo npm
     fi
-  elif exists requirements.txt && [ -n "$(python_tests -print)" ] &&
-    [ -z "$(find . -name '*.c' -o -name '*.cc' -o -name '*.cpp')" ]; then echo pip
-  elif has_makefile; then echo make
-  elif exists pyproject.toml requirements.txt; then echo pip
-  else fail "no build configuration found; add a build.sh or a Makefile"
   fi
+  if exists requirements.txt && has_tests pip && ! has_file -regex '.*\.\(c\|cc\|cpp\)'; then echo pip; fi
+  if has_makefile; then echo make; fi
+  if exists pyproject.toml requirements.txt || { ! has_makefile && has_tests pip; }; then echo pip; fi
+}
+
+has_tests() {
+  case $1 in
+    build.sh) ;;
+    maven | mvnd | gradle) has_file -ipath '*test*' -regex '.*\.\(java\|kt\|groovy\|scala\)' ;;
+    cargo | nextest) grep -rqE --include='*.rs' --exclude-dir=target '#\[.*test|`{3}' . ;;
+    go) has_file -name '*_test.go' ;;
+    cmake) grep -rqiE --include=CMakeLists.txt 'enable_testing|CTest' . ;;
+    pip) [ -n "$(python_tests -print)" ] ;;
+    npm | pnpm | yarn) has_node_tests ;;
+    make) grep -qsE '^([^#:=]* )?(test|check)( [^:=]*)?:|^TESTS' GNUmakefile makefile Makefile Makefile.am Makefile.in ;;
+    elide) has_tests maven || has_file -name '*.test.*' || has_tests "$(usual_tool)" ;;
+    *) false ;;
+  esac
+}
+
+# Prints the first tool that has tests to run, or else the first one.
+usual_tool() {
+  # shellcheck disable=SC2046
+  set -- $(possible_tools)
+  for candidate; do
+    if [ $# = 1 ] || has_tests "$candidate"; then echo "$candidate"; return; fi
+  done
+  echo "${1:-}"
 }
 
 rival_of() {
@@ -244,40 +306,39 @@ rival_of() {
   esac
 }
 
-tool=${1:-$(usual_tool)}
-if [ "$tool" = alternative ]; then
-  tool=$(usual_tool)
-  tool=$(rival_of "$tool")
-fi
+case $mode in
+  '' | check | alternative) tool=$(usual_tool) ;;
+  *) tool=$mode ;;
+esac
+[ -n "$tool" ] || unable "no build configuration found; add a build.sh or a Makefile"
+[ "$mode" != alternative ] || tool=$(rival_of "$tool")
 case $tool in
-  build.sh) grep -q '^[[:space:]]*[^#[:space:]]' build.sh || fail "build.sh has no commands"; run bash build.sh ;;
+  build.sh) grep -q '^[[:space:]]*[^#[:space:]]' build.sh || fail "build.sh has no commands"; run_tests bash build.sh ;;
   npm | pnpm | yarn) build_node "$tool" ;;
   pip | uv) build_python ;;
   maven) build_jvm mvnw mvn --batch-mode verify ;;
-  mvnd) run mvnd --batch-mode verify ;;
+  mvnd) run_tests mvnd --batch-mode verify ;;
   gradle) build_jvm gradlew gradle --no-daemon --console=plain build ;;
-  cargo) run cargo build --workspace; run cargo test --workspace ;;
+  cargo) run cargo build --workspace; run_tests cargo test --workspace ;;
   nextest)
     need cargo-nextest
     run cargo build --workspace
-    run cargo nextest run --workspace --no-tests=pass
+    run_tests cargo nextest run --workspace --no-tests=pass
     # nextest leaves out documentation tests.
     if cargo metadata --no-deps --format-version 1 | grep -q '"doctest":true'; then
       run cargo test --workspace --doc
     fi
     ;;
-  go) run go build ./...; run go test ./... ;;
+  go) run go build ./...; run_tests go test ./... ;;
   make) build_make ;;
   cmake) build_cmake ;;
   ninja) need ninja; build_cmake -G Ninja ;;
   gcc) build_with_compilers gcc g++ ;;
   clang) build_with_compilers clang clang++ ;;
-  elide) run elide install; run elide build; run elide test ;;
+  elide) run elide install; run elide build; run_tests elide test ;;
   *) run "$tool" build ;;
 esac
 case $tool in
-  maven | mvnd | gradle) expect_tests -ipath '*test*' -regex '.*\.\(java\|kt\|groovy\|scala\)' ;;
-  go) expect_tests -name '*_test.go' ;;
-  cargo | nextest) grep -rqE --include='*.rs' --exclude-dir=target '#\[.*test|`{3}' . || no_tests ;;
+  maven | mvnd | gradle | go | cargo | nextest | elide) has_tests "$tool" || no_tests ;;
 esac
 printf '\033[32mBuilt.\033[0m\a\n'

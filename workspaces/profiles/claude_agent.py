@@ -4,6 +4,7 @@ As an app, the agent writes what the prompt describes. Otherwise it builds the r
 """
 
 import contextlib
+import hashlib
 import json
 import os
 import queue
@@ -26,6 +27,11 @@ APP_TASK = (
     "127.0.0.1:$PORT. Vite, Express, Flask, FastAPI and Django work too if you can install "
     "packages. Do not leave a server running; it is started for you. The app: "
 )
+CHANGE_TASK = (
+    "Change the web app in this directory, and keep its data. Do not leave a server running; it "
+    "is started for you, and must listen on 127.0.0.1:$PORT. The change: "
+)
+NOT_SOURCES = {".git", ".claude", ".venv", "node_modules", "__pycache__", "package-lock.json"}
 ANSWER_SECONDS = float(os.environ.get("GAVEL_AGENT_WAIT", "60"))
 RESULT_LINES = 8
 
@@ -78,8 +84,11 @@ class Session:
     """One run of the agent. Closing its input makes it finish its messages and exit."""
 
     def __init__(self) -> None:
-        pipe = subprocess.PIPE
-        self.agent = subprocess.Popen(COMMAND + sys.argv[1:], stdin=pipe, stdout=pipe)
+        self.files_before = checksums() if is_app() else {}
+        pipe, command = subprocess.PIPE, COMMAND + sys.argv[1:]
+        if (instructions := Path(os.environ["GAVEL_INSTRUCTIONS_FILE"])).exists():
+            command += ["--append-system-prompt", instructions.read_text(encoding="utf-8")]
+        self.agent = subprocess.Popen(command, stdin=pipe, stdout=pipe)
         assert self.agent.stdin and self.agent.stdout
         self.input = self.agent.stdin
         self.error = ""
@@ -107,12 +116,15 @@ class Session:
         with contextlib.suppress(BrokenPipeError):
             self.input.close()
 
+    def is_done(self) -> bool:
+        return checksums() != self.files_before if is_app() else BUILT.exists()
+
     def end_turn(self, result: Event) -> float | None:
         """Returns how long to wait for a user's answer, if the task is not done."""
         self.has_result = True
         failure = result.get("result") or result.get("subtype")
         self.error = str(failure) if result.get("is_error") else ""
-        if self.error or is_done() or self.input.closed:
+        if self.error or self.is_done() or self.input.closed:
             self.close()
             return None
         announce(f"The agent is waiting. Type an answer within {ANSWER_SECONDS:.0f} s.")
@@ -156,14 +168,22 @@ def is_app() -> bool:
     return "PORT" in os.environ
 
 
-def is_done() -> bool:
-    return any(Path().glob("[!.]*")) if is_app() else BUILT.exists()
+def checksums() -> dict[Path, bytes]:
+    """Leaves out the files that merely looking at a project or installing it can create."""
+    found = {}
+    for folder, folders, names in os.walk("."):
+        folders[:] = set(folders) - NOT_SOURCES
+        for path in (Path(folder, name) for name in set(names) - NOT_SOURCES):
+            with contextlib.suppress(OSError):
+                found[path] = hashlib.sha256(path.read_bytes()).digest() if path.is_file() else b""
+    return found
 
 
 def main() -> None:
     task = BUILD_TASK
     if is_app():
-        task = APP_TASK + Path(os.environ["GAVEL_PROMPT_FILE"]).read_text(encoding="utf-8")
+        task = CHANGE_TASK if any(Path().glob("[!.]*")) else APP_TASK
+        task += Path(os.environ["GAVEL_PROMPT_FILE"]).read_text(encoding="utf-8")
     show("Starting Claude Code. Type a line to send it a message.\n")
     session = Session()
     session.send(task)
@@ -172,8 +192,8 @@ def main() -> None:
         fail(f"the agent failed: {session.error or f'exit code {code}'}")
     if not session.has_result:
         fail("the agent exited in the middle of its work")
-    if not is_done():
-        fail("the agent wrote no files" if is_app() else "the agent did not finish the build")
+    if not session.is_done():
+        fail("the agent changed no files" if is_app() else "the agent did not finish the build")
 
 
 if __name__ == "__main__":

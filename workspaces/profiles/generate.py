@@ -28,6 +28,8 @@ page = Template(Path(__file__).with_name("page.html").read_text()).substitute(
     prompt=html.escape(prompt),
     hue=zlib.crc32(prompt.encode()) % 360,
 )
+if any(Path().glob("[!.]*")):
+    report(85, "Warning: the offline template cannot edit a project, so its files are unchanged")
 if not Path("index.html").exists():
     Path("index.html").write_text(page)
-report(85, "The page is written")
+    report(85, "The page is written")

@@ -20,6 +20,7 @@ EXTENSIONS = {"css": "css", "js": "js", "javascript": "js"}
 SHELLS = {"sh", "bash", "shell", "console"}
 SOURCES = (".html", ".css", ".js", ".json", ".py", ".txt")
 LONGEST_NAME = 200
+NOT_SHOWN = "it exists, and the model was not shown it"
 
 
 @dataclass
@@ -97,8 +98,8 @@ def extract(reply: str, is_complete: bool) -> tuple[dict[str, str], Block | None
     return files, cut
 
 
-def write(name: str, text: str) -> str | None:
-    """Writes a file, or returns why its name is refused."""
+def write(name: str, text: str, known: set[Path]) -> str | None:
+    """Writes a file, or returns why it is refused. Only `known` files can be replaced."""
     path = PurePosixPath(name.replace("\\", "/"))
     if len(name) > LONGEST_NAME or not name.isprintable():
         return "the name is too long or has control characters"
@@ -111,8 +112,11 @@ def write(name: str, text: str) -> str | None:
             return "it is outside the app's folder"
         if ".git" in target.parts:
             return "it belongs to git"
+        if target.exists() and target not in known:
+            return NOT_SHOWN
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_text(text, encoding="utf-8", errors="replace")
+        known.add(target)
     except (OSError, RuntimeError) as error:
         return str(error)
     return None

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import time
 from pathlib import Path
 
@@ -15,7 +16,10 @@ REPLIES = 3
 MOST_FILES = 200
 MOST_CONTEXT_BYTES = 48 << 10
 ENTRIES = ["index.html", "app.py", "main.py", "manage.py", "server.js", "package.json", "start.sh"]
-UNSENT = {"node_modules", "package-lock.json"}
+UNSENT = {"node_modules", "__pycache__", "venv"}
+# Lock files are large, and the others are what a running app keeps for itself.
+ONLY_NAMED = re.compile(r"(?i)(-lock\.\w+|\.(lock|key|pem|db|sqlite3?|log))$|secret|credential")
+MOST_NAMED = 50
 
 INSTRUCTIONS = """\
 You write small, complete web apps. Reply only with files.
@@ -28,6 +32,8 @@ CUT_OFF = (
     "Send only the remaining files, each from its beginning, and keep them shorter."
 )
 MISSING = "These files are missing: {}. Send each of them from its beginning."
+UNSEEN = "You cannot replace {}, which you have not seen. Make the change in other files."
+UNCHANGED = "Those files are the same as before. Send the files with the requested change."
 NO_ENTRY = (
     'Files are missing. Send each as a line such as "FILE: index.html" and a fenced code block. '
     "A new app needs index.html or app.py."
@@ -47,18 +53,34 @@ class Progress:
             report(f"The model has written {length} characters", percent)
 
 
-def existing_files() -> str:
-    """Returns the project's text files that fit into the prompt, without hidden ones."""
-    text, room = "", MOST_CONTEXT_BYTES
+def existing_files(prompt: str) -> tuple[dict[Path, str], list[Path]]:
+    """Returns the text files that fit into a request, and the others. Hidden ones are left out."""
+    paths: list[Path] = []
     for folder, folders, names in os.walk("."):
         for entries in folders, names:
             entries[:] = sorted(it for it in entries if it[0] != "." and it not in UNSENT)
-        for path in (Path(folder, name) for name in names):
-            if not path.is_symlink() and path.stat().st_size < room:
-                with contextlib.suppress(UnicodeError):
-                    text += f"FILE: {path}\n````\n{path.read_text(encoding='utf-8-sig')}\n````\n"
-                    room = MOST_CONTEXT_BYTES - len(text.encode(errors="replace"))
+        paths += filter(Path.is_file, (Path(folder, name) for name in names))
+    paths.sort(key=lambda it: (it.name not in prompt, str(it) not in ENTRIES))
+    shown, room = {}, MOST_CONTEXT_BYTES
+    for path in paths:
+        size = path.stat().st_size + len(f"FILE: {path}")
+        if size < room and not path.is_symlink() and not ONLY_NAMED.search(path.name):
+            with contextlib.suppress(UnicodeError, OSError):
+                shown[path] = path.read_text(encoding="utf-8-sig")
+                room -= size
+    return shown, [it for it in paths if it not in shown]
+
+
+def describe(shown: dict[Path, str], others: list[Path]) -> str:
+    text = "".join(f"FILE: {path}\n````\n{content}\n````\n" for path, content in shown.items())
+    if others:
+        text += f"Not shown, and not to be replaced: {', '.join(map(str, others[:MOST_NAMED]))}\n"
     return text and f"These files exist. Send only new and changed files.\n\n{text}\n"
+
+
+def has_changed(name: str, shown: dict[Path, str]) -> bool:
+    path = Path(name)
+    return path not in shown or path.read_text("utf-8-sig").strip() != shown[path].strip()
 
 
 def options() -> dict[str, object]:
@@ -68,17 +90,19 @@ def options() -> dict[str, object]:
     fail("GAVEL_MODEL_OPTIONS must be a JSON object")
 
 
-def save(files: dict[str, str]) -> list[str]:
-    saved = []
+def save(files: dict[str, str], known: set[Path]) -> tuple[list[str], list[str]]:
+    """Returns the names that were written, and those that would have replaced unseen files."""
+    saved, unseen = [], []
     if len(files) > MOST_FILES:
         fail(f"the model's reply has more than {MOST_FILES} files")
     for name, text in files.items():
-        if refusal := model_files.write(name, text):
+        if refusal := model_files.write(name, text, known):
             announce(f"Refused {name}: {refusal}")
+            unseen += [name] if refusal == model_files.NOT_SHOWN else []
         else:
             announce(f"Wrote {name}")
             saved.append(name)
-    return saved
+    return saved, unseen
 
 
 def absent_files() -> set[str]:
@@ -89,7 +113,9 @@ def absent_files() -> set[str]:
 
 def main() -> None:
     prompt = Path(os.environ["GAVEL_PROMPT_FILE"]).read_text(encoding="utf-8")
-    model, existing = model_client.choose_model(), existing_files()
+    shown, others = existing_files(prompt)
+    model, existing = model_client.choose_model(), describe(shown, others)
+    known = {it.resolve() for it in shown}
     task = existing + prompt if existing else f"Write the HTML code of this web app: {prompt}"
     messages = [{"role": "system", "content": INSTRUCTIONS}, {"role": "user", "content": task}]
     saved: list[str] = []
@@ -101,7 +127,7 @@ def main() -> None:
         reply = model_client.complete(request, Progress())
         is_complete = reply.finish in model_client.NORMAL_ENDS
         files, cut = model_files.extract(reply.text, is_complete)
-        new = save(files)
+        new, unseen = save(files, known)
         # A model that rewrites its files may have merged the unfinished one into them.
         unfinished = set() if set(new) & set(saved) else unfinished - set(files)
         unfinished |= {cut.name} if cut and cut.name else set()
@@ -109,10 +135,14 @@ def main() -> None:
         if cut or not (is_complete or reply.finish == ""):
             problem, correction = "was cut off", CUT_OFF.format(", ".join(saved) or "none")
             problem += f" ({reply.finish[:40]})" if reply.finish else ""
+        elif names := ", ".join(unseen):
+            problem, correction = f"would replace the unseen {names}", UNSEEN.format(names)
         elif not new or not (existing or any(map(os.path.isfile, ENTRIES))):
             problem, correction = "had no usable app", NO_ENTRY
         elif missing := ", ".join(sorted(unfinished | (absent_files() - absent_before))):
             problem, correction = f"lacked {missing}", MISSING.format(missing)
+        elif not any(has_changed(it, shown) for it in saved):
+            problem, correction = "changed nothing", UNCHANGED
         else:
             return
         announce(f"The reply {problem}")

@@ -182,7 +182,11 @@ impl ClientConnection {
             ));
         }
         if status.restarting {
-            return Some(retry_notice("This app is restarting", "Please wait."));
+            let title = match status.is_changing() {
+                true => "This app is being changed",
+                false => "This app is restarting",
+            };
+            return Some(retry_notice(title, "Please wait."));
         }
         if status.hides_dotfiles && dotfiles::is_hidden(request.uri().path()) {
             return Some(text_response(StatusCode::NOT_FOUND, "404 Not Found\n"));

@@ -125,11 +125,18 @@ impl Directory {
                 return false;
             }
             // A change of progress alone is not stored.
-            if is_from_host
-                && (old.revision == 0
-                    || (old.state, old.bell, old.expires_at)
-                        != (new.state, new.bell, new.expires_at))
-            {
+            let stored = |it: &Status| {
+                (
+                    it.state,
+                    it.bell,
+                    it.expires_at,
+                    it.saved,
+                    it.suspended,
+                    it.restarting,
+                    it.is_changing(),
+                )
+            };
+            if is_from_host && (old.revision == 0 || stored(old) != stored(new)) {
                 entry.is_stored = false;
                 self.changed.notify_one();
             }

@@ -3,22 +3,26 @@
 //! **Invariants:**
 //! - Every workspace ends with a reason, whichever component fails.
 //! - A workspace is reported as ended only after its sandbox is destroyed.
-//! - No workspace outlives the process.
+//! - No sandbox outlives the process. Apps are saved, and the next process starts them again.
 
 mod actor;
 mod app;
 mod cache;
+mod changing;
+mod checking;
 mod command;
 mod diagnosis;
 mod environment;
 mod failure;
 mod files;
 mod group;
+mod health;
 mod life;
 mod recordings;
 mod repository;
 mod room;
 mod running;
+mod saving;
 mod supply;
 mod throttling;
 mod tools;
@@ -88,19 +92,12 @@ impl Host {
             profiles::load(config.profiles.as_deref())?,
             Arc::new(config),
         );
-        let programs = tools::on_host(&config.tools, &catalogue);
-        let offers = profiles
-            .iter()
-            .filter(|it| it.0 != CLONE)
-            .map(|(name, it)| Offer {
-                missing: tools::missing(it, &programs),
-                ..it.offer(name, &config)
-            });
         let greeting = Greeting {
             name: config.name.clone(),
             boot: Uuid::new_v4(),
-            profiles: offers.collect(),
+            profiles: offers_of(&profiles, &config, &catalogue),
             checks_out_refs: true,
+            checks_builds: true,
         };
         let shared = Arc::new(Shared {
             supply: supply::Supply::new(Arc::clone(&config), catalogue),
@@ -122,7 +119,8 @@ impl Host {
         }))
     }
 
-    /// Ends all workspaces and refuses new ones. Returns the number of known workspaces.
+    /// Saves the apps, ends all other workspaces and refuses new ones. Returns the number of known
+    /// workspaces.
     pub async fn stop(&self) -> usize {
         self.shared.places.close();
         let all = Vec::from_iter(self.shared.all.lock().values().cloned());
@@ -143,6 +141,27 @@ impl Host {
             .cloned()
             .ok_or_else(|| Refused::NotNow("its host does not know this workspace".to_owned()))
     }
+}
+
+/// Returns the profiles that a host with these settings would offer.
+pub fn offers(config: &HostConfig, catalogue: &Catalogue) -> Result<Vec<Offer>, ProfileError> {
+    let profiles = profiles::load(config.profiles.as_deref())?;
+    Ok(offers_of(&profiles, config, catalogue))
+}
+
+fn offers_of(
+    profiles: &BTreeMap<String, Arc<Profile>>,
+    config: &HostConfig,
+    catalogue: &Catalogue,
+) -> Vec<Offer> {
+    let programs = tools::on_host(&config.tools, catalogue);
+    let offered = profiles.iter().filter(|it| it.0 != CLONE);
+    offered
+        .map(|(name, it)| Offer {
+            missing: tools::missing(it, &programs),
+            ..it.offer(name, config)
+        })
+        .collect()
 }
 
 impl Shared {
@@ -186,6 +205,9 @@ impl Link for Host {
 
     fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>> {
         async move {
+            if self.shared.places.is_closed() {
+                return Err(Refused::NotNow("the host is shutting down".to_owned()));
+            }
             Ok(match order {
                 HostOrder::Start(heads, wish) => self
                     .actor
@@ -197,7 +219,8 @@ impl Link for Host {
                         .stop(Reason::Cancelled, "it was cancelled")
                         .await,
                 ],
-                HostOrder::Extend(id, by) => vec![self.find(id)?.extend(by)],
+                HostOrder::Extend(id, by) => vec![self.find(id)?.extend(by).await],
+                HostOrder::Change(id, prompt) => vec![self.find(id)?.ask_for_change(prompt)?],
                 HostOrder::Forget(id) => self.forget(id).await.map(|()| Vec::new())?,
                 HostOrder::Expire(before) => {
                     self.shared.sweep_recordings(Some(before));

@@ -1,5 +1,6 @@
 //! The interface between a gateway and a local or remote workspace host.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
@@ -44,6 +45,9 @@ pub struct Greeting {
     /// Whether the host knows [`StartOptions::git_ref`]. Older versions would ignore it.
     #[serde(default)]
     pub checks_out_refs: bool,
+    /// Whether the host knows the options `check`, `instructions` and `regenerate`.
+    #[serde(default)]
+    pub checks_builds: bool,
 }
 
 /// A command for a host.
@@ -62,6 +66,8 @@ pub enum HostOrder {
     Expire(Timestamp),
     /// Creates or replaces files, given by their paths and base64-encoded contents.
     WriteFiles(Uuid, Vec<(String, String)>),
+    /// Begins to change an app as this follow-up prompt says.
+    Change(Uuid, String),
 }
 
 /// The options that the caller adds to a profile when starting a workspace.
@@ -83,6 +89,15 @@ pub struct StartOptions {
     pub ttl: Option<Duration>,
     /// Whether several clients may type concurrently.
     pub shared_input: bool,
+    /// The shell command that checks each contender's build.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<String>,
+    /// The texts that replace the instructions of these profiles.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub instructions: BTreeMap<String, String>,
+    /// Whether the generator runs even if the cache has its result.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub regenerate: bool,
 }
 
 /// Why an order was refused.

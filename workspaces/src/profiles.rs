@@ -13,14 +13,23 @@ use crate::config::HostConfig;
 /// The profile of the sandbox in which repositories are cloned. Callers cannot request it.
 pub(crate) const CLONE: &str = "clone";
 
+/// Builds and tests a project. The bundled builders and the check of a claim use it.
+pub(crate) const BUILD_SCRIPT: &str = include_str!("../profiles/build.sh");
+/// The size limit of the instructions for an agent, in bytes.
+pub const LONGEST_INSTRUCTIONS: usize = 32 << 10;
+
 /// The scripts that `serve.sh` needs. A profile that lists it gets them too.
-const LAUNCHER: [&str; 6] = [
+const LAUNCHER: [&str; 10] = [
     "app_django.py",
+    "app_django_settings.py",
     "app_launcher.py",
+    "app_plans.py",
     "app_python.py",
     "app_site.py",
     "app_static.py",
     "app_status.py",
+    "app_vite.py",
+    "app_vite.mjs",
 ];
 
 #[derive(rust_embed::RustEmbed)]
@@ -49,6 +58,9 @@ pub struct Offer {
     /// The programs that the profile needs and that were not installed when its host started.
     #[serde(default)]
     pub missing: Vec<String>,
+    /// The instructions of its agent, if a race can replace them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instructions: Option<String>,
 }
 
 /// An unreadable or invalid profile: the file name and the reason.
@@ -94,6 +106,14 @@ pub(crate) struct Profile {
     pub(crate) registries: bool,
     pub(crate) needs: Vec<String>,
     pub(crate) finish: Finish,
+    pub(crate) check: Option<String>,
+    #[serde(rename = "instructions")]
+    instructions_file: Option<String>,
+    /// The content of `instructions_file`.
+    #[serde(skip)]
+    pub(crate) instructions_text: Option<String>,
+    pub(crate) cache: bool,
+    pub(crate) hung_after: Span,
     /// Whether this is the sandbox that clones a repository.
     #[serde(skip)]
     pub(crate) clones: bool,
@@ -135,6 +155,11 @@ impl Default for Profile {
             registries: false,
             needs: Vec::new(),
             finish: Finish::Bell,
+            check: None,
+            instructions_file: None,
+            instructions_text: None,
+            cache: true,
+            hung_after: Span::secs(120),
             clones: false,
             secrets: Vec::new(),
             traffic: Size(4 << 30),
@@ -153,6 +178,21 @@ impl Profile {
             .min(self.max_ttl)
     }
 
+    /// Whether its command is Gavel's script, which runs the project's tests itself.
+    pub(crate) fn is_builder(&self) -> bool {
+        self.command
+            .get(1)
+            .is_some_and(|it| it == "/tmp/gavel/build.sh")
+            && self
+                .contents
+                .iter()
+                .any(|it| it.1 == BUILD_SCRIPT.as_bytes())
+    }
+
+    pub(crate) fn generates(&self) -> bool {
+        self.port.is_some() && !self.command.is_empty() && !self.is_template()
+    }
+
     fn is_template(&self) -> bool {
         Bundled::get("generate.py")
             .is_some_and(|template| self.contents.iter().any(|it| it.1 == *template.data))
@@ -167,7 +207,8 @@ impl Profile {
             name: name.to_owned(),
             description: self.description.clone(),
             app: self.port.is_some(),
-            generates: self.port.is_some() && !self.command.is_empty() && !self.is_template(),
+            generates: self.generates(),
+            instructions: self.instructions_text.clone(),
             signed: self.signed,
             missing: Vec::new(),
             races: self.races && !self.command.is_empty(),
@@ -224,20 +265,40 @@ impl Profile {
                         .all(|it| !it.is_empty() && !it.contains(['/', ' '])),
                 "needs must be at most 16 program names",
             ),
+            (
+                profile.hung_after.0.as_secs() > 0,
+                "hung_after must be at least 1s",
+            ),
             (profile.restarts <= 100, "restarts must be at most 100"),
             (profile.spares <= 16, "spares must be at most 16"),
         ];
         rules
             .iter()
             .try_for_each(|(holds, rule)| holds.then_some(()).ok_or(*rule))?;
-        if profile.files.iter().any(|it| it == "serve.sh") {
-            profile.files.extend(LAUNCHER.map(str::to_owned));
-        }
-        for name in &profile.files {
-            judging::snippets::check_path(name).map_err(|error| error.to_string())?;
-            profile.contents.push((name.clone(), file(name)?));
-        }
+        profile.read_files(file)?;
         Ok(profile)
+    }
+
+    fn read_files(&mut self, file: impl Fn(&str) -> Result<Vec<u8>, String>) -> Result<(), String> {
+        let file = |name: &str| {
+            judging::snippets::check_path(name).map_err(|error| error.to_string())?;
+            file(name)
+        };
+        if self.files.iter().any(|it| it == "serve.sh") {
+            self.files.extend(LAUNCHER.map(str::to_owned));
+        }
+        for name in &self.files {
+            self.contents.push((name.clone(), file(name)?));
+        }
+        if let Some(name) = &self.instructions_file {
+            let (text, _) =
+                judging::text::decode(&file(name)?).map_err(|error| format!("{name}: {error}"))?;
+            if text.len() > LONGEST_INSTRUCTIONS {
+                return Err(format!("{name} must be at most 32 KiB"));
+            }
+            self.instructions_text = Some(text);
+        }
+        Ok(())
     }
 }
 

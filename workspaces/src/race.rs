@@ -4,36 +4,72 @@ use std::time::Duration;
 
 use judging::ids::Timestamp;
 
-use crate::state::{Reason, Status, Workspace};
+use crate::state::{Check, Reason, Status, Workspace};
 
 /// Times are equal if they differ by at most this, or by `1 / NOISE_SHARE` of the best time.
 const NOISE: Duration = Duration::from_millis(250);
 const NOISE_SHARE: u32 = 20;
+/// Withheld time is sampled, so `1 / WITHHELD_SHARE` of it is noise too.
+const WITHHELD_SHARE: u32 = 4;
 /// Allows for a status that is still on its way from the host.
 const DELAY: Duration = Duration::from_secs(3);
 
 /// Returns the profiles that share first place. The list is empty if no contender has succeeded, or
 /// if a running one could still change the result.
 pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
-    let finished = |it: &Status| it.bell.filter(|_| it.reason == Some(Reason::Completed));
-    let Some(best) = all.iter().filter_map(|it| finished(&it.status)).min() else {
+    let statuses = || all.iter().map(|it| &it.status);
+    let has_tests = statuses().any(ran_tests);
+    // A contender that is running may yet find tests.
+    if !has_tests && statuses().any(|it| it.check.is_some()) && !statuses().all(Status::has_ended) {
+        return Vec::new();
+    }
+    let finished = |it: &Status| {
+        let counts =
+            it.reason == Some(Reason::Completed) && (!has_tests || it.check == Some(Check::Passed));
+        it.bell.filter(|_| counts).map(|bell| own_time(it, bell))
+    };
+    let Some(best) = statuses().filter_map(finished).min() else {
         return Vec::new();
     };
-    let limit = best + NOISE.max(best / NOISE_SHARE);
-    // A contender does not lose because of the time that judging took from it.
-    let is_close = |it: &Status, time: Duration| time.saturating_sub(it.throttled_for) <= limit;
+    let leader = statuses().find(|it| finished(it) == Some(best));
+    let doubt = leader.and_then(|it| it.withheld).unwrap_or_default() / WITHHELD_SHARE;
+    let limit = best + NOISE.max(best / NOISE_SHARE) + doubt;
+    // An older host only knows how long judging may have delayed a contender.
+    let is_close = |it: &Status, time: Duration| match it.withheld {
+        Some(_) => time <= limit,
+        None => time.saturating_sub(it.throttled_for) <= limit,
+    };
     let may_catch_up = |it: &Status| {
         let millis = it
             .started_at
             .map_or(0, |at| (now.0 - at.0).max(0).unsigned_abs());
         let so_far = Duration::from_millis(millis).saturating_sub(DELAY);
-        !it.has_ended() && (it.throttled || is_close(it, it.bell.unwrap_or(so_far)))
+        let is_unknown = it.throttled && it.withheld.is_none();
+        !it.has_ended() && (is_unknown || is_close(it, own_time(it, it.bell.unwrap_or(so_far))))
     };
-    if all.iter().any(|it| may_catch_up(&it.status)) {
+    if statuses().any(may_catch_up) {
         return Vec::new();
     }
     all.iter()
         .filter(|it| finished(&it.status).is_some_and(|time| is_close(&it.status, time)))
         .map(|it| it.head.profile.clone())
         .collect()
+}
+
+/// Whether every rival of `winner` dropped out before it finished, ran tests or used up its time.
+pub fn is_walkover(all: &[Workspace], winner: &str) -> bool {
+    let rivals = all.iter().filter(|it| it.head.profile != winner);
+    rivals.map(|it| &it.status).all(|it| {
+        it.has_ended() && it.bell.is_none() && !ran_tests(it) && it.reason != Some(Reason::Expired)
+    })
+}
+
+fn ran_tests(status: &Status) -> bool {
+    matches!(status.check, Some(Check::Passed | Check::Failed))
+}
+
+/// Returns the time that counts. A claim gains nothing by leaving the work to the check.
+pub fn own_time(status: &Status, elapsed: Duration) -> Duration {
+    let withheld = status.withheld.unwrap_or_default();
+    elapsed.saturating_sub(withheld).max(status.check_time)
 }

@@ -10,6 +10,8 @@ use uuid::Uuid;
 
 /// The number of log lines in a status.
 const LOGS: usize = 20;
+/// The beginning of a log line that is also a notice.
+pub const WARNING: &str = "Warning: ";
 
 /// The states of a workspace, in order. A workspace without a port goes directly from
 /// `provisioning` to `ready`.
@@ -50,6 +52,45 @@ pub enum Reason {
     Limit,
     /// The command or the host failed.
     Failed,
+}
+
+/// What Gavel knows about the tests of a contender's build.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = BuildCheck)]
+pub enum Check {
+    /// The project's tests, or the race's own check, passed.
+    Passed,
+    /// They ran and did not pass.
+    Failed,
+    /// No tests were found, or they could not be started.
+    Untested,
+}
+
+/// The progress of a follow-up prompt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = AppChangeState)]
+pub enum ChangeState {
+    /// The generator is working, or the app is starting.
+    Running,
+    /// The changed app responds.
+    Applied,
+    /// The app has its earlier files again.
+    Failed,
+}
+
+/// A follow-up prompt for an app.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AppChange {
+    /// Counts the app's changes, from 1.
+    pub number: u32,
+    /// The beginning of the prompt.
+    pub title: String,
+    /// Its progress.
+    pub state: ChangeState,
+    /// Why it failed.
+    pub message: Option<String>,
 }
 
 /// A workspace with its current status.
@@ -106,8 +147,26 @@ pub struct Status {
     pub reused: bool,
     /// How often the app was restarted after a crash.
     pub restarts: u32,
-    /// Whether the app has crashed and does not respond again yet.
+    /// Whether the app was stopped or has crashed, and does not respond again yet.
     pub restarting: bool,
+    /// Whether the app is running, but did not answer its last health check.
+    pub unresponsive: bool,
+    /// Whether its host has a copy on disk, from which it starts the app after a restart.
+    pub saved: bool,
+    /// Whether its host has shut down in order, and is expected back.
+    pub suspended: bool,
+    /// Whether the app takes follow-up prompts.
+    pub changeable: bool,
+    /// The latest follow-up prompt.
+    pub change: Option<AppChange>,
+    /// The result of a contender's tests. Older hosts report none.
+    pub check: Option<Check>,
+    /// How long the project's tests took when Gavel ran them after the contender's claim.
+    pub check_time: Duration,
+    /// Whether it wants CPU time and gets almost none.
+    pub starved: bool,
+    /// The time that the host withheld from a contender before its bell. Older hosts report none.
+    pub withheld: Option<Duration>,
     /// Whether gateways refuse requests for the app's hidden files.
     pub hides_dotfiles: bool,
     /// Whether its files can be downloaded.
@@ -154,6 +213,43 @@ impl Status {
             (State::Ended, Some(reason), Some(printable(message, 500)));
         self.ended_at.get_or_insert_with(wall_now);
         (self.restarting, self.has_files) = (false, false);
+        (self.unresponsive, self.suspended, self.starved) = (false, false, false);
+        (self.saved, self.changeable) = (false, false);
+        self.fail_change("the app has ended");
+        self.finish_change();
+    }
+
+    /// Whether a follow-up prompt is being worked on.
+    pub fn is_changing(&self) -> bool {
+        self.change
+            .as_ref()
+            .is_some_and(|it| it.state == ChangeState::Running)
+    }
+
+    /// Notes why the running change failed. It keeps running until the earlier version responds.
+    pub(crate) fn fail_change(&mut self, why: &str) {
+        if self.is_changing()
+            && let Some(change) = &mut self.change
+        {
+            change.message.get_or_insert_with(|| printable(why, 500));
+        }
+    }
+
+    pub(crate) fn finish_change(&mut self) {
+        if let Some(change) = &mut self.change {
+            change.state = match change.message {
+                Some(_) => ChangeState::Failed,
+                None => ChangeState::Applied,
+            };
+        }
+    }
+
+    /// Logs a line that clients also show as a notice, unless the logs have it already.
+    pub(crate) fn warn(&mut self, text: &str) {
+        let line = printable(&format!("{WARNING}{text}"), 200);
+        if !self.logs.contains(&line) {
+            self.log(&line);
+        }
     }
 
     /// Appends an untrusted line to the logs, and drops the oldest one if they are full.

@@ -55,6 +55,15 @@ pub(crate) struct NewWorkspace {
     ttl: Option<Lifetime>,
     /// Whether several clients may type into the terminal at the same time.
     shared_input: Option<bool>,
+    /// Whether to run the generator even if the same prompt was generated within the last hour.
+    regenerate: Option<bool>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewAppChange {
+    /// What to change, in at most 32 KiB.
+    prompt: String,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -106,7 +115,7 @@ pub(crate) struct AppStatus {
     status: State,
     progress: u8,
     ready: bool,
-    /// How often the app was restarted after a crash.
+    /// How often the app was restarted after a crash or a hang.
     restarts: u32,
     url: Option<String>,
     logs: Vec<String>,
@@ -184,13 +193,14 @@ pub(crate) async fn create(
     let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MOST_BODY).await?;
     let files = encoded(new.files.unwrap_or_default())?;
     let wish = StartOptions {
-        app_host: None,
         prompt: new.prompt,
         files,
         repository: new.repository_url,
         git_ref: new.git_ref,
         ttl: duration(new.ttl, "/ttl")?,
         shared_input: new.shared_input == Some(true),
+        regenerate: new.regenerate == Some(true),
+        ..StartOptions::default()
     };
     let asked = WorkspaceRequest {
         profiles: new.profile.map(|it| vec![it]),
@@ -260,6 +270,7 @@ pub(crate) async fn status(
     let WorkspaceView {
         restarts,
         restarting,
+        unresponsive,
         state,
         progress,
         url,
@@ -272,7 +283,7 @@ pub(crate) async fn status(
     Ok(web::Json(AppStatus {
         status: state,
         progress,
-        ready: state == State::Ready && !restarting,
+        ready: state == State::Ready && !restarting && !unresponsive,
         restarts,
         url,
         logs,
@@ -311,6 +322,21 @@ pub(crate) async fn extend(
             .extend_workspace(&caller, *id, duration(ttl, "/ttl")?)
             .await?,
     ))
+}
+
+/// Changes a ready app with a follow-up prompt. If that fails, the earlier version runs again.
+#[utoipa::path(post, path = "/api/v1/workspaces/{id}/change", operation_id = "change_app", tag = "workspaces",
+    params(("id" = String, Path, description = "a workspace's id")), request_body = NewAppChange,
+    responses((status = 202, body = WorkspaceView, description = "the change has begun"), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn change(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<Uuid>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, ApiError> {
+    let (NewAppChange { prompt }, _reservation) = body(&request, payload, 256 << 10).await?;
+    Ok(HttpResponse::Accepted().json(service.change_app(&caller, *id, prompt).await?))
 }
 
 #[derive(Deserialize)]

@@ -8,6 +8,7 @@ use gavel_config::machine::Machine;
 use gavel_config::model::Config;
 use workspaces::config::HostConfig;
 use workspaces::host::Host;
+use workspaces::profiles::Offer;
 use workspaces::registries::Registries;
 
 use super::{System, name};
@@ -65,6 +66,15 @@ impl System {
             tracing::warn!("workspaces did not end in time");
         }
     }
+}
+
+/// Returns the workspace profiles of this machine, with what each of them lacks.
+///
+/// # Errors
+/// Fails if a profile or a language definition is invalid.
+pub fn workspace_profiles(config: &Config) -> anyhow::Result<Vec<Offer>> {
+    let host = host_config(config, String::new())?;
+    Ok(workspaces::host::offers(&host, &super::catalogue(config)?)?)
 }
 
 fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {

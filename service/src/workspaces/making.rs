@@ -10,6 +10,7 @@ use judging::ids::ContentHash;
 use judging::snippets::{MOST_FILE_BYTES, check_path};
 use uuid::Uuid;
 use workspaces::link::{Refused, StartOptions};
+use workspaces::profiles::LONGEST_INSTRUCTIONS;
 use workspaces::state::{Head, contender, printable};
 
 use super::MOST_CONTENDERS;
@@ -20,6 +21,8 @@ use crate::{Caller, Refusal, Role, Scope, Service};
 /// The maximum number of files in a request.
 pub const MOST_FILES: usize = 1000;
 const LONGEST_PROMPT: usize = 32 << 10;
+const LONGEST_CHECK: usize = 4 << 10;
+pub(super) const PROMPT_RULE: &str = "the prompt must be non-empty and at most 32 KiB";
 /// The bundled profile that uses `apps.model_url`.
 const MODEL_PROFILE: &str = "openai";
 
@@ -112,6 +115,12 @@ impl Service {
                 .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
         if wish.git_ref.is_some() && !host.checks_out_refs {
             let why = format!("the host {} must be upgraded to check out a ref", host.name);
+            return Err(Refused::NotNow(why).into());
+        }
+        let is_new = wish.check.is_some() || !wish.instructions.is_empty() || wish.regenerate;
+        if is_new && !host.checks_builds {
+            let fields = "check, instructions and regenerate";
+            let why = format!("the host {} must be upgraded for {fields}", host.name);
             return Err(Refused::NotNow(why).into());
         }
         let hash = || {
@@ -222,6 +231,15 @@ fn is_ref(name: &str) -> bool {
         && !name.contains(|it: char| it.is_control() || " ~^:?*[\\".contains(it))
 }
 
+pub(super) fn is_prompt(text: &str) -> bool {
+    !text.trim().is_empty() && text.len() <= LONGEST_PROMPT
+}
+
+/// Whether a text can be passed to a program.
+fn is_argument(text: &str, most_bytes: usize) -> bool {
+    !text.trim().is_empty() && text.len() <= most_bytes && !text.contains('\0')
+}
+
 fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
     let rules = [
         (
@@ -229,11 +247,20 @@ fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
                 && BTreeSet::from_iter(profiles).len() == profiles.len(),
             "a race must have 1 to 8 contenders, each with a different profile",
         ),
+        (wish.prompt.as_deref().is_none_or(is_prompt), PROMPT_RULE),
         (
-            wish.prompt
-                .as_ref()
-                .is_none_or(|it| !it.trim().is_empty() && it.len() <= LONGEST_PROMPT),
-            "the prompt must be non-empty and at most 32 KiB",
+            wish.check.iter().all(|it| is_argument(it, LONGEST_CHECK)),
+            "check must be a non-empty shell command of at most 4 KiB",
+        ),
+        (
+            wish.instructions.keys().all(|it| profiles.contains(it)),
+            "instructions must name contenders of this race",
+        ),
+        (
+            wish.instructions
+                .values()
+                .all(|it| is_argument(it, LONGEST_INSTRUCTIONS)),
+            "instructions must be non-empty texts of at most 32 KiB",
         ),
         (
             wish.repository

@@ -4,9 +4,12 @@ use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use workspaces::apps::Addresses;
-use workspaces::state::{Reason, State, Status, Workspace};
+use workspaces::state::{AppChange, Check, Reason, State, Status, WARNING, Workspace};
 
 use crate::views::times;
+
+const STARVED: &str = "this workspace is waiting for CPU time because the machine is busy; \
+    set workspaces.cpus to reserve CPUs for workspaces";
 
 /// A workspace; in a race, the result of one contender.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
@@ -29,17 +32,31 @@ pub struct WorkspaceView {
     /// The app's URL, while it is ready.
     pub url: Option<String>,
     /// Whether the files were reused from an earlier generation.
-    reused: bool,
-    /// How often the app was restarted after a crash.
+    pub reused: bool,
+    /// How often the app was restarted after a crash or a hang.
     #[serde(default)]
     pub restarts: u32,
-    /// Whether the app has crashed and does not respond again yet.
+    /// Whether the app was stopped or has crashed, and does not respond again yet.
     #[serde(default)]
     pub restarting: bool,
+    /// Whether the app is running, but did not answer its last health check.
+    #[serde(default)]
+    pub unresponsive: bool,
+    /// Whether the app takes follow-up prompts.
+    #[serde(default)]
+    changeable: bool,
+    /// The latest follow-up prompt.
+    pub change: Option<AppChange>,
+    /// The result of a contender's tests.
+    pub check: Option<Check>,
+    /// The time that a contender waited for a CPU before its bell. It does not count.
+    pub withheld_seconds: Option<f64>,
+    /// The time by which a contender is ranked.
+    pub counted_seconds: Option<f64>,
     /// The URL path of an archive with its files, while they can be downloaded.
     pub files: Option<String>,
     commit: Option<String>,
-    /// Messages for the user about refused hosts and throttling.
+    /// Messages for the user about refused hosts, delays and parts of an app that do not run.
     #[serde(default)]
     pub notices: Vec<String>,
     /// Whether the workspace is being throttled because judging has priority.
@@ -82,6 +99,9 @@ pub struct JobView {
     /// The profiles that share first place, because their times are within measurement noise.
     #[serde(default)]
     pub tied: Vec<String>,
+    /// Whether the winner had no rival that finished, ran tests or used up its time.
+    #[serde(default)]
+    pub walkover: bool,
     /// The contenders' results. Each also appears as a top-level field named `PROFILEResult`.
     pub results: Vec<WorkspaceView>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -101,6 +121,11 @@ impl WorkspaceView {
                 .map(|it| it.url(&head)),
             seconds: status.seconds(),
             notices: notices(&status),
+            counted_seconds: head
+                .job
+                .and(status.bell)
+                .map(|it| times::millis(workspaces::race::own_time(&status, it)) / 1e3),
+            withheld_seconds: status.withheld.map(|it| times::millis(it) / 1e3),
             throttled: status.throttled && !status.has_ended(),
             throttled_seconds: times::millis(status.throttled_for) / 1e3,
             id: head.id.to_string(),
@@ -116,6 +141,10 @@ impl WorkspaceView {
             reused: status.reused,
             restarts: status.restarts,
             restarting: status.restarting,
+            unresponsive: status.unresponsive && !status.restarting,
+            changeable: status.changeable,
+            change: status.change,
+            check: status.check,
             files: status
                 .has_files
                 .then(|| format!("/api/v1/workspaces/{}/files", head.id)),
@@ -149,6 +178,28 @@ fn notices(status: &Status) -> Vec<String> {
             "this workspace was throttled for {seconds:.1} s {why}"
         ));
     }
+    let conditions = [
+        (status.starved && !status.throttled, STARVED),
+        (
+            status.unresponsive && !status.restarting,
+            "this app is not responding, and is restarted if that continues",
+        ),
+        (
+            status.suspended,
+            "the host of this app has shut down; the app starts again when it returns",
+        ),
+    ];
+    all.extend(
+        conditions
+            .iter()
+            .filter(|it| it.0)
+            .map(|it| it.1.to_owned()),
+    );
+    for warning in status.logs.iter().filter_map(|it| it.strip_prefix(WARNING)) {
+        if !all.iter().any(|it| it == warning) {
+            all.push(warning.to_owned());
+        }
+    }
     all
 }
 
@@ -165,6 +216,9 @@ impl JobView {
         };
         let mut tied = workspaces::race::leaders(&all, now);
         let winner = if tied.len() == 1 { tied.pop() } else { None };
+        let walkover = winner
+            .as_ref()
+            .is_some_and(|it| workspaces::race::is_walkover(&all, it));
         let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
         let first = results.first()?.clone();
         let usual = ["standard", "elide"];
@@ -182,6 +236,7 @@ impl JobView {
             created_at: first.created_at,
             winner,
             tied,
+            walkover,
             results,
             standard_result,
             elide_result,

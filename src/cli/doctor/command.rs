@@ -108,6 +108,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     }
     findings.extend(routing(config)?);
     findings.push(testlib(config));
+    findings.extend(super::workspaces::findings(config));
     findings.extend(build());
     if config.amqp.is_on() {
         findings.push(broker::examine(config).await);

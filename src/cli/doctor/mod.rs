@@ -6,3 +6,4 @@ mod docker;
 mod host;
 mod microvm;
 mod report;
+mod workspaces;

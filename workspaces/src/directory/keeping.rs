@@ -127,12 +127,14 @@ impl Directory {
                 20 * SWEEP_INTERVAL,
             ))
             .is_zero();
+            let has_time = it.status.expires_at.is_some_and(|at| !until(at).is_zero());
             match self.link(&it.head) {
-                Some(link) if link.greeting().boot != it.head.boot => {
+                Some(link) if link.greeting().boot != it.head.boot && !it.status.saved => {
                     Some((it, "its server was restarted"))
                 }
                 _ if unheard?.elapsed() < HOST_RECONNECT_TIMEOUT => None,
                 Some(_) => Some((it, "its host no longer reports it")),
+                _ if it.status.suspended && has_time => None,
                 _ if is_overdue || !may_live(&it.head.host) => Some((it, "its host was lost")),
                 _ => None,
             }

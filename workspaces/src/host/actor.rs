@@ -10,8 +10,9 @@ use actix::{
 };
 use supervision::{ChildDown, ExitReason, Supervision, impl_supervision_handlers};
 
+use super::life::Life;
 use super::running::Running;
-use super::{Shared, group};
+use super::{Shared, group, saving};
 use crate::link::{Refused, StartOptions};
 use crate::state::{Head, Reason, Workspace, after, until};
 
@@ -29,6 +30,8 @@ pub(super) struct Workspaces {
     supervision: Supervision,
     children: HashMap<u64, (Arc<Running>, Addr<WorkspaceActor>)>,
     born: u64,
+    /// The apps of the previous process that have not been started yet.
+    saved: Vec<saving::Manifest>,
 }
 
 struct WorkspaceActor;
@@ -41,6 +44,7 @@ impl Workspaces {
         let supply = Arc::clone(&shared.supply);
         actix::spawn(async move { supply.clean_up().await });
         supervision.supervise("workspaces", MAILBOX, |_| Self {
+            saved: saving::load(&shared),
             shared,
             supervision: supervision.clone(),
             children: HashMap::new(),
@@ -66,6 +70,19 @@ impl Actor for Workspaces {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.run_interval(Duration::from_secs(60), Self::sweep);
+        while let Some(saved) = self.saved.pop() {
+            let (head, options, status) = saved.resumed();
+            match group::plan(
+                &self.shared,
+                vec![head],
+                options,
+                self.born as usize,
+                Some(&status),
+            ) {
+                Ok(lives) => drop(self.spawn_all(lives, ctx)),
+                Err(error) => tracing::warn!(%error, "failed to start a saved app"),
+            }
+        }
     }
 }
 
@@ -84,8 +101,15 @@ impl Handler<StartWorkspaces> for Workspaces {
                 "the host has no capacity for more workspaces; retry later".to_owned(),
             ));
         }
+        let lives = group::plan(&self.shared, heads, wish, self.born as usize, None)?;
+        Ok(self.spawn_all(lives, ctx))
+    }
+}
+
+impl Workspaces {
+    fn spawn_all(&mut self, lives: Vec<Life>, ctx: &mut Context<Self>) -> Vec<Workspace> {
         let mut started = Vec::new();
-        for life in group::plan(&self.shared, heads, wish, self.born as usize)? {
+        for life in lives {
             let running = Arc::clone(&life.running);
             started.push(running.whole());
             self.shared
@@ -108,7 +132,7 @@ impl Handler<StartWorkspaces> for Workspaces {
             self.children.insert(self.born, (running, child));
         }
         self.shared.changed.send_replace(());
-        Ok(started)
+        started
     }
 }
 

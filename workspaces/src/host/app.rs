@@ -1,32 +1,29 @@
-//! Generates an app, starts it, waits until it responds, and restarts it after a crash.
+//! Generates an app, starts it, waits until it responds, and restarts it after a crash or a hang.
 
 use std::time::{Duration, Instant};
 
-use http_body_util::Empty;
-use hyper::StatusCode;
 use hyper::body::Bytes;
 use sandboxes::workspace::WORK;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
+use super::cache;
+use super::changing::fingerprint;
 use super::failure::Failure;
 use super::life::{End, Life};
 use super::room::ActiveSandbox;
-use super::{cache, diagnosis};
+use super::throttling::within;
 use crate::state::{Reason, State};
 
 const SECOND: Duration = Duration::from_secs(1);
+/// A changed app must outlive its first response by this long.
+const TRIAL: Duration = SECOND;
 /// An app that has run for this long gets all of its restarts back.
 const STABLE_AFTER: Duration = Duration::from_secs(600);
-/// How often the listening ports of an app that does not respond are looked up.
-const PORTS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// When a session leader exits, the kernel sends `SIGHUP` to the terminal's foreground process
 /// group. This shell leads the session, runs the command as a job, and returns to the foreground
 /// before it exits. Processes that the command leaves behind therefore get no signal.
 const WITHOUT_HANGUP: [&str; 4] = ["sh", "-mc", "trap '' TSTP; \"$@\"; exit $?", "sh"];
-/// Kills the other programs in the workspace's PID namespace.
-const STOP_ALL: [&str; 3] = ["sh", "-c", "kill -9 -1 2>/dev/null; true"];
-const LIST_SOCKETS: [&str; 3] = ["sh", "-c", "cat /proc/self/net/tcp* 2>/dev/null"];
 
 /// How one run of an app ended.
 enum Exit {
@@ -36,32 +33,57 @@ enum Exit {
     Background,
     /// The app did not respond after a restart.
     Unresponsive,
+    /// The app stopped answering its health checks.
+    Hung,
 }
 
 impl Life {
     /// Returns when the app has ended and will not be restarted.
     pub(super) async fn run_app(&self, mut room: ActiveSandbox) -> Result<End, Failure> {
         let profile = &self.running.profile;
+        if profile.port.is_none() {
+            return Err(Failure::Described(
+                "its profile no longer serves apps".to_owned(),
+            ));
+        }
         self.set_app_environment(&mut room);
         self.running
             .change(|it| it.hides_dotfiles = profile.hide_dotfiles);
-        let is_reused = self.reuse(&mut room).await?;
-        if profile.serve.is_empty() {
-            return self.supervise(room, &profile.command).await;
+        if self.is_resumed {
+            room.set("GAVEL_REUSED", "1");
         }
-        if self.has_prompt && !is_reused && !profile.command.is_empty() {
+        if profile.serve.is_empty() {
+            return self.supervise(room, &profile.command, None).await;
+        }
+        let has_task = self.running.options.prompt.is_some() && !profile.command.is_empty();
+        let mut generated = None;
+        if has_task && !self.is_resumed && !self.reuse(&mut room).await? {
             self.wait_because("the generator was still running".to_owned());
+            let before = match profile.generates() {
+                true => fingerprint(&room).await,
+                false => None,
+            };
             if let code @ 1.. = run(&room, &profile.command).await? {
                 return Ok(self.app_exited(&Exit::Code(code)));
             }
+            if before.is_some() && before == fingerprint(&room).await {
+                self.wait_because(format!("the files in {WORK} are as they were"));
+                return Ok((Reason::Failed, "the generator changed nothing".to_owned()));
+            }
+            // What a user has typed is private, and a program that still runs may be the app.
+            let is_pure =
+                self.running.terminal.used_at().1.is_none() && !room.sandbox.usage().is_alive;
+            if self.key.is_some() && is_pure {
+                generated = room.collect(cache::MOST_EACH).await.ok();
+            }
         }
         self.running.change(|it| it.reach(State::Deploying));
-        self.supervise(room, &profile.serve).await
+        self.supervise(room, &profile.serve, generated).await
     }
 
     fn set_app_environment(&self, room: &mut ActiveSandbox) {
         room.set("PORT", &self.port().to_string());
-        let host = self.app_host.as_deref().unwrap_or_default();
+        let host = self.running.options.app_host.as_deref().unwrap_or_default();
         for (name, value) in [
             ("GAVEL_APP_HOST", host),
             ("__VITE_ADDITIONAL_SERVER_ALLOWED_HOSTS", host),
@@ -74,7 +96,10 @@ impl Life {
     }
 
     async fn reuse(&self, room: &mut ActiveSandbox) -> Result<bool, Failure> {
-        let key = self.key.as_ref();
+        let key = self
+            .key
+            .as_ref()
+            .filter(|_| !self.running.options.regenerate);
         let Some(archive) = key.and_then(|key| self.shared.generated.get(key)) else {
             return Ok(false);
         };
@@ -85,14 +110,32 @@ impl Life {
     }
 
     /// Runs the app. It is restarted only if it has been ready, because a failure to start would
-    /// repeat itself.
-    async fn supervise(&self, mut room: ActiveSandbox, args: &[String]) -> Result<End, Failure> {
+    /// repeat itself. The `generated` files enter the cache when it responds.
+    async fn supervise(
+        &self,
+        mut room: ActiveSandbox,
+        args: &[String],
+        mut generated: Option<Bytes>,
+    ) -> Result<End, Failure> {
         let (most, mut restarts) = (self.running.profile.restarts, 0);
         loop {
             let began = Instant::now();
-            let exit = tokio::select! {
-                exit = self.serve(&room, args) => exit?,
-                Err(exit) = self.deploy(&room) => exit,
+            let next = tokio::select! {
+                exit = self.serve(&room, args) => Err(exit?),
+                next = self.attend(&room, generated.take()) => next,
+            };
+            room.set("GAVEL_REUSED", "1");
+            let exit = match next {
+                Ok(prompt) => {
+                    self.change_app(&mut room, &prompt).await?;
+                    continue;
+                }
+                Err(exit) if self.running.saved.has_draft() => {
+                    self.undo_change(&room, &self.change_failure(&exit).await)
+                        .await?;
+                    continue;
+                }
+                Err(exit) => exit,
             };
             if !self.was_ready() || matches!(exit, Exit::Code(0) | Exit::Unresponsive) {
                 return Ok(self.app_exited(&exit));
@@ -105,19 +148,18 @@ impl Life {
             }
             self.running.change(|it| it.restarting = true);
             // A surviving child process could still hold the port.
-            room.output(&STOP_ALL, 0).await?;
+            self.running.stop_programs().await?;
             sleep(SECOND / 2 * (1 << restarts.min(6))).await;
             restarts += 1;
-            let output = self.running.terminal.lines();
-            let cause = diagnosis::cause(&output).unwrap_or("no output");
+            let cause = match exit {
+                Exit::Hung => "a hang: the app stopped responding".to_owned(),
+                _ => self.with_cause("a crash").await,
+            };
             self.running.change(|it| {
                 it.restarts += 1;
-                it.log(&format!(
-                    "Restart {restarts} of {most} after a crash: {cause}"
-                ));
+                it.log(&format!("Restart {restarts} of {most} after {cause}"));
             });
             metrics::counter!("gavel_app_restarts_total").increment(1);
-            room.set("GAVEL_REUSED", "1");
         }
     }
 
@@ -139,77 +181,60 @@ impl Life {
         })
     }
 
-    /// Waits until the app responds. Its files are cached before any visitor can change them,
-    /// unless a user has typed in the terminal.
-    async fn deploy(&self, room: &ActiveSandbox) -> Result<(), Exit> {
-        if self.was_ready() {
-            timeout(self.running.profile.ready_within.0, self.responds(room))
-                .await
-                .map_err(|_| Exit::Unresponsive)?;
-            self.running.change(|it| it.restarting = false);
-            return Ok(());
+    /// Waits until the app responds, and watches it until a follow-up prompt arrives.
+    async fn attend(&self, room: &ActiveSandbox, generated: Option<Bytes>) -> Result<String, Exit> {
+        let (running, profile) = (&self.running, &self.running.profile);
+        // The limit of the first start includes the generator, so `Life::watch` enforces it.
+        let limit = if self.was_ready() {
+            profile.ready_within.0
+        } else {
+            Duration::MAX
+        };
+        if within(&room.sandbox, limit, self.responds(room)).await != Some(true) {
+            return Err(Exit::Unresponsive);
         }
-        self.responds(room).await;
-        let is_reused = self.running.status.borrow().reused;
-        if let Some(key) = self.key.clone().filter(|_| !is_reused)
-            && let Ok(archive) = room.collect(cache::MOST_EACH).await
-            && self.running.terminal.used_at().1.is_none()
-        {
+        if let Some((key, archive)) = self.key.clone().zip(generated) {
             self.shared.generated.keep(key, archive);
         }
-        self.running.change(|it| it.reach(State::Ready));
-        Ok(())
-    }
-
-    /// Repeats the health check until it passes, and notes what prevents that.
-    async fn responds(&self, room: &ActiveSandbox) {
-        let (port, path) = (self.port(), &self.running.profile.health);
-        let (mut pause, mut listed_at) = (Duration::from_millis(10), Instant::now());
-        let mirrors = Vec::from_iter(self.shared.config.registries.on_loopback().into_keys());
-        self.wait_because(format!("nothing responds on port {port} ($PORT)"));
-        loop {
-            let obstacle = match timeout(10 * SECOND, self.check_health()).await {
-                Ok(Some(status)) if !status.is_server_error() => break,
-                Ok(Some(status)) => Some(format!("GET {path} on port {port} returns {status}")),
-                _ if listed_at.elapsed() < PORTS_INTERVAL => None,
-                _ => {
-                    listed_at = Instant::now();
-                    let listed = timeout(10 * SECOND, room.output(&LIST_SOCKETS, 1 << 20)).await;
-                    let sockets = listed.ok().and_then(Result::ok).unwrap_or_default();
-                    diagnosis::wrong_port(&String::from_utf8_lossy(&sockets), port, &mirrors)
-                }
-            };
-            if let Some(obstacle) = obstacle
-                && self.wait_because(obstacle.clone())
-            {
-                self.running
-                    .change(|it| it.log(&format!("Waiting: {obstacle}")));
-            }
-            sleep(pause).await;
-            pause = (pause * 5 / 4).min(SECOND);
+        if running.saved.has_draft() {
+            sleep(TRIAL).await;
+            running.saved.set_draft(false);
         }
-        *self.running.obstacle.lock() = None;
+        let saving = running.save(|it| {
+            it.reach(State::Ready);
+            (it.restarting, it.unresponsive) = (false, false);
+            it.changeable = profile.generates() && !profile.serve.is_empty();
+            if running.next_prompt.borrow().is_none() {
+                it.finish_change();
+            }
+        });
+        saving.await;
+        tokio::select! {
+            prompt = running.take_prompt() => Ok(prompt),
+            () = self.hangs(room) => Err(Exit::Hung),
+            never = running.keep_saving() => match never {},
+        }
     }
 
-    async fn check_health(&self) -> Option<StatusCode> {
-        let request = hyper::Request::get(&self.running.profile.health)
-            .header("host", "localhost")
-            .body(Empty::<Bytes>::new())
-            .ok()?;
-        let stream = self.running.connect().await.ok()?;
-        let mut app = crate::http::client(stream).await.ok()?;
-        Some(app.send_request(request).await.ok()?.status())
-    }
-
-    /// Notes why the app is not ready. Returns whether the reason is new.
-    fn wait_because(&self, obstacle: String) -> bool {
-        self.running.obstacle.lock().replace(obstacle.clone()) != Some(obstacle)
+    async fn change_failure(&self, exit: &Exit) -> String {
+        let obstacle = self.running.obstacle.lock().take().unwrap_or_default();
+        match exit {
+            Exit::Unresponsive => format!("the changed app did not become ready: {obstacle}"),
+            _ => self.with_cause("the changed app exited").await,
+        }
     }
 
     fn app_exited(&self, exit: &Exit) -> End {
         let (reason, mut message) = match *exit {
             Exit::Code(code) => self.exited(code),
             Exit::Background => (Reason::Failed, "its background processes ended".to_owned()),
+            Exit::Hung => {
+                self.wait_because(format!(
+                    "GET {} gets no answer",
+                    self.running.profile.health
+                ));
+                return (Reason::Failed, "its app stopped responding".to_owned());
+            }
             Exit::Unresponsive => {
                 let message = "its app did not respond after a restart";
                 return (Reason::Failed, message.to_owned());
@@ -226,12 +251,12 @@ impl Life {
         self.running.status.borrow().state == State::Ready
     }
 
-    fn port(&self) -> u16 {
+    pub(super) fn port(&self) -> u16 {
         self.running.profile.port.unwrap_or_default()
     }
 }
 
-async fn run(room: &ActiveSandbox, args: &[String]) -> Result<i32, Failure> {
+pub(super) async fn run(room: &ActiveSandbox, args: &[String]) -> Result<i32, Failure> {
     room.run(&[&WITHOUT_HANGUP.map(str::to_owned), args].concat())
         .await
 }

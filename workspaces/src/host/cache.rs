@@ -1,4 +1,6 @@
 //! Caches generated files for an hour, for reuse with the same prompt. Tenants share no entries.
+//!
+//! **Invariant:** an entry is collected before its app runs, so it has none of the app's data.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -29,6 +31,7 @@ impl Cache {
     }
 
     pub(super) fn keep(&self, key: Key, archive: Bytes) {
+        self.0.lock().retain(|it| it.0 != key);
         self.0.lock().push_front((key, Instant::now(), archive));
         self.sweep();
     }

@@ -1,16 +1,13 @@
 //! Runs the command of a workspace that is not an app, and explains its result.
 
-use std::time::Duration;
+use std::future::pending;
 
 use super::environment::{FAILURE_FILE, NOTE_FILE};
 use super::failure::Failure;
-use super::life::Life;
+use super::life::{End, Life};
 use super::room::ActiveSandbox;
 use crate::profiles::Finish;
-use crate::state::Reason;
-
-/// The failure file could be a pipe that never delivers anything.
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
+use crate::state::{Reason, until};
 
 impl Life {
     /// Fails if a program that the profile needs is not on the sandbox's `PATH`.
@@ -28,30 +25,76 @@ impl Life {
 
     /// Records the finishing time, if `how` is the way in which this profile finishes.
     pub(super) fn finish(&self, how: Finish) {
-        if self.running.profile.finish == how {
-            self.running
-                .change(|it| it.bell = self.started.get().map(|at| at.elapsed()));
+        let sandbox = self.running.sandbox.lock().clone();
+        if let Some(watch) = self.started.get()
+            && self.running.profile.finish == how
+        {
+            let withheld = self
+                .running
+                .head
+                .job
+                .and(sandbox)
+                .map(|it| watch.withheld(&it));
+            self.running.change(|it| {
+                it.bell = Some(watch.began.elapsed());
+                it.withheld = withheld.or(it.withheld);
+            });
         }
     }
 
-    pub(super) async fn run_command(
-        &self,
-        room: &ActiveSandbox,
-    ) -> Result<(Reason, String), Failure> {
-        let code = room.run(&self.running.profile.command).await?;
-        let (reason, mut message) = self.exited(code);
+    pub(super) async fn run_command(&self, room: ActiveSandbox) -> Result<End, Failure> {
+        let end = tokio::select! {
+            code = room.run(&self.running.profile.command) => self.explain(&room, code?).await,
+            () = self.outlasts_bell() => (Reason::Completed, "it rang the bell".to_owned()),
+        };
+        match self.running.head.job {
+            Some(_) => self.check_build(room, end).await,
+            None => Ok(end),
+        }
+    }
+
+    pub(super) async fn rings(&self) {
+        // Waiting cannot fail, because the workspace owns the sender.
+        let _ = self
+            .running
+            .status
+            .subscribe()
+            .wait_for(|it| it.bell.is_some())
+            .await;
+    }
+
+    /// Returns when a contender has kept running for long enough after its bell.
+    async fn outlasts_bell(&self) {
+        if self.running.head.job.is_none() {
+            return pending().await;
+        }
+        self.rings().await;
+        let left = self
+            .running
+            .status
+            .borrow()
+            .expires_at
+            .map_or(self.ttl, until);
+        tokio::time::sleep(self.running.profile.after_bell.0.min(left)).await;
+    }
+
+    async fn explain(&self, room: &ActiveSandbox, code: i32) -> End {
+        let (reason, message) = self.exited(code);
         if code == 0 {
             self.finish(Finish::Exit);
         }
-        if self.running.profile.finish == Finish::Exit {
-            let file = if code == 0 { NOTE_FILE } else { FAILURE_FILE };
-            let read = ["sh", "-c", r#"head -c 400 "$0" 2>/dev/null"#, file];
-            if let Ok(Ok(cause)) = tokio::time::timeout(READ_TIMEOUT, room.output(&read, 400)).await
-                && !cause.is_empty()
-            {
-                message += &format!(": {}", String::from_utf8_lossy(&cause));
-            }
+        if self.running.profile.finish != Finish::Exit {
+            return (reason, message);
         }
-        Ok((reason, message))
+        (reason, with_note(room, code, &message).await)
+    }
+}
+
+/// Adds to `message` what a command that exited with `code` wrote about its result.
+pub(super) async fn with_note(room: &ActiveSandbox, code: i32, message: &str) -> String {
+    let file = if code == 0 { NOTE_FILE } else { FAILURE_FILE };
+    match room.read_note(file).await.as_str() {
+        "" => message.to_owned(),
+        note => format!("{message}: {note}"),
     }
 }

@@ -20,12 +20,10 @@ static ERROR: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 impl Running {
-    /// Whether the workspace is an app that ends through its own fault.
+    /// Whether the workspace is an app that ends before its time, and not at a user's request.
     pub(super) fn is_failed_app(&self, reason: Reason) -> bool {
         let is_late = reason == Reason::Expired && self.obstacle.lock().is_some();
-        self.head.is_app
-            && self.asked_to_stop.get().is_none()
-            && (reason == Reason::Failed || is_late)
+        self.head.is_app && (reason == Reason::Failed || is_late)
     }
 
     /// Copies the end of the terminal to the status, and returns `message` with its cause.

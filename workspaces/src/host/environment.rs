@@ -13,6 +13,10 @@ use crate::registries::Registries;
 pub(super) const FAILURE_FILE: &str = "/tmp/.gavel-failure";
 /// A command that succeeds may write a remark for its result to this file.
 pub(super) const NOTE_FILE: &str = "/tmp/.gavel-note";
+/// `build.sh` writes `started` or `none` to this file when it comes to the tests.
+pub(super) const TESTS_FILE: &str = "/tmp/.gavel-tests";
+/// The instructions for an agent, if its profile has any.
+pub(super) const INSTRUCTIONS_FILE: &str = "/tmp/gavel/instructions.md";
 const NODE_WATCHER: &str = "/etc/gavel-watch.cjs";
 const CERTIFICATES: &str = "/etc/ssl/certs/ca-certificates.crt";
 
@@ -24,6 +28,8 @@ const CONSTANT: &[(&str, &str)] = &[
     ("GAVEL_PROGRESS_URL", PROGRESS_URL),
     ("GAVEL_FAILURE_FILE", FAILURE_FILE),
     ("GAVEL_NOTE_FILE", NOTE_FILE),
+    ("GAVEL_TESTS_FILE", TESTS_FILE),
+    ("GAVEL_INSTRUCTIONS_FILE", INSTRUCTIONS_FILE),
     ("NO_PROXY", "localhost,127.0.0.1"),
     ("no_proxy", "localhost,127.0.0.1"),
     // A pager would wait for a key until the time is up.

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use sandboxes::workspace::{Command, Process, WORK};
+use sandboxes::workspace::{Command, Process};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use tokio::net::UnixStream;
@@ -27,16 +27,16 @@ const TRANSFERS: usize = 2;
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// For work that an order waits for. A gateway gives up on an order after 20 seconds.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(10);
-const PACK: &str = "tar -czf - --exclude=node_modules --exclude=__pycache__ --exclude=.venv .";
-/// File watchers must see a changed file with a new time, not a deleted one.
-const UNPACK: &str = "tar -xmf - --overwrite -C /";
+pub(super) const PACK: &str =
+    "tar -czf - --exclude=node_modules --exclude=__pycache__ --exclude=.venv .";
+const UNPACK: &str = include_str!("upload.sh");
 
 pub(super) struct Files {
     /// The environment and CPUs of `tar`. Set once the workspace has its first files.
     template: OnceLock<Command>,
     transfers: Arc<Semaphore>,
     /// The archive of a failed app. It is in the directory of recordings and expires like them.
-    kept: PathBuf,
+    pub(super) kept: PathBuf,
 }
 
 impl Files {
@@ -50,6 +50,10 @@ impl Files {
 
     pub(super) fn enable(&self, room: &ActiveSandbox) {
         self.template.get_or_init(|| room.command(&["tar"]));
+    }
+
+    pub(super) fn is_enabled(&self) -> bool {
+        self.template.get().is_some()
     }
 
     fn check_room(&self, bytes: u64) -> io::Result<()> {
@@ -100,10 +104,13 @@ impl Running {
 
     /// Creates or replaces files, given by their paths and base64-encoded contents.
     pub(super) async fn write_files(&self, files: Vec<(String, String)>) -> Result<(), Refused> {
+        if self.status.borrow().is_changing() {
+            return Err(Refused::NotNow("the app is being changed".to_owned()));
+        }
         let not_now = |error| Refused::NotNow(format!("failed to write the files: {error}"));
         let _permit = self.files.begin_transfer().map_err(not_now)?;
         let decode = |(name, content): (String, String)| match BASE64_STANDARD.decode(content) {
-            Ok(content) => Ok((format!("{WORK}/{name}"), content)),
+            Ok(content) => Ok((name, content)),
             Err(_) => Err(Refused::Never(format!(
                 "the content of {name} is not valid base64"
             ))),
@@ -111,7 +118,7 @@ impl Running {
         let files: Vec<_> = files.into_iter().map(decode).collect::<Result<_, _>>()?;
         let archive = pack(&files).map_err(|error| Refused::Never(error.to_string()))?;
         let unpacking = async {
-            let (tar, mut input) = self.start_tar(UNPACK).await?;
+            let (tar, mut input) = self.start_script(UNPACK).await?;
             // If tar stops reading early, its exit code shows whether it failed.
             let _ = input.write_all(&archive).await;
             drop(input);
@@ -122,20 +129,29 @@ impl Running {
             .unwrap_or_else(|late| Err(late.into()))
             .map_err(not_now)?
         {
-            0 => Ok(()),
+            0 => {
+                // A later save makes up for one that takes too long.
+                drop(timeout(SHORT_TIMEOUT / 2, self.save(|_| {})).await);
+                Ok(())
+            }
             _ => Err(Refused::Never(
-                "some files could not be written; the workspace's terminal says why".to_owned(),
+                "the files could not be written; the workspace's terminal says why".to_owned(),
             )),
         }
     }
 
     /// Packs the files into an unlinked file, so that a failure is known before a download begins.
     async fn archive(&self) -> io::Result<File> {
-        self.files.check_room(MOST_ARCHIVE_BYTES)?;
-        let (tar, output) = self.start_tar(PACK).await?;
         let path = self.files.kept.with_file_name(Uuid::new_v4().to_string());
-        let mut file = File::create_new(&path).await?;
+        let file = File::create_new(&path).await?;
         tokio::fs::remove_file(path).await?;
+        self.pack_into(PACK, file).await
+    }
+
+    /// Writes the archive that `script` prints, and rewinds the file.
+    pub(super) async fn pack_into(&self, script: &str, mut file: File) -> io::Result<File> {
+        self.files.check_room(MOST_ARCHIVE_BYTES)?;
+        let (tar, output) = self.start_script(script).await?;
         let bytes = tokio::io::copy(&mut output.take(MOST_ARCHIVE_BYTES + 1), &mut file).await?;
         if bytes > MOST_ARCHIVE_BYTES {
             return Err(io::Error::other("they exceed 64 MiB when compressed"));
@@ -149,13 +165,13 @@ impl Running {
         }
     }
 
-    async fn start_tar(&self, line: &str) -> io::Result<(Process, UnixStream)> {
+    pub(super) async fn start_script(&self, script: &str) -> io::Result<(Process, UnixStream)> {
         let sandbox = self.sandbox.lock().clone();
         let (sandbox, template) = sandbox
             .zip(self.files.template.get())
             .ok_or_else(|| io::Error::other("the workspace is not running"))?;
         let command = Command {
-            args: line.split(' ').map(str::to_owned).collect(),
+            args: ["sh", "-c", script].map(str::to_owned).into(),
             ..template.clone()
         };
         sandbox.start_piped(command).await.map_err(io::Error::other)

@@ -11,6 +11,7 @@ use judging::ids::ContentHash;
 use tokio::sync::watch;
 
 use super::Shared;
+use super::environment::INSTRUCTIONS_FILE;
 use super::life::{Beginning, Life};
 use super::repository::Repository;
 use super::room::{Limits, OWN, pack};
@@ -18,19 +19,21 @@ use super::running::Running;
 use crate::config::HostConfig;
 use crate::link::{Refused, StartOptions};
 use crate::profiles::Profile;
-use crate::state::Head;
+use crate::state::{Head, Status};
 
 /// Validates a start order and prepares its workspaces. `turn` spreads groups over the CPUs.
+/// `resumed` is the status of an app that the previous process saved.
 pub(super) fn plan(
     shared: &Arc<Shared>,
     heads: Vec<Head>,
     wish: StartOptions,
     turn: usize,
+    resumed: Option<&Status>,
 ) -> Result<Vec<Life>, Refused> {
     let config = &shared.config;
     let profiles = heads
         .iter()
-        .map(|head| profile(shared, head, wish.ttl))
+        .map(|head| profile(shared, head, &wish, resumed.is_some()))
         .collect::<Result<Vec<_>, _>>()?;
     if !(1..=config.at_once).contains(&heads.len()) {
         return Err(Refused::Never(format!(
@@ -40,25 +43,26 @@ pub(super) fn plan(
     }
 
     let (ttl, limits) = terms(config, &profiles, heads[0].is_app, turn);
-    let repository = repository(config, &wish, &profiles[0])?;
-    let archives = profiles
-        .iter()
-        .map(|it| files(config, it, &wish))
-        .collect::<Result<Vec<_>, _>>()?;
-    std::fs::create_dir_all(&config.directory).map_err(|error| {
-        Refused::NotNow(format!(
-            "failed to create the recordings directory: {error}"
-        ))
+    let repository = match resumed {
+        None => repository(config, &wish, &profiles[0])?,
+        Some(_) => None,
+    };
+    let members = heads.iter().zip(&profiles);
+    let archives = members.map(|(head, it)| files(config, head, it, &wish));
+    let archives = archives.collect::<Result<Vec<_>, _>>()?;
+    std::fs::create_dir_all(&config.directory).map_err(|why| {
+        Refused::NotNow(format!("failed to create the recordings directory: {why}"))
     })?;
 
-    let is_reusable = repository.is_none() && wish.prompt.is_some();
+    let is_reusable = repository.is_none() && wish.prompt.is_some() && profiles[0].cache;
     let places = Arc::clone(&shared.places)
         .acquire_many_owned(heads.len() as u32)
         .map(|it| it.ok().map(Rc::new))
         .boxed_local()
         .shared();
     let clone = repository.map(|it| {
-        it.fetch(Arc::clone(shared), heads[0].id, wish.git_ref.clone())
+        let members = heads.iter().map(|it| it.id).collect();
+        it.fetch(Arc::clone(shared), members, wish.git_ref.clone())
             .map(|it| it.map_err(|why| why.sentence()))
             .boxed_local()
             .shared()
@@ -66,16 +70,9 @@ pub(super) fn plan(
     let line = watch::Sender::new(());
     let life = |((head, profile), (files, limits)): ((Head, _), (Vec<u8>, _))| Life {
         shared: Arc::clone(shared),
-        key: is_reusable.then(|| {
-            (
-                head.tenant.clone(),
-                head.profile.clone(),
-                ContentHash::of(&files),
-            )
-        }),
-        running: Running::new(shared, head, profile, wish.shared_input),
-        has_prompt: wish.prompt.is_some(),
-        app_host: wish.app_host.clone(),
+        key: is_reusable.then(|| cache_key(&head, &files)),
+        running: Running::new(shared, head, profile, &wish, resumed),
+        is_resumed: resumed.is_some(),
         ttl: wish.ttl.unwrap_or(ttl),
         beginning: Some(Beginning {
             places: places.clone(),
@@ -89,12 +86,16 @@ pub(super) fn plan(
         places: None.into(),
         started: None.into(),
     };
-    Ok(heads
-        .into_iter()
-        .zip(profiles)
-        .zip(archives.into_iter().zip(limits))
-        .map(life)
-        .collect())
+    let (members, starts) = (heads.into_iter().zip(profiles), archives.into_iter());
+    Ok(members.zip(starts.zip(limits)).map(life).collect())
+}
+
+fn cache_key(head: &Head, files: &[u8]) -> super::cache::Key {
+    (
+        head.tenant.clone(),
+        head.profile.clone(),
+        ContentHash::of(files),
+    )
 }
 
 /// Returns the lifetime and each member's limits. Every value is the minimum over all profiles.
@@ -140,29 +141,48 @@ fn repository(
     }
 }
 
-fn profile(shared: &Shared, head: &Head, ttl: Option<Duration>) -> Result<Arc<Profile>, Refused> {
+fn profile(
+    shared: &Shared,
+    head: &Head,
+    wish: &StartOptions,
+    is_resumed: bool,
+) -> Result<Arc<Profile>, Refused> {
     let name = &head.profile;
     match shared.profiles.get(name) {
+        // The app then fails, and its owner can download its files.
+        None if is_resumed => Ok(Arc::default()),
         None => Err(Refused::Never(format!("there is no profile {name}"))),
-        Some(it) if ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
+        Some(it) if wish.ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
             "the ttl is too long: the profile {name} allows at most {}",
             it.max_ttl
         ))),
         Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => Err(
             Refused::Never(format!("the profile {name} cannot be used in a race")),
         ),
+        Some(it) if it.instructions_text.is_none() && wish.instructions.contains_key(name) => Err(
+            Refused::Never(format!("the profile {name} takes no instructions")),
+        ),
         Some(it) => Ok(Arc::clone(it)),
     }
 }
 
 /// Packs the profile's files, the prompt and the caller's files into an archive to unpack at `/`.
-fn files(config: &HostConfig, profile: &Profile, wish: &StartOptions) -> Result<Vec<u8>, Refused> {
+fn files(
+    config: &HostConfig,
+    head: &Head,
+    profile: &Profile,
+    wish: &StartOptions,
+) -> Result<Vec<u8>, Refused> {
     let own = profile.contents.iter().cloned().chain(
         wish.prompt
             .clone()
             .map(|it| ("prompt".to_owned(), it.into_bytes())),
     );
     let mut all = Vec::from_iter(own.map(|(name, bytes)| (format!("{OWN}/{name}"), bytes)));
+    let instructions = wish.instructions.get(&head.profile);
+    if let Some(text) = instructions.or(profile.instructions_text.as_ref()) {
+        all.push((INSTRUCTIONS_FILE.to_owned(), text.clone().into_bytes()));
+    }
     if profile.registries {
         all.extend(config.registries.files());
     }

@@ -18,6 +18,7 @@ use super::failure::Failure;
 use super::repository::Cloned;
 use super::room::{ActiveSandbox, Limits};
 use super::running::Running;
+use super::throttling::{MOST_WITHHELD, SAMPLE_INTERVAL, Stopwatch};
 use super::{Shared, cache};
 use crate::egress_proxy::EgressProxy;
 use crate::profiles::Finish;
@@ -36,13 +37,12 @@ pub(super) struct Life {
     pub(super) running: Arc<Running>,
     /// The cache key of the generated files, if they can be reused.
     pub(super) key: Option<cache::Key>,
-    pub(super) has_prompt: bool,
-    /// The host name under which visitors reach the app.
-    pub(super) app_host: Option<String>,
+    /// Whether this is an app that the previous process saved.
+    pub(super) is_resumed: bool,
     pub(super) ttl: Duration,
     pub(super) beginning: Cell<Option<Beginning>>,
     pub(super) places: Cell<Option<Rc<OwnedSemaphorePermit>>>,
-    pub(super) started: Cell<Option<Instant>>,
+    pub(super) started: Cell<Option<Stopwatch>>,
 }
 
 /// State that is needed only until the command starts.
@@ -86,6 +86,13 @@ impl Life {
             end = work => end.unwrap_or_else(|failure| (Reason::Failed, failure.sentence())),
             (reason, message) = self.watch() => (reason, message.to_owned()),
         };
+        if reason == Reason::Expired {
+            self.note_unfinished_tests().await;
+        }
+        let is_shutdown = reason == Reason::Failed && self.shared.places.is_closed();
+        if is_shutdown && self.running.suspend().await {
+            return;
+        }
         self.running.end(reason, &message, shown).await;
     }
 
@@ -99,6 +106,9 @@ impl Life {
                 .take()
                 .expect("a workspace is provisioned only once"),
         );
+        if beginning.places.clone().now_or_never().is_none() {
+            running.change(|it| it.log("Waiting: the host is full (workspaces.at_once)"));
+        }
         self.places.set(beginning.places.await);
         running.change(|it| it.reach(State::Provisioning));
         let cloned = future::OptionFuture::from(beginning.clone)
@@ -128,6 +138,9 @@ impl Life {
             running.change(|it| it.commit = Some(cloned.commit));
         }
         room.unpack("/", &beginning.files).await?;
+        if self.is_resumed {
+            running.restore(&room).await?;
+        }
         self.check_needs(&room).await?;
         drop(beginning.late);
         beginning.line.closed().await;
@@ -137,7 +150,7 @@ impl Life {
     async fn work(&self, room: ActiveSandbox) -> Result<End, Failure> {
         let (head, now) = (&self.running.head, wall_now());
         self.running.files.enable(&room);
-        self.started.set(Some(Instant::now()));
+        self.started.set(Some(Stopwatch::start(&room.sandbox)));
         self.running.change(|it| {
             it.reach(if head.is_app {
                 State::Generating
@@ -145,11 +158,13 @@ impl Life {
                 State::Ready
             });
             it.has_files = true;
-            (it.started_at, it.expires_at) = (Some(now), Some(after(now, self.ttl)));
+            it.withheld = head.job.map(|_| Duration::ZERO);
+            it.started_at.get_or_insert(now);
+            it.expires_at.get_or_insert(after(now, self.ttl));
         });
         self.running.measure_throttling(false);
         if !head.is_app {
-            return self.run_command(&room).await;
+            return self.run_command(room).await;
         }
         self.run_app(room).await
     }
@@ -171,61 +186,71 @@ impl Life {
 
     /// Returns when a time limit or the idle timeout ends the workspace.
     async fn watch(&self) -> (Reason, &'static str) {
-        let (
-            Running {
-                head,
-                profile,
-                terminal,
-                meter,
-                status,
-                ..
-            },
-            born,
-        ) = (&*self.running, Instant::now());
+        let (running, born) = (&*self.running, Instant::now());
+        let tick = running.head.job.map_or(TICK, |_| SAMPLE_INTERVAL);
+        let (mut start_within, mut used_at) = (START_WITHIN, born);
         loop {
-            let left = status.borrow().expires_at.map_or(self.ttl, until);
-            sleep(left.min(TICK)).await;
-            terminal.flush();
-            self.running.measure_throttling(false);
-            let Some(age) = self.started.get().map(|it| it.elapsed()) else {
-                if born.elapsed() > START_WITHIN {
+            let left = running.status.borrow().expires_at.map_or(self.ttl, until);
+            sleep(left.clamp(tick / 20, tick)).await;
+            running.terminal.flush();
+            running.measure_throttling(false);
+            let sandbox = running.sandbox.lock().clone();
+            sandbox.iter().for_each(|it| running.measure_starvation(it));
+            let started = self.started.get().zip(sandbox);
+            if let Some((watch, sandbox)) = &started
+                && running.head.job.is_some()
+            {
+                // The check that follows the bell has a time limit of its own.
+                if running.status.borrow().bell.is_some() {
+                    continue;
+                }
+                self.credit(watch.withheld(sandbox));
+            }
+            let status = running.status.borrow();
+            if status.expires_at.is_some_and(|it| until(it).is_zero()) {
+                return (Reason::Expired, "its time limit expired");
+            }
+            let Some((watch, sandbox)) = started else {
+                start_within += tick * u32::from(status.starved);
+                if born.elapsed() > start_within.min(START_WITHIN + MOST_WITHHELD) {
                     return (Reason::Failed, "it did not start within 15 minutes");
                 }
                 continue;
             };
-            let (shown_at, typed_at) = terminal.used_at();
-            let (unused, status) = (
-                shown_at
-                    .max(typed_at.unwrap_or(born))
-                    .max(meter.used_at())
-                    .elapsed()
-                    .min(age),
-                status.borrow(),
-            );
-            let is_up = status.expires_at.is_some_and(|it| until(it).is_zero());
-            let ends = [
-                (
-                    head.job
-                        .and(status.bell)
-                        .is_some_and(|it| is_up || age > it.saturating_add(profile.after_bell.0)),
-                    Reason::Completed,
-                    "it rang the bell",
-                ),
-                (is_up, Reason::Expired, "its time limit expired"),
-                (
-                    status.state < State::Ready && age > profile.ready_within.0,
-                    Reason::Failed,
-                    "its app did not respond in time",
-                ),
-                (
-                    profile.idle.is_some_and(|it| unused > it.0),
-                    Reason::Idle,
-                    "it was idle for too long",
-                ),
-            ];
-            if let Some((_, reason, message)) = ends.into_iter().find(|it| it.0) {
-                return (reason, message);
+            let (is_starting, is_starved) = (status.state < State::Ready, status.starved);
+            let is_serving = running.head.is_app && !is_starting && !status.restarting;
+            drop(status);
+            if is_starting && watch.counted(&sandbox) > running.profile.ready_within.0 {
+                return (Reason::Failed, "its app did not respond in time");
             }
+            let (shown_at, typed_at) = running.terminal.used_at();
+            // A ready app may print a line for each health check.
+            let shown_at = if is_serving { born } else { shown_at };
+            used_at = used_at
+                .max(shown_at)
+                .max(typed_at.unwrap_or(born))
+                .max(watch.began);
+            let unused = used_at.max(running.meter.used_at()).elapsed();
+            if !is_starved && running.profile.idle.is_some_and(|it| unused > it.0) {
+                return (Reason::Idle, "it was idle for too long");
+            }
+        }
+    }
+
+    /// Gives a contender back the time that was withheld. Gateways store each new deadline, so it
+    /// moves only when it is near.
+    fn credit(&self, withheld: Duration) {
+        let status = self.running.status.borrow();
+        let end = status.started_at.map(|at| after(at, self.ttl + withheld));
+        let is_near = status.expires_at.is_some_and(|at| until(at) < TICK);
+        let moves = is_near && end > status.expires_at;
+        let has_grown = withheld >= status.withheld.unwrap_or_default() + TICK;
+        drop(status);
+        if moves || has_grown {
+            self.running.change(|it| {
+                it.withheld = Some(withheld);
+                it.expires_at = if moves { end } else { it.expires_at };
+            });
         }
     }
 }

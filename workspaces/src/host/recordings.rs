@@ -17,6 +17,7 @@ impl Host {
     pub(super) async fn forget(&self, id: Uuid) -> Result<(), Refused> {
         if let Ok(running) = self.find(id) {
             running.stop(Reason::Cancelled, "it was erased").await;
+            running.saved.discard().await;
             self.shared.all.lock().remove(&id);
         }
         let recording = self.shared.recording(id);

@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::Shared;
 use super::failure::Failure;
 use super::room::{ActiveSandbox, Limits};
+use super::throttling::within;
 use crate::egress_proxy::EgressProxy;
 use crate::link::Refused;
 use crate::metered::Meter;
@@ -131,7 +132,7 @@ impl Repository {
     pub(super) async fn fetch(
         self,
         shared: Arc<Shared>,
-        id: Uuid,
+        members: Vec<Uuid>,
         git_ref: Option<String>,
     ) -> Result<Cloned, Failure> {
         let _turn = CLONE_PERMITS.acquire().await;
@@ -151,7 +152,7 @@ impl Repository {
         let refusal = Arc::new(Mutex::new(None));
         let noted = Arc::clone(&refusal);
         let egress_proxy = EgressProxy {
-            id,
+            id: members[0],
             profile: Arc::clone(&profile),
             config: Arc::clone(&shared.config),
             meter: Meter::new(profile.traffic.0),
@@ -161,9 +162,12 @@ impl Repository {
         };
         let room = ActiveSandbox::open(made, limits, egress_proxy).await?;
         let work = async {
-            let cloned = tokio::time::timeout(profile.ttl(false).0, clone(&room, &profile)).await;
+            let cloned = tokio::select! {
+                cloned = within(&room.sandbox, profile.ttl(false).0, clone(&room, &profile)) => cloned,
+                () = shared.report_starvation(&room.sandbox, &members) => None,
+            };
             room.sandbox.destroy().await;
-            cloned.unwrap_or_else(|_| {
+            cloned.unwrap_or_else(|| {
                 Err(Failure::Described(format!(
                     "it took more than {}",
                     profile.ttl(false)

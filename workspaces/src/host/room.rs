@@ -3,6 +3,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::body::Bytes;
 use sandboxes::workspace::{Command, ProcFiles, WORK, WorkspaceSandbox};
@@ -12,10 +13,13 @@ use tokio::task::JoinSet;
 use super::environment;
 use super::failure::Failure;
 use super::supply::NewSandbox;
+use super::throttling::within;
 use crate::egress_proxy::EgressProxy;
 
 /// The directory for the profile's files and the prompt.
 pub(super) const OWN: &str = "/tmp/gavel";
+/// A file could be a pipe that never delivers anything.
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Limits {
     pub(super) memory_bytes: u64,
@@ -75,8 +79,12 @@ impl ActiveSandbox {
     }
 
     pub(super) fn set(&mut self, name: &str, value: &str) {
-        self.command.env.retain(|it| it.0 != name);
+        self.unset(name);
         self.command.env.push((name.to_owned(), value.to_owned()));
+    }
+
+    pub(super) fn unset(&mut self, name: &str) {
+        self.command.env.retain(|it| it.0 != name);
     }
 
     pub(super) fn command(&self, args: &[impl ToString]) -> Command {
@@ -94,6 +102,20 @@ impl ActiveSandbox {
             .await?
             .ended()
             .await?)
+    }
+
+    /// Returns the beginning of a file, or an empty string.
+    pub(super) async fn read_note(&self, path: &str) -> String {
+        let read = ["sh", "-c", r#"head -c 400 "$0" 2>/dev/null"#, path];
+        let bytes = within(&self.sandbox, READ_TIMEOUT, self.output(&read, 400)).await;
+        String::from_utf8_lossy(&bytes.and_then(Result::ok).unwrap_or_default()).into_owned()
+    }
+
+    /// Writes a file into the directory of the profile's files.
+    pub(super) async fn write_own(&self, name: &str, text: &str) -> Result<(), Failure> {
+        let archive = pack(&[(format!("{OWN}/{name}"), text.as_bytes().to_vec())]);
+        self.unpack("/", &archive.map_err(Failure::step("pack a file"))?)
+            .await
     }
 
     pub(super) async fn unpack(&self, directory: &str, archive: &[u8]) -> Result<(), Failure> {

@@ -11,7 +11,11 @@ use supervision::clock::wall_now;
 use tokio::sync::{SetOnce, watch};
 
 use super::Shared;
+use super::failure::Failure;
 use super::files::Files;
+use super::saving::Saved;
+use super::throttling::within;
+use crate::link::StartOptions;
 use crate::metered::{Meter, Metered};
 use crate::profiles::Profile;
 use crate::state::{Head, Reason, State, Status, Workspace, after, printable};
@@ -19,6 +23,8 @@ use crate::terminal::Terminal;
 
 /// The number of refused hosts to report.
 const REFUSALS: usize = 8;
+/// The signals that stop a workspace's programs, and the seconds that they get after each.
+const STOP_SIGNALS: [(&str, u64); 2] = [("TERM", 1), ("KILL", 10)];
 
 pub(super) struct Running {
     pub(super) head: Head,
@@ -27,6 +33,11 @@ pub(super) struct Running {
     pub(super) terminal: Arc<Terminal>,
     pub(super) meter: Arc<Meter>,
     pub(super) files: Files,
+    /// The options of its start, without those that only provide its first files and lifetime.
+    pub(super) options: StartOptions,
+    pub(super) saved: Saved,
+    /// A follow-up prompt whose work has not begun.
+    pub(super) next_prompt: watch::Sender<Option<String>>,
     /// Why the app is not ready yet.
     pub(super) obstacle: Mutex<Option<String>>,
     pub(super) sandbox: Mutex<Option<Arc<WorkspaceSandbox>>>,
@@ -40,22 +51,31 @@ impl Running {
         shared: &Shared,
         head: Head,
         profile: Arc<Profile>,
-        shared_input: bool,
+        wish: &StartOptions,
+        resumed: Option<&Status>,
     ) -> Arc<Self> {
-        let mut status = Status {
-            revision: 1,
-            ..Status::default()
-        };
+        let mut status = resumed.cloned().unwrap_or_default();
+        status.revision += 1;
         status.reach(State::Queued);
         metrics::gauge!("gavel_workspaces").increment(1);
         Arc::new(Self {
             terminal: Terminal::new(
                 Some(&shared.recording(head.id)),
-                shared_input,
+                wish.shared_input,
                 profile.record_input,
             ),
             meter: Meter::new(profile.traffic.0),
             files: Files::new(shared.kept_files(head.id)),
+            options: StartOptions {
+                app_host: wish.app_host.clone(),
+                prompt: wish.prompt.clone(),
+                check: wish.check.clone(),
+                shared_input: wish.shared_input,
+                regenerate: wish.regenerate,
+                ..StartOptions::default()
+            },
+            saved: Saved::new(shared, head.id),
+            next_prompt: watch::Sender::new(None),
             obstacle: Mutex::default(),
             status: watch::Sender::new(status),
             sandbox: Mutex::default(),
@@ -115,7 +135,7 @@ impl Running {
         }
     }
 
-    pub(super) fn extend(&self, by: Option<Duration>) -> Workspace {
+    pub(super) async fn extend(&self, by: Option<Duration>) -> Workspace {
         let by = by.unwrap_or(self.profile.ttl(self.head.is_app).0);
         self.change(|status| {
             status.expires_at = status
@@ -123,14 +143,42 @@ impl Running {
                 .zip(status.started_at)
                 .map(|(end, start)| after(end, by).min(after(start, self.profile.max_ttl.0)))
         });
+        self.save_status().await;
         self.whole()
     }
 
     pub(super) async fn stop(&self, reason: Reason, message: &'static str) -> Workspace {
         // Only the first reason is kept. Waiting cannot fail, because `self` owns the sender.
         let _ = self.asked_to_stop.set((reason, message));
-        let _ = self.status.subscribe().wait_for(Status::has_ended).await;
+        let mut status = self.status.subscribe();
+        tokio::select! {
+            _ = status.wait_for(Status::has_ended) => {}
+            _ = self.saved.suspended.wait() => {}
+        }
         self.whole()
+    }
+
+    /// Ends all programs in the sandbox, which frees its terminal and its ports.
+    pub(super) async fn stop_programs(&self) -> Result<(), Failure> {
+        let sandbox = self.sandbox.lock().clone();
+        for (signal, seconds) in STOP_SIGNALS {
+            let Some(sandbox) = sandbox.as_ref().filter(|it| it.usage().is_alive) else {
+                break;
+            };
+            // This reaches only the workspace's PID namespace.
+            let started = self
+                .start_script(&format!("kill -{signal} -1 2>/dev/null"))
+                .await;
+            let (kill, _output) = started.map_err(Failure::step("stop the programs"))?;
+            let gone = async {
+                drop(kill.ended().await);
+                while sandbox.usage().is_alive {
+                    tokio::time::sleep(Duration::from_millis(10)).await;
+                }
+            };
+            within(sandbox, Duration::from_secs(seconds), gone).await;
+        }
+        Ok(())
     }
 
     pub(super) async fn connect(&self) -> io::Result<Metered> {
@@ -148,11 +196,16 @@ impl Running {
     pub(super) async fn end(&self, mut reason: Reason, mut message: &str, shown: impl Future) {
         self.measure_throttling(true);
         let is_failed_app = self.is_failed_app(reason);
-        let has_files = is_failed_app && self.keep_files().await;
+        let has_files = is_failed_app
+            && (!self.saved.has_draft() && self.keep_files().await
+                || self.saved.move_to(&self.files.kept).await);
         let (sandbox, now) = (self.sandbox.lock().take(), wall_now());
         let usage = sandbox.as_ref().map(|it| it.usage());
         if let Some(sandbox) = sandbox {
             sandbox.destroy().await;
+        }
+        if self.head.is_app {
+            self.saved.discard().await;
         }
         if tokio::time::timeout(Duration::from_secs(5), shown)
             .await

@@ -1,8 +1,75 @@
-//! Tracks how long one workspace has been throttled in favour of judging.
+//! Reports when a workspace is throttled or starved, and provides timeouts that do not count the
+//! time that the host withholds.
 
-use std::time::Duration;
+use std::pin::pin;
+use std::time::{Duration, Instant};
 
+use sandboxes::workspace::WorkspaceSandbox;
+use uuid::Uuid;
+
+use super::Shared;
 use super::running::Running;
+
+/// No timeout grows by more than this.
+pub(super) const MOST_WITHHELD: Duration = Duration::from_secs(3600);
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Measures the time that counts for a workspace.
+#[derive(Clone, Copy)]
+pub(super) struct Stopwatch {
+    pub(super) began: Instant,
+    withheld_before: Duration,
+}
+
+impl Stopwatch {
+    pub(super) fn start(sandbox: &WorkspaceSandbox) -> Self {
+        Self {
+            began: Instant::now(),
+            withheld_before: sandbox.withheld().total,
+        }
+    }
+
+    pub(super) fn withheld(&self, sandbox: &WorkspaceSandbox) -> Duration {
+        let total = sandbox.withheld().total;
+        total
+            .saturating_sub(self.withheld_before)
+            .min(MOST_WITHHELD)
+    }
+
+    pub(super) fn counted(&self, sandbox: &WorkspaceSandbox) -> Duration {
+        self.began.elapsed().saturating_sub(self.withheld(sandbox))
+    }
+}
+
+/// Returns the result of `work`, or `None` when the sandbox has had `limit` for it.
+pub(super) async fn within<T>(
+    sandbox: &WorkspaceSandbox,
+    limit: Duration,
+    work: impl Future<Output = T>,
+) -> Option<T> {
+    let (mut work, watch) = (pin!(work), Stopwatch::start(sandbox));
+    while watch.counted(sandbox) < limit {
+        if let Ok(done) = tokio::time::timeout(SAMPLE_INTERVAL, work.as_mut()).await {
+            return Some(done);
+        }
+    }
+    None
+}
+
+impl Shared {
+    /// Shows the starvation of a sandbox in the workspaces that wait for it. Never returns.
+    pub(super) async fn report_starvation(&self, sandbox: &WorkspaceSandbox, waiting: &[Uuid]) {
+        loop {
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+            for id in waiting {
+                let found = self.all.lock().get(id).cloned();
+                if let Some(running) = found {
+                    running.measure_starvation(sandbox);
+                }
+            }
+        }
+    }
+}
 
 /// Readings of the host's throttling clock.
 #[derive(Clone, Copy)]
@@ -12,6 +79,13 @@ pub(super) struct Readings {
 }
 
 impl Running {
+    pub(super) fn measure_starvation(&self, sandbox: &WorkspaceSandbox) {
+        let starved = sandbox.withheld().is_starved();
+        if starved != self.status.borrow().starved {
+            self.change(|it| it.starved = starved);
+        }
+    }
+
     /// Reads the clock. The workspace counts as throttled if the clock has advanced since the
     /// previous call. Unless `is_last`, the status changes only when throttling begins or ends.
     pub(super) fn measure_throttling(&self, is_last: bool) {

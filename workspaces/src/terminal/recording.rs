@@ -20,8 +20,19 @@ pub(super) struct Recording {
 
 impl Recording {
     pub(super) fn begin(path: Option<&Path>, (cols, rows): (u16, u16)) -> Self {
+        // An app that starts again after its server's restart continues its recording.
+        let bytes = path
+            .and_then(|it| it.metadata().ok())
+            .map_or(0, |it| it.len() as usize);
         let file = path.and_then(|path| {
-            CheckedFile::create(path)
+            let opened = match bytes {
+                0 => CheckedFile::create(path),
+                _ => std::fs::File::options()
+                    .append(true)
+                    .open(path)
+                    .map(|it| CheckedFile::new(it, path)),
+            };
+            opened
                 .inspect_err(
                     |error| tracing::warn!(%error, "failed to create a terminal recording"),
                 )
@@ -29,9 +40,13 @@ impl Recording {
         });
         let mut made = Self {
             file: file.map(BufWriter::new),
-            bytes: 0,
+            bytes,
             last: Instant::now(),
         };
+        if bytes > 0 {
+            made.note("m", "the server was restarted");
+            return made;
+        }
         let term = json!({"cols": cols, "rows": rows, "type": "xterm-256color"});
         made.write(
             json!({"version": 3, "term": term, "timestamp": supervision::clock::wall_now().0 / 1000})

@@ -1,5 +1,7 @@
 //! `/api/jobs`: races, in which several workspaces build the same repository.
 
+use std::collections::BTreeMap;
+
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::Service;
@@ -25,6 +27,10 @@ pub(crate) struct NewJob {
     git_ref: Option<String>,
     /// The workspace profiles that compete.
     contenders: Option<Vec<String>>,
+    /// A shell command that must succeed after each build. Defaults to the project's tests.
+    check: Option<String>,
+    /// Texts that replace the instructions of agents, by the names of their profiles.
+    instructions: Option<BTreeMap<String, String>>,
     timeout: Option<Lifetime>,
     /// Whether several clients may type into a terminal at the same time.
     shared_input: Option<bool>,
@@ -59,10 +65,12 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let (new, _reservation): (NewJob, _) = body(&request, payload, 8 << 10).await?;
+    let (new, _reservation): (NewJob, _) = body(&request, payload, 1 << 20).await?;
     let wish = StartOptions {
         repository: Some(new.repository_url.trim().to_owned()),
         git_ref: new.git_ref,
+        check: new.check,
+        instructions: new.instructions.unwrap_or_default(),
         ttl: duration(new.timeout, "/timeout")?,
         shared_input: new.shared_input == Some(true),
         ..StartOptions::default()

@@ -1,0 +1,47 @@
+//! Passes follow-up prompts to the hosts of apps.
+
+use uuid::Uuid;
+use workspaces::link::HostOrder;
+use workspaces::state::{State, Workspace};
+
+use super::making::{PROMPT_RULE, is_prompt};
+use super::views::WorkspaceView;
+use crate::{Caller, Refusal, Scope, Service};
+
+impl Service {
+    /// Returns the app if the caller may change it with a prompt now.
+    fn changeable_app(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
+        let found = self.own(caller, id, Scope::Submit)?;
+        self.may_make_workspaces(caller)?;
+        let status = &found.status;
+        let why = if status.is_changing() {
+            "the app is being changed; wait until that has finished"
+        } else if !found.head.is_app || status.state != State::Ready || status.restarting {
+            "only a ready app can be changed"
+        } else if !status.changeable {
+            "this app's profile or host takes no follow-up prompts; create the app with a model \
+             or an agent, such as the profile openai"
+        } else {
+            return Ok(found);
+        };
+        Err(Refusal::Conflict(why.to_owned()))
+    }
+
+    /// Begins a change. The app's field `change` shows its result.
+    pub async fn change_app(
+        &self,
+        caller: &Caller,
+        id: Uuid,
+        prompt: String,
+    ) -> Result<WorkspaceView, Refusal> {
+        let found = self.changeable_app(caller, id)?;
+        if !is_prompt(&prompt) {
+            return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
+        }
+        self.directory()
+            .order(&found.head, HostOrder::Change(id, prompt))
+            .await?;
+        self.own(caller, id, Scope::Submit)
+            .map(|it| self.workspace_view(it))
+    }
+}

@@ -1,0 +1,140 @@
+//! Changes a ready app as a follow-up prompt says.
+//!
+//! **Invariant:** the app is stopped and saved first, and gets no visitors until one version
+//! responds. Going back to the saved files therefore loses no data.
+
+use std::time::Duration;
+
+use hyper::body::Bytes;
+
+use super::failure::Failure;
+use super::life::Life;
+use super::room::ActiveSandbox;
+use super::running::Running;
+use super::throttling::within;
+use super::{app, diagnosis};
+use crate::link::Refused;
+use crate::state::{AppChange, ChangeState, WARNING, Workspace, printable};
+
+const MOST_CHANGES: u32 = 100;
+/// The terminal shows a program's last output a moment after its exit.
+const OUTPUT_DELAY: Duration = Duration::from_millis(300);
+const FINGERPRINT: &str = r"command -v find cksum >/dev/null &&
+    find . \( -name .git -o -name node_modules -o -name .venv -o -name __pycache__ \) -prune \
+    -o -type f -exec cksum {} + | sort | cksum";
+/// Installed packages stay, because the saved copy may not have them.
+const CLEAR: &str = r"chmod -R u+rwX .
+    find . \( -name node_modules -o -name .venv \) -prune -o ! -type d -exec rm -f {} + || exit
+    find . -depth -type d -exec rmdir {} + 2>/dev/null; true";
+/// Makes the launcher install and build again.
+const UNPREPARE: [&str; 3] = ["rm", "-f", "/tmp/gavel/app-prepared"];
+
+impl Running {
+    pub(super) fn ask_for_change(&self, prompt: String) -> Result<Workspace, Refused> {
+        let mut accepted = Err(Refused::NotNow(
+            "the app is not ready for a change".to_owned(),
+        ));
+        self.change(|status| {
+            let number = status.change.as_ref().map_or(1, |it| it.number + 1);
+            if number > MOST_CHANGES {
+                let why = format!("an app can be changed at most {MOST_CHANGES} times");
+                accepted = Err(Refused::Never(why));
+            } else if status.changeable && !status.restarting && !status.is_changing() {
+                status.change = Some(AppChange {
+                    number,
+                    title: printable(&prompt, 200),
+                    state: ChangeState::Running,
+                    message: None,
+                });
+                self.next_prompt.send_replace(Some(prompt));
+                accepted = Ok(());
+            }
+        });
+        accepted.map(|()| self.whole())
+    }
+
+    /// Waits for a follow-up prompt, and takes it.
+    pub(super) async fn take_prompt(&self) -> String {
+        // Waiting cannot fail, because `self` owns the sender.
+        let _ = self.next_prompt.subscribe().wait_for(Option::is_some).await;
+        self.next_prompt.send_replace(None).unwrap_or_default()
+    }
+}
+
+impl Life {
+    /// Stops the app and runs the generator. Afterwards the sandbox has the version to start.
+    pub(super) async fn change_app(
+        &self,
+        room: &mut ActiveSandbox,
+        prompt: &str,
+    ) -> Result<(), Failure> {
+        let (running, profile) = (&self.running, &self.running.profile);
+        running.change(|it| {
+            it.restarting = true;
+            it.logs.retain(|line| !line.starts_with(WARNING));
+            it.log("Changing the app");
+        });
+        running.stop_programs().await?;
+        if !running.save(|_| {}).await {
+            running.change(|it| it.fail_change("the working version could not be saved"));
+            return Ok(());
+        }
+        running.saved.set_draft(true);
+        room.unset("GAVEL_REUSED");
+        let generating = async {
+            room.write_own("prompt", prompt).await?;
+            let before = fingerprint(room).await;
+            let code = app::run(room, &profile.command).await?;
+            running.stop_programs().await?;
+            if code != 0 {
+                return Err(Failure::Described(
+                    self.with_cause("the generator failed").await,
+                ));
+            }
+            if before.is_some() && before == fingerprint(room).await {
+                return Err(Failure::Described(
+                    "the generator changed nothing".to_owned(),
+                ));
+            }
+            room.output(&UNPREPARE, 0).await
+        };
+        match within(&room.sandbox, profile.ready_within.0, generating).await {
+            Some(Ok(_)) => Ok(()),
+            Some(Err(failure)) => self.undo_change(room, &failure.sentence()).await,
+            None => {
+                self.undo_change(room, "the generator did not finish in time")
+                    .await
+            }
+        }
+    }
+
+    /// Puts the saved files back.
+    pub(super) async fn undo_change(&self, room: &ActiveSandbox, why: &str) -> Result<(), Failure> {
+        self.running.change(|it| {
+            it.fail_change(why);
+            it.logs.retain(|line| !line.starts_with(WARNING));
+            it.log("The change failed; starting the earlier version");
+        });
+        self.running.stop_programs().await?;
+        room.output(&["sh", "-c", CLEAR], 0).await?;
+        room.output(&UNPREPARE, 0).await?;
+        self.running.restore(room).await?;
+        self.running.saved.set_draft(false);
+        Ok(())
+    }
+
+    /// Adds the last error in the terminal to `message`.
+    pub(super) async fn with_cause(&self, message: &str) -> String {
+        tokio::time::sleep(OUTPUT_DELAY).await;
+        let output = self.running.terminal.lines();
+        format!(
+            "{message}: {}",
+            diagnosis::cause(&output).unwrap_or("no output")
+        )
+    }
+}
+
+/// Returns a checksum of the project's files, unless an image lacks the programs for that.
+pub(super) async fn fingerprint(room: &ActiveSandbox) -> Option<Bytes> {
+    room.output(&["sh", "-c", FINGERPRINT], 100).await.ok()
+}
