@@ -81,6 +81,28 @@ test("a model's work is shown, and a failed app has its cause and its files", as
   await look(page, "app-failed");
 });
 
+test("a follow-up prompt changes an app, and a failed one leaves it", async ({ page, server }) => {
+  const files = ["index.html\n```\n<h1>One</h1>", "index.html\n```\n<h1>Two</h1>", "app.py\n```\nimport guests"];
+  const model = createServer((_, reply) =>
+    reply.end(JSON.stringify({ choices: [{ message: { content: `FILE: ${files.shift()}\n\`\`\`` } }] })),
+  );
+  await once(model.listen(0, "127.0.0.1").unref(), "listening");
+  server.settings.push(
+    `apps.model_url=http://127.0.0.1:${(model.address() as AddressInfo).port}`,
+    "apps.model=m",
+    "workspaces.cpus=1",
+  );
+  await server.start();
+  await page.goto(`${server.url}/apps`);
+  await named(page, "App description").pressSequentially("A counter\n");
+  await named(page, "Follow-up prompt").pressSequentially("Count on\n");
+  await expect(page.getByRole("article")).toContainText("Changed: Count on");
+  await named(page, "Follow-up prompt").pressSequentially("Add guests\n");
+  await expect(page.getByRole("article")).toContainText(/the app is as it was.*No module named 'guests'/s);
+  await look(page, "app-changed");
+  await expect((await open(page)).locator("h1")).toHaveText("Two");
+});
+
 /** Runs in the app's page and returns everything that it could access. */
 async function attack(judge: string) {
   const got: unknown[] = [document.cookie, document.referrer, window.opener, localStorage.length];

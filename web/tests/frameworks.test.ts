@@ -58,6 +58,7 @@ test("a Vite app runs from its sources and reloads a changed module in place", a
     "index.html": '<h1></h1><input><script type="module" src="/src/main.ts"></script>',
     "src/main.ts": main("Before"),
     ".token": "private",
+    "data/users.json": '"private"',
   });
   const connected = page.waitForEvent("console", (line) => line.text() === "[vite] connected.");
   await page.goto(`${url}deep/link`);
@@ -69,6 +70,8 @@ test("a Vite app runs from its sources and reloads a changed module in place", a
   await expect(page.locator("h1")).toHaveText("After 1m");
   await expect(page.locator("input")).toHaveValue("kept");
   for (const path of [".token", "@fs/work/.token?raw"]) expect((await page.goto(url + path))?.status()).toBe(404);
+  for (const path of ["data/users.json", "data/users.json?import", "@fs/work/data/users.json?raw"])
+    expect(await page.evaluate((it) => fetch(it).then((got) => got.text()), url + path)).not.toContain("private");
 });
 
 const PROJECTS: Record<string, Record<string, string>> = {
@@ -92,6 +95,16 @@ def create_app():
     app = flask.Flask(__name__)
     app.get("/")(lambda: flask.render_template("home.html", verb="works"))
     return app`,
+  },
+  "Django with a Procfile and other allowed hosts": {
+    Procfile: "web: python manage.py runserver --noreload $PORT",
+    "requirements.txt": "Django",
+    "manage.py": `import os, django.core.management as it
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "settings")
+it.execute_from_command_line()`,
+    "settings.py": 'SECRET_KEY, ALLOWED_HOSTS, ROOT_URLCONF = "made-up", ["example.org"], "urls"',
+    "urls.py": `from django import http, urls
+urlpatterns = [urls.path("", lambda it: http.HttpResponse("It works at " + it.get_host()))]`,
   },
   "FastAPI in a package": {
     "requirements.txt": "fastapi",

@@ -99,3 +99,29 @@ test("a race is followed without WebSockets", async ({ page, visitor }) => {
   await page.keyboard.press("Enter");
   await expect(other.locator("h1")).toHaveText("standard wins");
 });
+
+test("two agents race from one form, and the one that only claims success loses", async ({ page, server }) => {
+  await server.kill();
+  // This stand-in for the agent sends no request.
+  server.write(
+    "tools/claude",
+    `#!/bin/sh\nread -r task\ncase "$*" in *"Run make"*) make a >&2; esac\ntouch /tmp/built; echo '{"type":"result"}'`,
+  );
+  execSync("chmod -R 755 tools", { cwd: server.dir });
+  server.write("key", "made-up");
+  server.write(
+    "gavel.toml",
+    `[[workspaces.secrets]]\nname = "claude"\nurl = "${server.url}"\nheader = "x-key"\nfile = "key"`,
+  );
+  await server.start();
+  await page.goto(`${server.url}/jobs`);
+  await named(page, "Repository").fill(`${server.dir}/greeter`);
+  await named(page, "Check command").fill("./a Gavel");
+  await button(page, "Choose the two agents").click();
+  await page.getByLabel("Instructions for claude-standard").fill("Run make.");
+  await look(page, "races-agents");
+  await button(page, "Start the race").click();
+  await expect(page.locator("h1")).toHaveText("claude-standard wins");
+  await expect(named(page, "Result")).toContainText("its check failed");
+  await look(page, "race-agents");
+});

@@ -22,9 +22,18 @@
   const action = new Action();
   const change = (ask: () => Promise<typeof listed>) => action.run(async () => (heard = await ask()));
   const hasFailed = $derived(view.reason === "failed" || view.reason === "limit");
+  const isChanging = $derived(view.change?.state === "running");
+  let prompt = $state("");
   let wantsTerminal = $state<boolean>();
-  const showsTerminal = $derived(wantsTerminal ?? (isGenerated && view.state === "generating"));
+  const showsTerminal = $derived(wantsTerminal ?? (isChanging || (isGenerated && view.state === "generating")));
   const loadScreen = () => import("./Screen.svelte");
+
+  async function followUp() {
+    const begun = await unwrap(api.POST("/api/v1/workspaces/{id}/change", { ...byId(id), body: { prompt } }));
+    // The subscription may have brought a later state of this change already.
+    if (view.change?.number !== begun.change?.number) heard = begun;
+    prompt = "";
+  }
 
   /** A plain link would not show why a download is refused. */
   async function download() {
@@ -60,8 +69,18 @@
       </small>{/if}
   {/if}
   <Notices workspace={view} />
+  {#if view.change?.state === "failed" && !hasEnded}<p class="note bad" role="status">
+      The change “<bdi>{view.change.title}</bdi>” failed, so the app is as it was. {sentence(view.change.message)}
+    </p>{:else if view.change && !hasEnded}<small role="status">
+      {isChanging ? "Changing" : "Changed"}: <bdi>{view.change.title}</bdi>
+    </small>
+  {:else if view.reused && isGenerated}<small>These files were generated earlier for the same prompt.</small>{/if}
+  {#if view.changeable}<form class="row" onsubmit={(event) => action.run(followUp, event)}>
+      <input required aria-label="Follow-up prompt" placeholder="What should change?" bind:value={prompt} />
+      <button aria-disabled={action.busy || isChanging}>Change app</button>
+    </form>{/if}
   {#if view.restarts}<small>
-      Restarted {view.restarts === 1 ? "once" : `${view.restarts} times`} after a crash.
+      Restarted {view.restarts === 1 ? "once" : `${view.restarts} times`} after a crash or a hang.
     </small>{/if}
   <div class="row">
     {#if view.url}<span class="badge" role="timer">{span(Date.parse(view.expiresAt ?? "") - live.now)} left</span>
@@ -93,6 +112,13 @@
 <style>
   progress {
     width: 100%;
+  }
+  input {
+    flex: 1 1 12rem;
+  }
+  p,
+  small {
+    overflow-wrap: anywhere;
   }
   h2 {
     flex: 1;

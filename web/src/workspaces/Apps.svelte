@@ -15,10 +15,13 @@
   const models = $derived(generators.filter((one) => one.generates).map((one) => one.name));
   let profile = $derived(models.includes("openai") ? "openai" : (models[0] ?? "static-site"));
   let prompt = $state("");
+  let regenerate = $state(false);
   let repositoryUrl = $state("");
 
   async function make(body: Schemas["NewWorkspace"]) {
-    await unwrap(api.POST("/api/v1/workspaces", { body }));
+    // A pasted address means its repository.
+    const address = /^\s*(https?:\/\/\S+)\s*$/.exec(body.prompt ?? "")?.[1];
+    await unwrap(api.POST("/api/v1/workspaces", { body: address ? { repositoryUrl: address, profile } : body }));
     if (body.prompt) prompt = "";
     else repositoryUrl = "";
     all.again();
@@ -28,7 +31,10 @@
 <Title of="Apps" />
 <div class="stack">
   <h1>What should your app be?</h1>
-  <form class="row" onsubmit={(event) => making.run(() => make({ prompt, profile }), event)}>
+  <form
+    class="row"
+    onsubmit={(event) => making.run(() => make({ prompt, profile, regenerate: regenerate || undefined }), event)}
+  >
     <input
       required
       aria-label="App description"
@@ -41,6 +47,7 @@
     <button class="primary" aria-disabled={making.busy}>Create app</button>
   </form>
   {#if models.length}<small>{generators.find((one) => one.name === profile)?.description}</small>
+    <label><input type="checkbox" bind:checked={regenerate} /> Generate again if this prompt was used before</label>
   {:else}<p class="note warn">
       Only the offline template is configured: your words are placed on a fixed page, and no code is written. The
       operator can connect a language model with <code>apps.model_url</code>.
@@ -49,13 +56,12 @@
     <summary>Start an existing project</summary>
     <form
       class="row"
-      onsubmit={(event) =>
-        making.run(() => make({ repositoryUrl: repositoryUrl.trim(), profile: "static-site" }), event)}
+      onsubmit={(event) => making.run(() => make({ repositoryUrl: repositoryUrl.trim(), profile }), event)}
     >
       <input required aria-label="Repository" placeholder="https://…" spellcheck="false" bind:value={repositoryUrl} />
       <button aria-disabled={making.busy}>Start app</button>
     </form>
-    <small>A repository with a Vite, Express, Flask or FastAPI project, or a static site.</small>
+    <small>A repository with a Procfile, a Node.js or Python project, or a static site.</small>
   </details>
   <Failure of={making} /><Failure of={all} />
   {#each own.slice(0, own.filter((one) => !one.reason).length + 3) as listed (listed.id)}<AppCard
@@ -69,7 +75,7 @@
     width: min(100%, 46rem);
     margin: 3vh auto;
   }
-  input {
+  form input {
     flex: 1 1 14rem;
   }
   details form {

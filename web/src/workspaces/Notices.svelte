@@ -1,4 +1,4 @@
-<!-- The refused hosts and the throttling of a workspace. -->
+<!-- The refused hosts, the delays and the warnings of a workspace. -->
 <script lang="ts">
   import type { Schemas } from "../server/api";
 

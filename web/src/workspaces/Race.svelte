@@ -47,11 +47,14 @@
   </div>
   {#if isOver}
     <div class="card">
-      <Table name="Result" heads={["Contender", "Bell", "Time", "CPU", "Memory", "End", "Recording"]}>
+      <Table
+        name="Result"
+        heads={["Contender", "Check", "Counted", "Bell", "Time", "CPU", "Memory", "End", "Recording"]}
+      >
         {#each job.results as one (one.id)}<tr>
             <th scope="row">
               {one.profile === job.winner || job.tied?.includes(one.profile) ? "★ " : ""}{one.profile}
-            </th><td>
+            </th><td>{one.check ?? "–"}</td><td>{seconds(one.countedSeconds)}</td><td>
               {seconds(one.bellSeconds)}
             </td><td>{seconds(one.seconds)}</td><td>{millis(one.cpuMs)}</td><td>{bytes(one.memoryBytes)}</td><td
               class="end"

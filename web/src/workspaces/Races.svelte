@@ -15,9 +15,24 @@
   let repositoryUrl = $state("");
   let ref = $state("");
   let contenders = $derived(offered.suggested);
+  let check = $state("");
+  const edited = $state<Record<string, string>>({});
+  const AGENTS = ["claude-alternative", "claude-standard"];
+  const hasAgents = $derived(
+    AGENTS.every((name) => offered.profiles.some((one) => one.name === name && !one.unavailable)),
+  );
+  const instructed = $derived(offered.profiles.filter((one) => one.instructions && contenders.includes(one.name)));
 
   async function start() {
-    const body = { repositoryUrl, contenders, ref: ref.trim() || undefined };
+    const replaced = Object.entries(edited).filter(([name]) => contenders.includes(name));
+    const instructions = replaced.length ? Object.fromEntries(replaced) : undefined;
+    const body = {
+      repositoryUrl,
+      contenders,
+      instructions,
+      ref: ref.trim() || undefined,
+      check: check.trim() || undefined,
+    };
     const { jobId } = await unwrap(api.POST("/api/jobs", { body }));
     await go(path("jobs", jobId));
   }
@@ -28,8 +43,8 @@
 <div class="halves">
   <form class="card stack" onsubmit={(event) => starting.run(start, event)}>
     <p class="muted">
-      Builders get the same commit and the same limits. The first to build the project and pass its tests wins. A
-      difference within noise is a tie.
+      Builders get the same commit and the same limits. The first to build the project and pass its tests wins, and
+      Gavel checks an agent's claim. A difference within noise is a tie.
     </p>
     <label class="above">
       Repository <input required placeholder="https://…" spellcheck="false" bind:value={repositoryUrl} />
@@ -37,6 +52,12 @@
     <label class="above">
       Branch, tag or commit <input placeholder="HEAD" spellcheck="false" maxlength="255" bind:value={ref} />
     </label>
+    <label class="above">
+      Check command <input placeholder="The project's tests" spellcheck="false" maxlength="4096" bind:value={check} />
+    </label>
+    {#if hasAgents}<p>
+        <button type="button" class="small" onclick={() => (contenders = AGENTS)}>Choose the two agents</button>
+      </p>{/if}
     <div role="group" aria-label="Contenders">
       {#each offered.profiles.filter((one) => one.races) as { name, description, unavailable, missing } (name)}
         <p class="row">
@@ -47,6 +68,13 @@
         </p>
       {/each}
     </div>
+    {#each instructed as { name, instructions } (name)}<label class="above">
+        Instructions for {name}
+        <textarea
+          required
+          rows="6"
+          bind:value={() => edited[name] ?? instructions ?? "", (text) => (edited[name] = text)}></textarea>
+      </label>{/each}
     <Failure of={starting} />
     <p><button class="primary" aria-disabled={starting.busy}>Start the race</button></p>
   </form>
