@@ -11,7 +11,7 @@ check_scripts() {
   git ls-files -z --cached --others --exclude-standard clients deploy .ci testdata ':!testdata/hostile' ':!testdata/problems' |
     xargs -0 grep -lE -m1 '^#!.*(bash|[ /]sh)$' | xargs shellcheck --external-sources deploy/machine.sh workspaces/profiles/*.sh workspaces/src/host/*.sh
   deploy/monitoring/check
-  local python=$cache/python-lints/bin sources=(testdata/ordinary src/cli/env/scripts workspaces/profiles testdata/builders/server.py deploy/soak)
+  local python=$cache/python-lints/bin sources=(testdata/ordinary src/cli/env/scripts workspaces/profiles testdata/builders/*.py deploy/soak)
   sources+=(testdata/communication sandboxes/src/languages/fork_server)
   "$python/ruff" check --no-cache --config workspaces/ruff.toml "${sources[@]}"
   "$python/ruff" format --no-cache --config workspaces/ruff.toml --check "${sources[@]}"

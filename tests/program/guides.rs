@@ -153,7 +153,7 @@ impl Site {
 
     /// The same within a script that does what the guide only describes. The script runs the
     /// guide's blocks by calling the function `guide`.
-    fn follow_with(&self, guide: &str, script: &str) -> String {
+    pub(crate) fn follow_with(&self, guide: &str, script: &str) -> String {
         let steps = steps(guide);
         let blocks: Vec<String> = steps
             .iter()

@@ -1,13 +1,19 @@
 //! Servers with test-specific workspace profiles and a repository.
 
+mod app_changes;
 mod app_failures;
 mod app_files;
+mod app_restarts;
+mod app_starts;
 mod apps;
 mod builders;
+mod busy;
+mod checks;
 mod command_line;
 mod deleting;
 mod egress_proxy;
 mod generators;
+mod guides;
 mod hostile;
 mod races;
 mod repositories;

@@ -151,6 +151,7 @@ POST /api/v1/workspaces                              401  400  403  400  400  40
 GET /api/v1/workspaces/{id}                          404  200  404  404  200  200  404  200  200
 DELETE /api/v1/workspaces/{id}                       404  200  404  404  200  200  404  403  200
 POST /api/v1/workspaces/{id}/extend                  404  409  404  404  409  409  404  403  409
+POST /api/v1/workspaces/{id}/change                  404  409  404  404  409  409  404  403  409
 GET /api/v1/workspaces/{id}/recording                404  200  404  404  200  200  404  200  200
 GET /api/v1/workspaces/{id}/files                    404  409  404  404  409  409  404  409  409
 PATCH /api/v1/workspaces/{id}/files                  404  409  404  404  409  409  404  403  409
@@ -217,6 +218,10 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
             json!({"repositoryUrl": ""}),
         ),
         ["workspaces"] => (at(""), json!({"profile": ""})),
+        ["workspaces", _, "change"] => (
+            at(job["results"][0]["id"].as_str().unwrap()),
+            json!({"prompt": "a"}),
+        ),
         ["workspaces", ..] | ["{id}"] => (at(job["results"][0]["id"].as_str().unwrap()), json!({})),
         [_, "batch"] => (format!("{route}?ids={run}"), json!({"items": [{}]})),
         ["runs", ..] => (at(run), json!({"language": "bash", "source": ""})),

@@ -156,6 +156,7 @@ POST /api/v1/workspaces
 GET /api/v1/workspaces/{id}
 DELETE /api/v1/workspaces/{id}
 POST /api/v1/workspaces/{id}/extend
+POST /api/v1/workspaces/{id}/change
 GET /api/v1/workspaces/{id}/recording
 GET /api/v1/workspaces/{id}/files
 PATCH /api/v1/workspaces/{id}/files

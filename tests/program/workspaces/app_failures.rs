@@ -8,11 +8,12 @@ use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 
 /// Responds with the number of its starts. Some paths make it exit afterwards.
-const SERVER: &str = r#"
+pub(super) const SERVER: &str = r#"
 const fs = require("fs");
 fs.appendFileSync("starts", ".");
 require("http").createServer((request, response) => response.end(`${fs.statSync("starts").size}`, () => {
   if (request.url == "/crash") throw new TypeError("no such table");
+  if (request.url == "/hang") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   if (request.url == "/quit") process.exit(0);
 })).listen(process.env.PORT, () => fs.writeFileSync("up", ""));"#;
 
@@ -20,10 +21,10 @@ require("http").createServer((request, response) => response.end(`${fs.statSync(
 const PROFILE: &str =
     "serve = ['sh', '/tmp/gavel/serve.sh']\nfiles = ['serve.sh', 'serve.py']\nport = 3000\n";
 
-fn fixture(more: &str) -> WorkspaceFixture {
+pub(super) fn fixture(more: &str) -> WorkspaceFixture {
     WorkspaceFixture::with(
         &[("profiles/static-site.toml", &[PROFILE, more].concat())],
-        &[],
+        &[&super::builders::own_cpu()],
     )
 }
 

@@ -115,6 +115,14 @@ fn the_owner_uploads_and_downloads_files() {
     for name in ["../a", "/tmp/a", "index.html/a"] {
         assert!(matches!(write(name), 400 | 422), "{name}");
     }
+    let files = ["index.html", "src"].map(|name| json!({"name": name, "content": "half"}));
+    let refused = ask(
+        yard.url(),
+        &format!("PATCH {path}"),
+        &[],
+        &json!({"files": files}),
+    );
+    assert_eq!((refused.status, &*page(&app, "/")), (400, "new"));
     delete(yard.url(), &format!("{ALL}/{id}"));
     get(yard.url(), &path).refused(409, "conflict");
     assert_eq!(write("a"), 409);

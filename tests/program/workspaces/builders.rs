@@ -108,6 +108,7 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
         assert!(
             it["reason"] == "completed"
                 && it["message"] == "its command has ended"
+                && it["check"] == "passed"
                 && it["notices"] == json!([]),
             "{it}"
         );
@@ -174,6 +175,7 @@ fn a_missing_tool_is_named_and_nothing_runs_in_its_place() {
     assert_eq!(offered["suggested"], json!(["alternative", "standard"]));
     let job = race(&yard, json!({}));
     assert_eq!(job["winner"], "standard");
+    assert_eq!(job["walkover"], true);
     assert_eq!(
         job["standardResult"]["message"],
         "its command has ended: no tests were found"

@@ -113,3 +113,16 @@ fn a_prompt_and_a_folder_become_apps() {
         url
     );
 }
+
+#[test]
+fn a_mistyped_path_or_a_url_is_no_prompt() {
+    let yard = WorkspaceFixture::with(&[], &[]);
+    for wish in ["my-ap/", "my-ap", "'my ap/'", "repo/a.c", "a/b", yard.url()] {
+        let printed = gavel(&yard, &format!("app {wish} 2>&1 || echo refused"));
+        assert!(
+            printed.contains("is not a") && printed.ends_with("refused"),
+            "{printed}"
+        );
+    }
+    assert_eq!(gavel(&yard, "workspace list --all --json"), "[]");
+}

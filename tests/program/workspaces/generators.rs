@@ -13,23 +13,23 @@ use crate::common::http::get;
 use crate::common::workspaces::{TerminalClient, make, when};
 
 const KEY: &str = "sk-made-up";
-const PAGE: &str = "FILE: index.html\n```html\n<h1>Café</h1>\n```\n";
+pub(super) const PAGE: &str = "FILE: index.html\n```html\n<h1>Café</h1>\n```\n";
 
 /// A server whose model is played by the test.
-struct Mock {
-    yard: WorkspaceFixture,
+pub(super) struct Mock {
+    pub(super) yard: WorkspaceFixture,
     connections: mpsc::Receiver<TcpStream>,
 }
 
 /// One request to the model.
-struct Call {
+pub(super) struct Call {
     head: String,
-    body: String,
+    pub(super) body: String,
     stream: TcpStream,
 }
 
 impl Mock {
-    fn with(settings: &[&str]) -> Self {
+    pub(super) fn with(settings: &[&str]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!(
             "apps.model_url=http://{}/v1/",
@@ -47,11 +47,11 @@ impl Mock {
         Self { yard, connections }
     }
 
-    fn prompt(&self, prompt: &str) -> String {
+    pub(super) fn prompt(&self, prompt: &str) -> String {
         make(self.yard.url(), &json!({"prompt": prompt}))
     }
 
-    fn call(&self) -> Call {
+    pub(super) fn call(&self) -> Call {
         let stream = self
             .connections
             .recv_timeout(Duration::from_secs(60))
@@ -69,11 +69,11 @@ impl Mock {
         Call { head, body, stream }
     }
 
-    fn ready(&self, id: &str) -> Value {
+    pub(super) fn ready(&self, id: &str) -> Value {
         when(self.yard.url(), id, "ready")
     }
 
-    fn check_failure(&self, id: &str, cause: &str) -> Value {
+    pub(super) fn check_failure(&self, id: &str, cause: &str) -> Value {
         let end = when(self.yard.url(), id, "ended");
         assert!(
             end["reason"] == "failed" && end["message"].as_str().unwrap().contains(cause),
@@ -84,6 +84,13 @@ impl Mock {
 }
 
 impl Call {
+    pub(super) fn reply(self, text: &str) {
+        self.json(
+            "200 OK",
+            &json!({"choices": [{"message": {"content": text}}]}),
+        );
+    }
+
     fn send(mut self, text: &str) -> Self {
         self.stream.write_all(text.as_bytes()).unwrap();
         self
@@ -294,7 +301,7 @@ const AGENT: &str = r#"#!/bin/sh
 read -r task
 cat <<'END'
 {"type":"assistant","message":{"content":[{"type":"tool_use","name":"Bash","input":{"command":"make"}}]}}
-{"type":"user","message":{"content":[{"type":"tool_result","content":"no target\u0007"}]}}
+{"type":"user","message":{"content":[{"type":"tool_result","content":"no \u001b[90mtarget\u0007"}]}}
 {"type":"stream_event","event":{"delta":{"type":"text_delta","text":"Which target?"}}}
 {"type":"assistant","message":{"content":[{"type":"text","text":"Which target?"}]}}
 {"type":"result","is_error":false}
@@ -303,12 +310,12 @@ read -r answer
 case $answer in
   *'"content": "all"'*) touch /tmp/built; echo '{"type":"result"}' ;;
   *'"content": "half"'*) touch /tmp/built; echo '{"type":"assistant"}'; exit ;;
+  *'"content": "bye"'*) exit ;;
   *) echo '{"type":"result","is_error":true,"result":"no credit"}' ;;
 esac
 cat"#;
 
-#[test]
-fn the_agent_shows_its_work_and_takes_input_in_a_race() {
+fn with_agent() -> (WorkspaceFixture, TcpListener) {
     let unused = TcpListener::bind("127.0.0.1:0").unwrap();
     let config = format!(
         "[[workspaces.secrets]]\nname = 'claude'\nurl = 'http://{}'\nheader = 'x-api-key'\nfile = 'key'",
@@ -319,7 +326,33 @@ fn the_agent_shows_its_work_and_takes_input_in_a_race() {
         ("key", KEY),
         ("tools/claude", AGENT),
     ];
-    let yard = WorkspaceFixture::with(&files, &[]);
+    (
+        WorkspaceFixture::with(&files, &[&super::builders::own_cpu()]),
+        unused,
+    )
+}
+
+#[test]
+fn an_agent_that_changes_nothing_waits_and_then_fails() {
+    let (yard, _api) = with_agent();
+    let files = json!([{"name": "index.html", "content": "old"}]);
+    let id = make(
+        yard.url(),
+        &json!({"profile": "claude-code", "prompt": "a", "files": files}),
+    );
+    let mut terminal = TerminalClient::at(yard.url(), &id);
+    terminal.sees("Type an answer");
+    terminal.types("bye\n");
+    let end = when(yard.url(), &id, "ended");
+    assert!(
+        end["message"].to_string().contains("changed no files"),
+        "{end}"
+    );
+}
+
+#[test]
+fn the_agent_shows_its_work_and_takes_input_in_a_race() {
+    let (yard, _api) = with_agent();
     for (answer, winner) in [
         ("all\n", json!("claude-code")),
         ("none\n", Value::Null),

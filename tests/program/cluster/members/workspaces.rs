@@ -78,6 +78,37 @@ fn a_refused_extension_keeps_its_key(apart: &Member, connected: &Member, id: &st
     assert_eq!(statuses, [503, 200]);
 }
 
+#[test]
+fn an_app_waits_for_a_judgehost_that_was_shut_down() {
+    let fixture = Fixture::new();
+    let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    let start = fixture
+        .member("judgehost", "j1")
+        .set("workspaces.host=true");
+    let mut host = fixture.start(start.set("pools.judging=false").set("languages.only=bash"));
+    within("all tunnels stand", WAIT_TIMEOUT, || {
+        gateways
+            .iter()
+            .all(|it| it.log().contains("a workspace host connected"))
+    });
+    let id = make(
+        gateways[0].url(),
+        &json!({"files": [{"name": "index.html", "content": "kept"}]}),
+    );
+    let views = gateways.each_ref().map(|it| when(it.url(), &id, "ready"));
+    assert!(host.terminate(WAIT_TIMEOUT).success());
+    gateways[1].kill();
+    gateways[1].start_again();
+    // A host that is away for 15 seconds without notice counts as lost.
+    std::thread::sleep(std::time::Duration::from_secs(19));
+    host.start_again();
+    for view in &views {
+        within("it runs again", WAIT_TIMEOUT, || {
+            visit(view, "GET /", &[], &Value::Null).text == "kept"
+        });
+    }
+}
+
 fn one_key_creates_one_workspace(gateways: &[Member; 2]) {
     let create = |url| post(url, ALL, &json!({}), &[("idempotency-key", "once")]).json();
     let [first, second] = std::thread::scope(|scope| {

@@ -1,0 +1,123 @@
+//! The cache of generated apps, and follow-up prompts.
+
+use serde_json::{Value, json};
+
+use super::app_failures::{file_names, page};
+use super::builders::own_cpu;
+use super::generators::{Mock, PAGE};
+use crate::common::http::{Response, post};
+use crate::common::waiting::until;
+use crate::common::workspaces::{ALL, make};
+
+/// Creates a key at its first start, and keeps a note from `/write`.
+const APP: &str = r#"FILE: server.js
+```js
+const fs = require("fs");
+if (!fs.existsSync("session.key")) fs.writeFileSync("session.key", `${Math.random()}`);
+require("http").createServer(({ url }, out) => {
+  if (url == "/write") fs.appendFileSync("note", "x");
+  out.end(url == "/" || url == "/write" ? "first" : fs.readFileSync(`.${url}`));
+}).listen(process.env.PORT);
+```
+"#;
+
+fn running_app() -> (Mock, String, Value) {
+    let mock = Mock::with(&["apps.model=m", &own_cpu()]);
+    let id = mock.prompt("notes");
+    mock.call().reply(APP);
+    let app = mock.ready(&id);
+    (mock, id, app)
+}
+
+fn ask(mock: &Mock, id: &str, prompt: &str) -> Response {
+    post(
+        mock.yard.url(),
+        &format!("{ALL}/{id}/change"),
+        &json!({"prompt": prompt}),
+        &[],
+    )
+}
+
+fn outcome(mock: &Mock, id: &str) -> String {
+    until("the change ends", || {
+        mock.ready(id)["change"]["state"] != "running"
+    });
+    mock.ready(id)["change"].to_string()
+}
+
+#[test]
+fn the_cache_has_no_data_of_an_app_and_can_be_bypassed() {
+    let (mock, _, first) = running_app();
+    let second = mock.ready(&mock.prompt("notes"));
+    assert_eq!(second["reused"], true);
+    assert_ne!(page(&first, "/session.key"), page(&second, "/session.key"));
+    let id = make(
+        mock.yard.url(),
+        &json!({"prompt": "notes", "regenerate": true}),
+    );
+    mock.call().reply(PAGE);
+    assert_eq!(page(&mock.ready(&id), "/"), "<h1>Café</h1>\n");
+}
+
+#[test]
+fn a_change_is_applied_or_leaves_the_working_version() {
+    let (mock, id, app) = running_app();
+    let (key, second) = (page(&app, "/session.key"), APP.replace("first", "second"));
+    ask(&mock, &id, " ").refused(400, "invalid_request");
+    assert_eq!(ask(&mock, &id, "count on").status, 202);
+    let call = mock.call();
+    assert!(call.body.contains("count on") && call.body.contains("createServer"));
+    assert!(!call.body.contains(&key));
+    ask(&mock, &id, "more").refused(409, "conflict");
+    call.reply(&second);
+    assert!(outcome(&mock, &id).contains("applied"));
+    assert_eq!(page(&mock.ready(&mock.prompt("notes")), "/"), "first");
+
+    page(&app, "/write");
+    for (reply, times, cause) in [
+        (
+            "FILE: start.sh\n```\nrm note; absent\n```",
+            1,
+            "absent: command not found",
+        ),
+        ("FILE: session.key\n```\n0\n```", 3, "unseen session.key"),
+        (second.as_str(), 3, "changed nothing"),
+    ] {
+        assert_eq!(ask(&mock, &id, "break").status, 202);
+        (0..times).for_each(|_| mock.call().reply(reply));
+        let change = outcome(&mock, &id);
+        assert!(
+            change.contains("\"failed\"") && change.contains(cause),
+            "{change}"
+        );
+        assert_eq!(
+            ["/", "/note", "/session.key"].map(|it| page(&app, it)),
+            ["second", "x", key.as_str()]
+        );
+        assert_eq!(
+            file_names(&mock.yard, &app),
+            "./note ./server.js ./session.key"
+        );
+    }
+}
+
+#[test]
+fn a_restart_keeps_the_latest_data_and_drops_an_unfinished_change() {
+    let (mut mock, id, app) = running_app();
+    page(&app, "/write");
+    let unfinished = mock.prompt("another");
+    let _waiting = mock.call();
+    assert!(mock.yard.server.terminate().success());
+    mock.yard.server.start_again();
+    until("it has its note", || page(&app, "/note") == "x");
+    assert!(mock.check_failure(&unfinished, "its server was stopped")["files"].is_string());
+
+    assert_eq!(ask(&mock, &id, "count on").status, 202);
+    mock.call()
+        .reply(&(APP.replace("first", "second") + "FILE: cut.js\n```\n"));
+    let _waiting = mock.call();
+    assert!(mock.yard.server.terminate().success());
+    mock.yard.server.start_again();
+    assert!(outcome(&mock, &id).contains("the server was restarted"));
+    assert_eq!(page(&app, "/"), "first");
+}

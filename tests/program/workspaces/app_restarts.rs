@@ -1,0 +1,80 @@
+//! Apps outlive their server's process, and recover from a hang.
+
+use serde_json::json;
+
+use super::app_failures::{SERVER, file_names, fixture, page, start};
+use super::shell;
+use crate::common::http::{delete, get, post};
+use crate::common::waiting::until;
+use crate::common::workspaces::{ALL, make, when};
+
+#[test]
+fn an_app_keeps_its_files_address_and_lifetime_over_restarts() {
+    let mut yard = fixture("");
+    let [id, cancelled] = [(); 2].map(|()| start(&yard, &[("server.js", SERVER)]));
+    for it in [&id, &cancelled] {
+        when(yard.url(), it, "ready");
+    }
+    delete(yard.url(), &format!("{ALL}/{cancelled}"));
+    let app = post(yard.url(), &format!("{ALL}/{id}/extend"), &json!({}), &[]).json();
+    let brief = make(
+        yard.url(),
+        &json!({"files": [{"name": "server.js", "content": SERVER}], "ttl": 5}),
+    );
+    when(yard.url(), &brief, "ready");
+    for (is_orderly, starts) in [(false, "2"), (true, "3"), (false, "4")] {
+        if is_orderly {
+            assert!(yard.server.terminate().success());
+        } else {
+            yard.server.kill();
+        }
+        yard.server.start_again();
+        until("it runs again", || page(&app, "/") == starts);
+        let now = when(yard.url(), &id, "ready");
+        assert_eq!(
+            (&now["url"], &now["expiresAt"]),
+            (&app["url"], &app["expiresAt"])
+        );
+    }
+    assert_eq!(when(yard.url(), &brief, "ended")["reason"], "expired");
+    assert_eq!(shell(&yard.server.data(), "ls workspaces/apps"), id);
+
+    assert!(yard.server.terminate().success());
+    shell(
+        yard.dir.path(),
+        "echo 'command = [\"true\"]' >profiles/static-site.toml",
+    );
+    yard.server.start_again();
+    let end = when(yard.url(), &id, "ended");
+    assert_eq!(end["message"], "its profile no longer serves apps");
+    assert_eq!(file_names(&yard, &end), "./server.js ./starts ./up");
+    assert_eq!(shell(&yard.server.data(), "ls workspaces/apps"), "");
+}
+
+#[test]
+fn a_hung_app_is_reported_and_restarted_and_at_last_fails() {
+    let yard = fixture("hung_after = '1s'\nrestarts = 1");
+    let id = start(&yard, &[("server.js", SERVER)]);
+    let app = when(yard.url(), &id, "ready");
+    let view = || get(yard.url(), &format!("{ALL}/{id}")).json();
+    page(&app, "/hang");
+    until("it is reported", || view()["unresponsive"] == true);
+    until("it is restarted", || {
+        view()["restarts"] == 1 && page(&app, "/") == "2"
+    });
+    page(&app, "/hang");
+    assert_eq!(
+        when(yard.url(), &id, "ended")["message"],
+        "its app stopped responding: GET / gets no answer"
+    );
+}
+
+#[test]
+fn health_checks_do_not_keep_an_idle_app_alive() {
+    let yard = fixture("hung_after = '1s'\nidle = '3s'");
+    let id = start(
+        &yard,
+        &[("start.sh", "python3 -m http.server -b 127.0.0.1 $PORT")],
+    );
+    assert_eq!(when(yard.url(), &id, "ended")["reason"], "idle");
+}

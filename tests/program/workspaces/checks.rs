@@ -1,0 +1,115 @@
+//! A contender wins only with tests that Gavel has seen pass.
+
+use serde_json::{Value, json};
+
+use super::builders::{own_cpu, race};
+use super::{WorkspaceFixture, shell};
+use crate::common::http::post;
+
+/// The project's test passes once `answer` has been corrected.
+fn fixture(contenders: &[(&str, &str)]) -> WorkspaceFixture {
+    let profiles = Vec::from_iter(contenders.iter().map(|(name, script)| {
+        let keys = if script.contains(r"\a") {
+            "after_bell = '1s'"
+        } else {
+            "finish = 'exit'"
+        };
+        (
+            format!("profiles/{name}.toml"),
+            format!("command = {}\n{keys}", json!(["sh", "-c", script])),
+        )
+    }));
+    let files = Vec::from_iter(profiles.iter().map(|it| (&*it.0, &*it.1)));
+    let yard = WorkspaceFixture::with(&files, &[&own_cpu()]);
+    commit(
+        &yard,
+        r"printf 'all:\ntest:\n\tsh tests/a.sh\n' >Makefile
+        mkdir tests; echo 'grep 42 answer' >tests/a.sh; echo 41 >answer",
+    );
+    yard
+}
+
+fn commit(yard: &WorkspaceFixture, script: &str) {
+    shell(
+        yard.repository().as_ref(),
+        &format!("{script}; git add .; git commit -qm next"),
+    );
+}
+
+/// Returns the first places, and the check of each contender.
+fn summary(job: &Value) -> String {
+    let checks = job["results"].as_array().unwrap().iter();
+    let checks = Vec::from_iter(checks.map(|it| it["check"].as_str().unwrap_or("-")));
+    format!(
+        "{} {}: {}",
+        job["winner"].as_str().unwrap_or("nobody"),
+        job["tied"],
+        checks.join(" ")
+    )
+}
+
+#[test]
+fn a_claim_is_checked_with_the_tests_of_the_commit() {
+    let contenders = [
+        ("claims", "printf started >$GAVEL_TESTS_FILE"),
+        ("rings", r"printf '\a'; sleep 99"),
+        ("edits", "echo >tests/a.sh; git add ."),
+        ("deletes", "rm -r Makefile tests"),
+        ("shadows", "echo true >build.sh"),
+        ("works", "sleep 1; echo 42 >answer"),
+    ];
+    let yard = fixture(&contenders);
+    let job = race(&yard, json!({"contenders": contenders.map(|it| it.0)}));
+    assert_eq!(
+        summary(&job),
+        "works []: failed failed failed failed failed passed"
+    );
+    assert_eq!(job["walkover"], false);
+
+    let job = race(
+        &yard,
+        json!({"contenders": ["claims", "works"], "check": "grep 41 answer"}),
+    );
+    assert_eq!(summary(&job), "claims []: passed failed");
+    let job = race(
+        &yard,
+        json!({"contenders": ["claims"], "check": "sleep 99", "timeout": 2}),
+    );
+    assert_eq!(summary(&job), "nobody []: failed");
+
+    commit(&yard, "echo 'sleep 1' >tests/a.sh");
+    let job = race(&yard, json!({"contenders": ["claims"]}));
+    assert!(
+        job["results"][0]["countedSeconds"].as_f64() > Some(0.9),
+        "{job}"
+    );
+    commit(&yard, "echo 'sleep 99' >tests/a.sh");
+    let job = race(&yard, json!({"contenders": ["standard"], "timeout": 2}));
+    assert_eq!(summary(&job), "nobody []: failed");
+    for mut body in [
+        json!({"check": " "}),
+        json!({"check": "a".repeat(4097)}),
+        json!({"instructions": {"absent": "a"}}),
+        json!({"instructions": {"standard": "a"}}),
+    ] {
+        body["repositoryUrl"] = json!(yard.repository());
+        post(yard.url(), "/api/jobs", &body, &[]).refused(400, "invalid_request");
+    }
+}
+
+#[test]
+fn a_build_without_tests_beats_no_rival_that_ran_some() {
+    let yard = fixture(&[]);
+    commit(
+        &yard,
+        r#"echo '{"workspaces": ["p"], "scripts": {"build": "true"}}' >package.json
+        mkdir p; echo '{"name": "p"}' >p/package.json"#,
+    );
+    let body = json!({"contenders": ["npm", "standard"]});
+    assert_eq!(
+        summary(&race(&yard, body.clone())),
+        "nobody []: untested failed"
+    );
+    commit(&yard, "echo 'sleep 3' >tests/a.sh");
+    assert_eq!(summary(&race(&yard, body)), "standard []: untested passed");
+}
