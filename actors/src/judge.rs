@@ -53,6 +53,7 @@ mod report;
 mod slot_runs;
 mod snippet;
 mod sources_check;
+mod spreading;
 mod testcase_limits;
 #[cfg(test)]
 mod tests;

@@ -281,6 +281,8 @@ pub struct Judging {
     /// A run that exceeds its CPU limit by at most this fraction is repeated once, and the second
     /// run counts. Between 0 and 0.5; 0 turns it off.
     pub repeat_margin: f64,
+    /// Whether idle slots take over testcases of slow submissions, and inputs of slow runs.
+    pub spread: bool,
     /// CPU time of one run of a generator, input validator or main solution while the tests of an
     /// imported problem are built. At most one hour.
     pub build_time_limit: Span,
@@ -325,6 +327,7 @@ impl Default for Judging {
             testlib: PathBuf::new(),
             transcripts: TranscriptPolicy::default(),
             repeat_margin: 0.1,
+            spread: true,
             build_time_limit: Span::secs(30),
             fork_server: ForkPolicy::default(),
             calibration_seconds: 600,

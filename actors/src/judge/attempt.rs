@@ -1,12 +1,9 @@
 //! One attempt to judge a submission on a slot: compile it, run it on the testcases, grade it.
 
 use std::cell::RefCell;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::LocalBoxFuture;
-use futures_util::stream::{FuturesUnordered, StreamExt};
 use judging::events::Event;
 use judging::grading::Grading;
 use judging::judgements::CompileReport;
@@ -33,17 +30,11 @@ use super::refused::refused;
 use super::report::{Ending, Reporter};
 use super::slot_runs::SlotRuns;
 use super::sources_check::SourcesCheck;
+use super::spreading::Spreading;
 use super::testcase_limits::{LimitsTable, limits_table};
 use super::traces::TraceBudget;
 use crate::job_source::Job;
-use crate::pool::{MemoryLease, SlotLease};
-
-/// The minimum run time at which running testcases on further slots outweighs creating a sandbox on
-/// each.
-const WORTH_SPREADING: Duration = Duration::from_millis(20);
-/// How long a forked program stays on one slot. Its run times include the start of its parent,
-/// which each further slot would have to repeat.
-const FORKED_ALONE: Duration = Duration::from_millis(200);
+use crate::pool::SlotLease;
 
 /// A submission, the slot to judge it on, and the options.
 pub(super) struct Attempt<'a> {
@@ -242,12 +233,23 @@ impl<'a> Attempt<'a> {
         } else {
             Grading::new(self.package)
         };
-        let runs = JudgementRuns::new(self.job.judgement, self.package, self.progress, grading);
+        let runs = JudgementRuns::new(self.job.judgement, prepared, self.progress, grading);
         let memory_bytes = prepared.memory_bytes(self.lease.pool());
         let _memory = self.lease.memory(memory_bytes).await;
         // Without the box, every caller's future holds this large one, which overflows the stack.
-        let main = Box::pin(SlotRuns::new(prepared, &runs, self.lease, false).work());
-        let helpers = help(prepared, &runs, self.lease);
+        let main = Box::pin(SlotRuns::new(prepared, &runs, self.lease, None).work());
+        let spreading = Spreading {
+            env: self.env,
+            pool: self.lease.pool(),
+            runs: &runs,
+            memory_bytes,
+            may_fork: matches!(&prepared.submitted, Submitted::Program(it) if it.may_fork()),
+        };
+        let helpers = spreading.run(async |lease, first| {
+            SlotRuns::new(prepared, &runs, lease, Some(first))
+                .work()
+                .await
+        });
         tokio::select! {
             biased;
             done = main => done?,
@@ -263,42 +265,4 @@ impl<'a> Attempt<'a> {
             }
         })
     }
-}
-
-/// Runs testcases on additional idle slots while that is worthwhile. Never returns: the main slot
-/// detects when judging is complete.
-async fn help(prepared: &Prepared<'_>, runs: &JudgementRuns<'_>, lease: &SlotLease) -> ! {
-    let mut helpers: FuturesUnordered<LocalBoxFuture<'_, ()>> = FuturesUnordered::new();
-    if matches!(&prepared.submitted, Submitted::Program(program) if program.may_fork()) {
-        tokio::time::sleep(FORKED_ALONE).await;
-    }
-    loop {
-        if runs.slowest() >= WORTH_SPREADING && runs.waiting() > 2 {
-            while let Some(idle) = lease.pool().try_lease_idle()
-                && let Some(memory) = idle.try_memory(prepared.memory_bytes(idle.pool()))
-            {
-                helpers.push(Box::pin(helper(prepared, runs, Rc::new(idle), memory)));
-            }
-        }
-        tokio::select! {
-            () = runs.changed.notified() => {}
-            Some(()) = helpers.next(), if !helpers.is_empty() => {}
-        }
-    }
-}
-
-/// Runs testcases on one additional slot. On failure its testcases are requeued, and the main slot
-/// runs them.
-async fn helper(
-    prepared: &Prepared<'_>,
-    runs: &JudgementRuns<'_>,
-    lease: Rc<SlotLease>,
-    _memory: MemoryLease,
-) {
-    let _busy = Busy::begin();
-    runs.helpers.set(runs.helpers.get() + 1);
-    if let Err(error) = SlotRuns::new(prepared, runs, &lease, true).work().await {
-        tracing::warn!(%error, "failed to run testcases on an additional slot");
-    }
-    runs.helpers.set(runs.helpers.get() - 1);
 }

@@ -50,6 +50,8 @@ pub struct Environment {
     pub fork_policy: super::ForkPolicy,
     /// A run that exceeds its CPU limit by at most this fraction is repeated.
     pub repeat_margin: f64,
+    /// Whether idle slots take over testcases.
+    pub spreads: bool,
     /// The CPU time of one run while tests are built.
     pub build_time_limit: Duration,
 }

@@ -95,7 +95,7 @@ impl SlotRuns<'_> {
         let verdict = judged.result.verdict;
         if policy == Transcripts::Rejected
             && verdict != Verdict::Ac
-            && self.shared.wants_transcript()
+            && self.shared.wants_transcript(index)
         {
             let mut again = Conditions::new(1, true);
             let other = self

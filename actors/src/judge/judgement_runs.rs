@@ -2,16 +2,19 @@
 //! Results can arrive in any order, but their events are appended in judging order.
 
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 
 use judging::events::Event;
 use judging::grading::{Grade, GraderCall, GraderReply, Grading, TestcaseResult};
 use judging::ids::JudgementId;
 use judging::judgements::RunReport;
-use judging::packages::ProblemPackage;
 use judging::verdicts::Verdict;
 use tokio::sync::Notify;
 
+use super::prepared::Prepared;
 use super::progress::Progress;
+use super::spreading::{SharedRuns, Taken};
+use super::traces::{Trace, TraceBudget};
 
 /// A judged testcase.
 pub(super) struct Judged {
@@ -19,6 +22,8 @@ pub(super) struct Judged {
     pub(super) result: TestcaseResult,
     /// Set when the package, not the submission, is at fault: the reason for staff.
     pub(super) fault: Option<String>,
+    /// The traces of a failure. They are attached in judging order, because the first get the most.
+    pub(super) traces: Vec<Trace>,
 }
 
 /// The state that all slots of a judgement share. They run on one thread, and never hold a borrow
@@ -31,11 +36,14 @@ pub(super) struct JudgementRuns<'a> {
     fault: RefCell<Option<String>>,
     /// Notified after every change, for slots that wait for others.
     pub(super) changed: Notify,
-    slowest: Cell<std::time::Duration>,
-    begun: Cell<usize>,
-    recorded: Cell<bool>,
-    testcases: usize,
-    pub(super) helpers: Cell<usize>,
+    trace_budget: &'a TraceBudget,
+    /// The testcases that the judgement's own slot has queued behind its current one.
+    ahead: RefCell<VecDeque<usize>>,
+    /// Whether a helper has started. From then on, each slot takes one testcase at a time.
+    is_spread: Cell<bool>,
+    ended: Cell<usize>,
+    /// The earliest testcase that has asked for a transcript.
+    transcribed: Cell<usize>,
 }
 
 /// Replays results that arrive in any order as if the testcases were judged sequentially.
@@ -49,14 +57,14 @@ struct InOrder {
 impl<'a> JudgementRuns<'a> {
     pub(super) fn new(
         judgement: JudgementId,
-        package: &ProblemPackage,
+        prepared: &'a Prepared<'_>,
         progress: &'a RefCell<Progress>,
         grading: Grading,
     ) -> Self {
         let order = InOrder {
             replay: grading.clone(),
             awaiting: None,
-            done: package.testcases.iter().map(|_| None).collect(),
+            done: prepared.package.testcases.iter().map(|_| None).collect(),
             reported: Vec::new(),
         };
         Self {
@@ -66,35 +74,68 @@ impl<'a> JudgementRuns<'a> {
             progress,
             fault: RefCell::new(None),
             changed: Notify::new(),
-            slowest: Cell::default(),
-            begun: Cell::default(),
-            recorded: Cell::default(),
-            testcases: package.testcases.len(),
-            helpers: Cell::default(),
+            trace_budget: &prepared.trace_budget,
+            ahead: RefCell::default(),
+            is_spread: Cell::default(),
+            ended: Cell::default(),
+            transcribed: Cell::new(usize::MAX),
         }
     }
 
-    /// Takes the next testcase to run, or returns `None` if none can start now.
-    pub(super) fn next(&self) -> Option<usize> {
+    fn next(&self) -> Option<usize> {
         if self.fault.borrow().is_some() {
             return None;
         }
-        let next = self.grading.borrow_mut().take_next();
-        self.begun
-            .set(self.begun.get() + usize::from(next.is_some()));
+        self.grading.borrow_mut().take_next()
+    }
+
+    /// Takes the next testcase to run, or returns `None` if none can start now.
+    pub(super) fn take(&self) -> Option<Taken<'_>> {
+        self.next().map(|index| Taken { index, runs: self })
+    }
+
+    /// Adds the next testcase to those that are queued ahead, unless slots share the testcases.
+    pub(super) fn push_ahead(&self) -> Option<usize> {
+        let next = if self.is_spread() { None } else { self.next() };
+        self.ahead.borrow_mut().extend(next);
         next
     }
 
-    /// Requeues a testcase that was started but not judged.
-    pub(super) fn requeue(&self, testcase: usize) {
-        self.grading.borrow_mut().requeue(testcase);
-        self.begun.set(self.begun.get().saturating_sub(1));
-        self.changed.notify_waiters();
+    /// Takes the oldest testcase that is queued ahead.
+    pub(super) fn pop_ahead(&self) -> Option<Taken<'_>> {
+        let index = self.ahead.borrow_mut().pop_front()?;
+        Some(Taken { index, runs: self })
     }
 
-    /// Whether the result of a started testcase is still needed.
-    pub(super) fn still_needs(&self, testcase: usize) -> bool {
+    pub(super) fn last_ahead(&self) -> Option<usize> {
+        self.ahead.borrow().back().copied()
+    }
+
+    pub(super) fn needs_all_ahead(&self) -> bool {
+        self.ahead.borrow().iter().all(|it| self.still_needs(*it))
+    }
+
+    /// Requeues the testcases that are queued ahead. Their slot discards the runs.
+    pub(super) fn requeue_ahead(&self) {
+        self.ahead
+            .take()
+            .into_iter()
+            .for_each(|it| self.requeue(it));
+    }
+
+    pub(super) fn is_spread(&self) -> bool {
+        self.is_spread.get()
+    }
+
+    fn still_needs(&self, testcase: usize) -> bool {
         self.fault.borrow().is_none() && self.grading.borrow().still_needs(testcase)
+    }
+
+    /// Returns when the results of other slots have made a started testcase needless.
+    pub(super) async fn until_needless(&self, testcase: usize) {
+        while !self.is_spread() || self.still_needs(testcase) {
+            self.changed.notified().await;
+        }
     }
 
     /// Whether there is nothing more to be judged.
@@ -104,8 +145,7 @@ impl<'a> JudgementRuns<'a> {
 
     /// Records the result of a testcase.
     pub(super) fn record(&self, testcase: usize, judged: Judged) {
-        self.slowest
-            .set(self.slowest.get().max(judged.report.evidence.wall));
+        self.ended.set(self.ended.get() + 1);
         self.grading.borrow_mut().record(testcase, judged.result);
         let mut order = self.order.borrow_mut();
         order.done[testcase] = Some(judged);
@@ -129,7 +169,11 @@ impl<'a> JudgementRuns<'a> {
     }
 
     fn advance(&self, order: &mut InOrder) {
-        let fault = order.advance(self.judgement, &mut self.progress.borrow_mut());
+        let fault = order.advance(
+            self.judgement,
+            self.trace_budget,
+            &mut self.progress.borrow_mut(),
+        );
         if let Some(reason) = fault {
             self.fault.borrow_mut().get_or_insert(reason);
         }
@@ -142,24 +186,10 @@ impl<'a> JudgementRuns<'a> {
         self.changed.notify_waiters();
     }
 
-    /// Whether the first testcase that is not accepted still needs a transcript. True only once.
-    pub(super) fn wants_transcript(&self) -> bool {
-        !self.recorded.replace(true)
-    }
-
-    /// How many testcases have not been started.
-    pub(super) fn waiting(&self) -> usize {
-        self.testcases.saturating_sub(self.begun.get())
-    }
-
-    /// Whether additional slots are running testcases.
-    pub(super) fn has_helpers(&self) -> bool {
-        self.helpers.get() > 0
-    }
-
-    /// Wall time of the slowest run so far.
-    pub(super) fn slowest(&self) -> std::time::Duration {
-        self.slowest.get()
+    /// Whether a testcase that is not accepted may be the first such, which gets a transcript.
+    pub(super) fn wants_transcript(&self, testcase: usize) -> bool {
+        self.transcribed.set(self.transcribed.get().min(testcase));
+        self.transcribed.get() == testcase
     }
 
     /// The grade and the runs, as if testcases had been judged one after the other, and the reason
@@ -178,14 +208,36 @@ impl<'a> JudgementRuns<'a> {
     }
 }
 
+impl SharedRuns for JudgementRuns<'_> {
+    fn ended(&self) -> usize {
+        self.ended.get()
+    }
+
+    fn take_for_helper(&self) -> Option<Taken<'_>> {
+        self.is_spread.set(true);
+        self.requeue_ahead();
+        self.take()
+    }
+
+    fn requeue(&self, testcase: usize) {
+        self.grading.borrow_mut().requeue(testcase);
+        self.changed.notify_waiters();
+    }
+}
+
 impl InOrder {
     /// Reports each result that is next in judging order. Returns why the package is at fault, but
     /// only if that is the verdict: a validator may have failed on a testcase that judging in order
     /// never reaches.
-    fn advance(&mut self, judgement: JudgementId, progress: &mut Progress) -> Option<String> {
+    fn advance(
+        &mut self,
+        judgement: JudgementId,
+        budget: &TraceBudget,
+        progress: &mut Progress,
+    ) -> Option<String> {
         loop {
             let turn = self.awaiting.take().or_else(|| self.replay.take_next())?;
-            let Some(judged) = &self.done[turn] else {
+            let Some(judged) = &mut self.done[turn] else {
                 self.awaiting = Some(turn);
                 return None;
             };
@@ -200,6 +252,10 @@ impl InOrder {
                 judgement,
                 run: Box::new(run),
             });
+            let traces = std::mem::take(&mut judged.traces);
+            if !traces.is_empty() {
+                judged.report.attachments.extend(budget.keep(traces, false));
+            }
             let decided = |grade: Grade| grade.verdict != Verdict::Je;
             if judged.fault.is_some() && !self.replay.grade().is_some_and(decided) {
                 return judged.fault.clone();

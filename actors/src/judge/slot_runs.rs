@@ -8,19 +8,17 @@ mod graders;
 mod judged;
 mod passes;
 
-use std::collections::VecDeque;
-use std::io;
 use std::sync::Arc;
 
 use judging::verdicts::Verdict;
-use sandboxes::outcome::Outcome;
 use sandboxes::sandbox::{BackendError, Sandbox};
 
 pub(super) use self::judged::{never_executed, unexecutable};
 use super::errors::{AttemptError, RunError};
-use super::judgement_runs::JudgementRuns;
+use super::judgement_runs::{Judged, JudgementRuns};
 use super::pass::Turn;
 use super::prepared::{Prepared, Submitted};
+use super::spreading::Taken;
 use super::validator::Validators;
 use crate::pool::SlotLease;
 use crate::problems::OpenTestcase;
@@ -34,27 +32,14 @@ pub(super) struct SlotRuns<'a> {
     pub(super) prepared: &'a Prepared<'a>,
     pub(super) shared: &'a JudgementRuns<'a>,
     pub(super) lease: &'a SlotLease,
-    /// Whether this is an additional slot. It is released as soon as another judgement needs one,
-    /// and never waits for this judgement's other slots.
+    /// Whether this is an additional slot, which never waits for the judgement's other slots.
     helper: bool,
-    /// The testcases that were taken but not yet judged. The first ones may be running.
-    queue: VecDeque<usize>,
+    /// The testcase that a helper begins with.
+    first: Option<Taken<'a>>,
     /// The package's output validators; `None` for the default one.
     pub(super) validators: Option<Validators<'a>>,
     /// In a communication problem, the sandboxes of all processes but the first.
     pub(super) further_sandboxes: Vec<SandboxHandle>,
-}
-
-/// The result of waiting for a run that may have been queued ahead.
-enum Ahead {
-    /// The run was not queued, because this testcase's steps must happen in sequence.
-    NotStarted,
-    /// It ended.
-    Ended(Outcome),
-    /// The kernel would not execute the program.
-    NotExecutable(io::Error),
-    /// Other slots have new results that may make queued runs unnecessary. Check the queue again.
-    LookAgain,
 }
 
 impl<'a> SlotRuns<'a> {
@@ -62,15 +47,15 @@ impl<'a> SlotRuns<'a> {
         prepared: &'a Prepared<'a>,
         shared: &'a JudgementRuns<'a>,
         lease: &'a SlotLease,
-        helper: bool,
+        first: Option<Taken<'a>>,
     ) -> Self {
         let validators = prepared.validators.as_ref();
         Self {
             prepared,
             shared,
             lease,
-            helper,
-            queue: VecDeque::new(),
+            helper: first.is_some(),
+            first,
             further_sandboxes: Vec::new(),
             validators: validators
                 .map(|programs| Validators::new(lease, programs, prepared.trace_budget.is_rerun)),
@@ -82,26 +67,27 @@ impl<'a> SlotRuns<'a> {
         let mut failures = 0;
         loop {
             let ended = self.serve().await;
-            for testcase in self.queue.drain(..) {
-                self.shared.requeue(testcase);
-            }
+            self.shared.requeue_ahead();
             match ended {
-                Ok(()) => return Ok(()),
+                // The spreading starts another helper if there is more to do.
+                Ok(()) if self.helper || self.shared.is_finished() => return Ok(()),
+                Ok(()) => {}
                 Err(RunError::Backend(error)) if failures < BACKEND_RETRIES => {
                     failures += 1;
                     tracing::warn!(%error, failures, "the sandbox failed; rerunning in a fresh one");
-                    if let Some(validators) = &mut self.validators {
-                        validators.reset();
-                    }
                 }
                 Err(RunError::Backend(error)) => return Err(AttemptError::Backend(error)),
                 Err(RunError::Attempt(error)) => return Err(error),
             }
+            if let Some(validators) = &mut self.validators {
+                validators.reset();
+            }
         }
     }
 
-    /// Runs testcases in one sandbox.
+    /// Runs testcases in one sandbox, until none is left or the current one becomes needless.
     async fn serve(&mut self) -> Result<(), RunError> {
+        let shared = self.shared;
         let mut sandbox = self.lease.sandbox().await?;
         if let Submitted::Program(program) = &self.prepared.submitted {
             let files = program.files();
@@ -111,74 +97,73 @@ impl<'a> SlotRuns<'a> {
         }
         loop {
             if self.lease.is_core_wanted() {
-                self.clear(&mut sandbox, 0).await?;
+                self.clear(&mut sandbox).await?;
                 self.lease.yield_core().await;
             }
-            self.fill(&mut sandbox).await?;
+            let changed = shared.changed.notified();
             if !self.helper {
                 self.ask_graders().await?;
             }
-            let Some(&testcase) = self.queue.front() else {
-                if self.helper || self.shared.is_finished() {
+            let Some(taken) = self.take(&mut sandbox).await? else {
+                if self.helper || shared.is_finished() {
                     return Ok(());
                 }
                 // Other slots have the remaining testcases. Wait in case they requeue some or their
                 // results require more.
-                self.lease.while_idle(self.shared.changed.notified()).await;
+                self.lease.while_idle(changed).await;
                 continue;
             };
-            let mut judged = match self.ended(&mut sandbox, testcase).await? {
-                Ahead::LookAgain => continue,
-                Ahead::NotExecutable(source) => self.not_executable(testcase, &source),
-                Ahead::NotStarted if self.talks(testcase) => {
-                    Box::pin(self.judge_interactive(&mut sandbox, testcase)).await?
-                }
-                Ahead::NotStarted => {
-                    self.judge_passes(&mut sandbox, testcase, None, None)
-                        .await?
-                }
-                Ahead::Ended(outcome) => {
-                    if self.validators.is_none() {
-                        self.fill(&mut sandbox).await?;
-                    }
-                    self.judge_passes(&mut sandbox, testcase, Some(outcome), None)
-                        .await?
-                }
+            let mut judged = tokio::select! {
+                biased;
+                judged = self.judge(&mut sandbox, taken.index) => judged?,
+                () = shared.until_needless(taken.index) => return Ok(()),
             };
-            self.queue.pop_front();
             if self.prepared.custom().is_some() {
                 calls::mark_custom(&mut judged.report);
             }
             let accepted = judged.result.verdict == Verdict::Ac;
-            self.shared.record(testcase, judged);
-            if !accepted {
-                self.drop_needless(&mut sandbox).await?;
+            shared.record(taken.index, judged);
+            if !accepted && !shared.needs_all_ahead() {
+                self.clear(&mut sandbox).await?;
             }
         }
     }
 
-    /// Waits for the run of `testcase` if it was queued ahead.
-    async fn ended(
+    /// Takes the next testcase. If it can start ahead, its run is the oldest in the sandbox.
+    async fn take(&mut self, sandbox: &mut SandboxHandle) -> Result<Option<Taken<'a>>, RunError> {
+        let shared = self.shared;
+        if let Some(taken) = shared.pop_ahead() {
+            return Ok(Some(taken));
+        }
+        // Helpers may have taken over the testcases of queued runs.
+        sandbox.clear().await?;
+        let taken = self.first.take().or_else(|| shared.take());
+        if let Some(taken) = &taken {
+            self.start(sandbox, taken.index).await?;
+        }
+        Ok(taken)
+    }
+
+    async fn judge(
         &mut self,
         sandbox: &mut SandboxHandle,
         testcase: usize,
-    ) -> Result<Ahead, RunError> {
-        if !self.starts_ahead(testcase) {
-            return Ok(Ahead::NotStarted);
+    ) -> Result<Judged, RunError> {
+        if self.talks(testcase) {
+            return Box::pin(self.judge_interactive(sandbox, testcase)).await;
         }
-        let outcome = tokio::select! {
-            biased;
-            outcome = sandbox.finish() => outcome,
-            () = self.shared.changed.notified(), if self.shared.has_helpers() => {
-                self.drop_needless(sandbox).await?;
-                return Ok(Ahead::LookAgain);
-            }
-        };
-        match outcome {
-            Ok(outcome) => Ok(Ahead::Ended(outcome)),
-            Err(BackendError::NotExecutable { cause }) => Ok(Ahead::NotExecutable(cause)),
-            Err(error) => Err(error.into()),
+        let mut outcome = None;
+        if self.starts_ahead(testcase) {
+            self.fill(sandbox).await?;
+            outcome = match sandbox.finish().await {
+                Err(BackendError::NotExecutable { cause }) => {
+                    return Ok(self.not_executable(testcase, &cause));
+                }
+                outcome => Some(outcome?),
+            };
+            self.fill(sandbox).await?;
         }
+        self.judge_passes(sandbox, testcase, outcome, None).await
     }
 
     /// Whether a testcase is judged by a dialogue.
@@ -192,23 +177,25 @@ impl<'a> SlotRuns<'a> {
             .starts_ahead(&self.prepared.package.testcases[testcase])
     }
 
-    /// Starts runs ahead, as many as the sandbox queues; with custom validators only one, because
-    /// they need the CPU after each run.
-    async fn fill(&mut self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
-        if self.queue.iter().any(|ahead| !self.starts_ahead(*ahead)) {
-            return Ok(());
+    /// Starts runs ahead, as many as the sandbox queues. Custom validators allow none, because they
+    /// need the CPU after each run.
+    async fn fill(&self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
+        while sandbox.has_room()
+            && self.validators.is_none()
+            && self
+                .shared
+                .last_ahead()
+                .is_none_or(|it| self.starts_ahead(it))
+            && let Some(testcase) = self.shared.push_ahead()
+        {
+            self.start(sandbox, testcase).await?;
         }
-        while sandbox.has_room() && (self.validators.is_none() || self.queue.is_empty()) {
-            if self.helper && self.lease.pool().has_waiters() {
-                return Ok(());
-            }
-            let Some(testcase) = self.shared.next() else {
-                return Ok(());
-            };
-            self.queue.push_back(testcase);
-            if !self.starts_ahead(testcase) {
-                return Ok(());
-            }
+        Ok(())
+    }
+
+    /// Queues the run of a testcase, if it can start ahead.
+    async fn start(&self, sandbox: &mut SandboxHandle, testcase: usize) -> Result<(), RunError> {
+        if self.starts_ahead(testcase) {
             let files = self.files(testcase).await?;
             let turn = Turn::first(&self.prepared.package.testcases[testcase], &files);
             if let Some(run) = self.prepared.run_of(&turn) {
@@ -218,26 +205,10 @@ impl<'a> SlotRuns<'a> {
         Ok(())
     }
 
-    /// Cancels all queued runs if a rejection made any of them unnecessary. Those that are still
-    /// needed are started again.
-    async fn drop_needless(&mut self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
-        if self
-            .queue
-            .iter()
-            .all(|testcase| self.shared.still_needs(*testcase))
-        {
-            return Ok(());
-        }
-        self.clear(sandbox, 0).await
-    }
-
-    /// Cancels all started runs and requeues their testcases, except the first `keep`.
-    async fn clear(&mut self, sandbox: &mut SandboxHandle, keep: usize) -> Result<(), RunError> {
-        sandbox.clear().await?;
-        for testcase in self.queue.drain(keep.min(self.queue.len())..) {
-            self.shared.requeue(testcase);
-        }
-        Ok(())
+    /// Cancels the runs that are queued ahead, and requeues their testcases.
+    async fn clear(&self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
+        self.shared.requeue_ahead();
+        Ok(sandbox.clear().await?)
     }
 
     async fn files(&self, testcase: usize) -> Result<Arc<OpenTestcase>, RunError> {

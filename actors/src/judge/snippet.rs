@@ -2,6 +2,7 @@
 //! inputs.
 
 mod launch;
+mod reports;
 mod returned;
 mod running;
 mod sources;
@@ -95,7 +96,7 @@ pub(super) async fn judge(
         test_report: test_report.filter(|_| !snippet.ignores_test_report),
         is_script: toolchain.language().is_script(),
     };
-    let runs = running.all().await?;
+    let runs = running.all(env).await?;
     // A syntax check takes as long as running the script, so it is only done if the script failed
     // without output.
     let has_failed = runs

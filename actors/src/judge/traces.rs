@@ -91,6 +91,16 @@ impl Trace {
         self.name.starts_with(OF_VALIDATOR)
     }
 
+    /// Drops what no budget would keep. Returns `None` if the trace cannot be read.
+    pub(super) fn shortened(self) -> Option<Self> {
+        let bytes = self.wanted_bytes() as u64;
+        Some(Self {
+            is_cut: self.is_cut || bytes < self.content.len,
+            content: Captured::of_bytes(self.content.start(bytes).ok()?),
+            name: self.name,
+        })
+    }
+
     fn wanted_bytes(&self) -> usize {
         let most = match self.is_of_validator() {
             true => VALIDATOR_FILE_BYTES,

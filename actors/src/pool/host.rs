@@ -35,6 +35,7 @@ struct HostShared {
     tickets: AtomicU64,
     /// Notified when a pool's sandbox backend fails or recovers, so that work can be rerouted.
     changed: Arc<Notify>,
+    asked: Notify,
 }
 
 impl Host {
@@ -47,6 +48,7 @@ impl Host {
                 pools: Mutex::default(),
                 tickets: AtomicU64::new(1),
                 changed: Arc::default(),
+                asked: Notify::new(),
             }),
         }
     }
@@ -66,6 +68,11 @@ impl Host {
     #[must_use]
     pub fn changed(&self) -> Arc<Notify> {
         Arc::clone(&self.shared.changed)
+    }
+
+    /// Notified after each request for a slot or for memory.
+    pub(super) fn asked(&self) -> &Notify {
+        &self.shared.asked
     }
 
     pub(super) fn join(&self, pool: Weak<dyn Member>) {
@@ -123,6 +130,7 @@ impl Host {
             let (sender, receiver) = oneshot::channel();
             self.ledger(|ledger| ledger.ask_memory(account, bytes, sender));
             self.settle_memory();
+            self.asked().notify_waiters();
             // The ledger drops no waiter, so this succeeds the first time.
             if let Ok(memory) = receiver.await {
                 return memory;

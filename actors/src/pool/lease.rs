@@ -248,6 +248,7 @@ impl PoolHandle {
         let asked = self.shared.state.lock().table.ask(urgency, ticket, sender);
         asked.map_err(|_| PoolClosed)?;
         self.host().settle();
+        self.host().asked().notify_waiters();
         receiver.await.map_err(|_| PoolClosed)
     }
 
@@ -256,6 +257,7 @@ impl PoolHandle {
         let asked = self.shared.state.lock().table.ask_again(urgency, sender);
         asked.map_err(|_| PoolClosed)?;
         self.host().settle();
+        self.host().asked().notify_waiters();
         receiver.await.map_err(|_| PoolClosed)
     }
 

@@ -43,6 +43,8 @@ pub(crate) struct Ledger<W> {
     claims: Vec<u32>,
     /// The held CPUs on which nothing runs at the moment.
     idle: BTreeSet<u32>,
+    /// The held CPUs that only help a judgement, and are released as soon as a job waits.
+    lent: BTreeSet<u32>,
 }
 
 impl<W> Ledger<W> {
@@ -58,6 +60,7 @@ impl<W> Ledger<W> {
             max_held: usize::MAX,
             claims: Vec::new(),
             idle: BTreeSet::new(),
+            lent: BTreeSet::new(),
         }
     }
 
@@ -97,6 +100,10 @@ impl<W> Ledger<W> {
         {
             return false;
         }
+        // A job waits for a lent core instead of sharing one, which would slow both programs.
+        if !self.lent.is_empty() && !self.is_alone(cpu) {
+            return false;
+        }
         let background = || {
             self.held
                 .values()
@@ -127,6 +134,16 @@ impl<W> Ledger<W> {
             .filter(move |it| self.cores.are_siblings(**it, cpu))
     }
 
+    /// Whether no other CPU of the same core is held.
+    pub(crate) fn is_alone(&self, cpu: u32) -> bool {
+        self.held_siblings(cpu).next().is_none()
+    }
+
+    /// Marks a held CPU as lent, until it is released.
+    pub(crate) fn set_lent(&mut self, cpu: u32) {
+        self.lent.insert(cpu);
+    }
+
     /// Whether a CPU is free, and as good as any of `cpus`. Separate cores are filled first.
     pub(crate) fn is_best(
         &self,
@@ -134,9 +151,9 @@ impl<W> Ledger<W> {
         mut cpus: impl Iterator<Item = u32>,
         urgency: Urgency,
     ) -> bool {
-        let is_alone = |cpu| self.held_siblings(cpu).next().is_none();
         self.is_free(cpu, urgency)
-            && (is_alone(cpu) || !cpus.any(|it| self.is_free(it, urgency) && is_alone(it)))
+            && (self.is_alone(cpu)
+                || !cpus.any(|it| self.is_free(it, urgency) && self.is_alone(it)))
     }
 
     /// Adds or removes the request of a held CPU for its whole core.
@@ -174,6 +191,7 @@ impl<W> Ledger<W> {
     /// Releases a CPU.
     pub(crate) fn give_cpu(&mut self, cpu: u32) {
         self.held.remove(&cpu);
+        self.lent.remove(&cpu);
     }
 
     /// Queues a memory request for [`Ledger::next_memory`]. A request above the budget could never

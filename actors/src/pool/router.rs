@@ -248,6 +248,23 @@ impl Pools {
         self.all().iter().map(PoolHandle::report).collect()
     }
 
+    /// Whether a job waits for memory, or for a slot of a pool that works.
+    #[must_use]
+    pub fn are_wanted(&self) -> bool {
+        self.all().iter().any(|it| it.has_waiters() && it.works()) || self.first().lacks_memory()
+    }
+
+    /// Returns as soon as [a job waits](Self::are_wanted).
+    pub(crate) async fn until_wanted(&self) {
+        loop {
+            let asked = self.host().asked().notified();
+            if self.are_wanted() {
+                return;
+            }
+            asked.await;
+        }
+    }
+
     /// Closes all pools and waits until their last sandboxes are destroyed.
     pub async fn shut(&self) {
         for pool in self.all() {

@@ -4,7 +4,8 @@
 //! Commands: `sum` prints the sum of the numbers read, `say TEXT`, `cpu MS`, `wall MS`, `exit N`,
 //! `signal N`, `oom`, `flood`, `gate NAME` (waits until the test opens it), `break` (the backend
 //! fails, as often as the test configured), `panic` (likewise for the sandbox's actor), `judge` (a
-//! validator that compares standard input with the answer), `feedback FILE TEXT`.
+//! validator that compares standard input with the answer), `feedback FILE TEXT`, `take MS` (lets
+//! that much time pass).
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::fs::File;
@@ -336,6 +337,10 @@ impl Scripted {
             "unobserved" => outcome.may_be_starved = true,
             "oom" => outcome.oom_kills = 1,
             "flood" => outcome.stop = Some(Stop::OutputLimit),
+            "take" => {
+                outcome.wall = Duration::from_millis(rest.parse().unwrap());
+                tokio::time::sleep(outcome.wall).await;
+            }
             "gate" => self.script.pass(rest).await,
             "break" if take(&self.script.breaks) => return Err(broken()),
             "panic" if take(&self.script.panics) => panic!("as planned"),

@@ -289,6 +289,7 @@ impl World {
             transcripts: Transcripts::default(),
             fork_policy: crate::judge::ForkPolicy::default(),
             repeat_margin: 0.1,
+            spreads: true,
             build_time_limit: Duration::from_secs(30),
         });
         assert_eq!(env.library.report().broken, []);

@@ -248,6 +248,7 @@ impl SubsystemBuilder<'_> {
             transcripts: config.judging.transcripts.into(),
             fork_policy: config.judging.fork_server,
             repeat_margin: config.judging.repeat_margin,
+            spreads: config.judging.spread,
             build_time_limit: config.judging.build_time_limit.0,
         });
         let autoscaler = Autoscaler::start(

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::BuildFailure;
 use crate::judge::errors::AttemptError;
-use crate::pool::{PoolHandle, Pools, SlotLease, Urgency};
+use crate::pool::{Pools, SlotLease, Urgency};
 
 /// How often a step looks for a slot to borrow, and for a submission that needs it back.
 const POLL: Duration = Duration::from_millis(10);
@@ -56,7 +56,7 @@ impl<'a> Slots<'a> {
             let result = tokio::select! {
                 biased;
                 result = Box::pin(step(&lease)) => result,
-                () = self.until_wanted(), if is_borrowed => {
+                () = self.pools.until_wanted(), if is_borrowed => {
                     *self.borrows_from.lock() = Instant::now() + PAUSE;
                     continue;
                 }
@@ -88,7 +88,7 @@ impl<'a> Slots<'a> {
             loop {
                 let may_borrow = *self.borrows_from.lock() <= Instant::now();
                 if may_borrow
-                    && !self.is_wanted()
+                    && !self.pools.are_wanted()
                     && let Some(lease) = pool.try_borrow()
                 {
                     return lease;
@@ -102,16 +102,6 @@ impl<'a> Slots<'a> {
                 Ok((lease.map_err(|_| AttemptError::Closed)?, false))
             }
             lease = borrowed => Ok((lease, true)),
-        }
-    }
-
-    fn is_wanted(&self) -> bool {
-        self.pools.all().iter().any(PoolHandle::has_waiters) || self.pools.first().lacks_memory()
-    }
-
-    async fn until_wanted(&self) {
-        while !self.is_wanted() {
-            sleep(POLL).await;
         }
     }
 }

@@ -16,6 +16,7 @@ use super::SlotRuns;
 use crate::judge::feedback::Feedback;
 use crate::judge::judgement_runs::Judged;
 use crate::judge::pass::{Pass, PassEnding};
+use crate::judge::traces::Trace;
 
 impl SlotRuns<'_> {
     /// The result of a testcase from its last pass and the evidence of those `before` it.
@@ -54,7 +55,9 @@ impl SlotRuns<'_> {
             attachments.push(counters(&before, &evidence));
         }
         traces.extend(feedback.traces);
-        attachments.extend(budget.keep(traces, is_accepted));
+        if is_accepted {
+            attachments.extend(budget.keep(std::mem::take(&mut traces), true));
+        }
         let mut judged = Judged {
             report: RunReport {
                 ordinal: u32::try_from(index + 1).unwrap_or(u32::MAX),
@@ -72,6 +75,7 @@ impl SlotRuns<'_> {
                 multiplier: scores.multiplier,
             },
             fault,
+            traces: traces.into_iter().filter_map(Trace::shortened).collect(),
         };
         judged.report.note_withheld(withheld);
         if let Some(first) = first_measurement {

@@ -172,7 +172,7 @@ impl SlotRuns<'_> {
                 break;
             }
             // Cancel the queued runs, which would share the processor.
-            self.clear(sandbox, 1).await?;
+            self.clear(sandbox).await?;
             let mut again = self.run_alone(sandbox, turn, repeats).await?;
             no_output = self.prepared.collect_output(sandbox, &mut again).await?;
             (outcome, evidence, verdict) = self.verdict(turn, again)?;

@@ -1,13 +1,13 @@
-//! Runs a snippet on its inputs in one sandbox, and keeps what it wrote.
+//! Runs a snippet on its inputs, and keeps what it wrote.
 
 use std::io;
 
 use judging::evidence::Evidence;
 use judging::invisible::Invisible;
-use judging::judgements::{Attachment, RunReport};
+use judging::judgements::RunReport;
 use judging::outputs::is_expected;
 use judging::rules::{RunLimits, RunVerdict};
-use judging::snippets::{File, Input, MOST_OUTPUT_BYTES, Snippet, UNCHECKED_MESSAGE};
+use judging::snippets::{File, Input, Snippet, UNCHECKED_MESSAGE};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{ReportRule, RunPlan, Shortage};
 use sandboxes::outcome::{Outcome, sealed_file};
@@ -15,7 +15,9 @@ use sandboxes::sandbox::{
     BOX_DIR, BackendError, Content, FURNISHED_DIR, Limits, PlacedFile, Policy, Run, Sandbox,
 };
 
+use super::reports::{Reports, bytes};
 use super::{returned, unit_tests};
+use crate::judge::Environment;
 use crate::judge::errors::AttemptError;
 use crate::judge::evidence::{enforced_limits, evidence};
 use crate::judge::forking::count_start;
@@ -23,13 +25,12 @@ use crate::judge::output::kept;
 use crate::judge::program::Program;
 use crate::judge::repeats::Repeats;
 use crate::judge::slot_runs::never_executed;
+use crate::judge::spreading::{Spreading, Taken};
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
 
 /// The maximum number of files in one request to a sandbox.
 const FURNISHED: usize = 64;
-/// The output that is kept for each input, however much the earlier ones wrote.
-const RESERVED_BYTES: u64 = 16 << 10;
 
 pub(super) struct Running<'a> {
     pub(super) snippet: &'a Snippet,
@@ -65,40 +66,70 @@ pub(super) fn in_working_directory(mut plan: RunPlan) -> RunPlan {
 
 impl Running<'_> {
     /// A report for each input.
-    pub(super) async fn all(&self) -> Result<Vec<RunReport>, AttemptError> {
-        let memory = self
-            .lease
-            .pool()
-            .memory_of(&[self.limits.memory_bytes], false);
-        let _memory = self.lease.memory(memory).await;
-        let mut sandbox = self
-            .lease
-            .fresh_sandbox(Some(self.identity))
-            .await
-            .map_err(AttemptError::Backend)?;
+    pub(super) async fn all(&self, env: &Environment) -> Result<Vec<RunReport>, AttemptError> {
+        let (pool, inputs) = (self.lease.pool(), self.snippet.inputs.len());
+        let memory_bytes = pool.memory_of(&[self.limits.memory_bytes], false);
+        let _memory = self.lease.memory(memory_bytes).await;
+        let mut sandbox = self.sandbox(self.lease).await?;
+        let reports = Reports::new(inputs);
+        let own = async {
+            loop {
+                self.work(&mut sandbox, &reports, None).await?;
+                if reports.is_complete() {
+                    return Ok::<_, AttemptError>(());
+                }
+                self.lease.while_idle(reports.changed.notified()).await;
+            }
+        };
+        let spreading = Spreading {
+            env,
+            pool,
+            runs: &reports,
+            memory_bytes,
+            may_fork: self.program.may_fork(),
+        };
+        let helpers = spreading.run(async |lease, first| {
+            let mut sandbox = self.sandbox(lease).await?;
+            self.work(&mut sandbox, &reports, Some(first)).await
+        });
+        tokio::select! {
+            biased;
+            done = own => done?,
+            never = helpers, if inputs > 1 => never,
+        }
+        let runs = reports.finish();
+        let is_quiet = |run: &RunReport| matches!(run.verdict, Verdict::Ac | Verdict::Wa);
+        if runs.iter().all(is_quiet) && !self.keeps_work() {
+            self.lease.keep(self.identity, sandbox);
+        }
+        Ok(runs)
+    }
+
+    async fn sandbox(&self, lease: &SlotLease) -> Result<SandboxHandle, AttemptError> {
+        let sandbox = lease.fresh_sandbox(Some(self.identity)).await;
+        let mut sandbox = sandbox.map_err(AttemptError::Backend)?;
         if !self.is_script
             && let files = self.program.files()
             && !files.is_empty()
         {
             sandbox.place(files).await.map_err(AttemptError::Backend)?;
         }
-        let (mut runs, mut room) = (Vec::new(), MOST_OUTPUT_BYTES);
-        for (input, ordinal) in self.snippet.inputs.iter().zip(1..) {
-            let later = self.snippet.inputs.len() as u64 - u64::from(ordinal);
-            let share = room - later * RESERVED_BYTES;
-            let run = self.repeated(&mut sandbox, input, share).await?;
-            room -= bytes(&run.attachments);
-            runs.push(RunReport {
-                ordinal,
-                testcase: format!("input/{ordinal}"),
-                ..run
-            });
+        Ok(sandbox)
+    }
+
+    /// Runs `first`, and then further inputs until none can start.
+    async fn work<'r>(
+        &self,
+        sandbox: &mut SandboxHandle,
+        reports: &'r Reports,
+        mut first: Option<Taken<'r>>,
+    ) -> Result<(), AttemptError> {
+        while let Some(taken) = first.take().or_else(|| reports.take()) {
+            let (input, room) = (&self.snippet.inputs[taken.index], reports.room(taken.index));
+            let run = self.repeated(sandbox, input, room).await?;
+            reports.record(taken.index, run, room);
         }
-        let is_quiet = |run: &RunReport| matches!(run.verdict, Verdict::Ac | Verdict::Wa);
-        if runs.iter().all(is_quiet) && !self.keeps_work() {
-            self.lease.keep(self.identity, sandbox);
-        }
-        Ok(runs)
+        Ok(())
     }
 
     /// Runs the program repeatedly. Returns the first failed run, or else the last one with the
@@ -287,14 +318,7 @@ fn wrong_output(output: &[u8], expected: &[u8]) -> String {
     }
 }
 
-fn bytes(attachments: &[Attachment]) -> u64 {
-    let outputs = attachments
-        .iter()
-        .filter(|it| it.name != judging::outputs::WITHHELD);
-    outputs.map(|it| it.content.len() as u64).sum()
-}
-
-fn report(verdict: Verdict, message: &str, evidence: Evidence) -> RunReport {
+pub(super) fn report(verdict: Verdict, message: &str, evidence: Evidence) -> RunReport {
     RunReport {
         ordinal: 0,
         testcase: String::new(),

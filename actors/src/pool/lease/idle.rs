@@ -33,6 +33,17 @@ impl PoolHandle {
         Some(self.lease_of(index, Urgency::Background))
     }
 
+    /// Leases an idle slot on an idle core. No further core is shared while it is held, so the
+    /// caller must drop the lease as soon as a job waits.
+    pub(crate) fn try_lend_core(&self) -> Option<SlotLease> {
+        // This has an idle core if there is one.
+        let lease = self.try_lease_idle()?;
+        let cpu = lease.slot().cpu;
+        self.host()
+            .ledger(|it| it.is_alone(cpu).then(|| it.set_lent(cpu)))?;
+        Some(lease)
+    }
+
     /// Leases any idle slot, even the one that is kept free for submissions. The caller must drop
     /// the lease as soon as a pool [has waiters](Self::has_waiters).
     pub(crate) fn try_borrow(&self) -> Option<SlotLease> {
