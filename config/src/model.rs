@@ -286,8 +286,8 @@ pub struct Judging {
     /// CPU time of one run of a generator, input validator or main solution while the tests of an
     /// imported problem are built. At most one hour.
     pub build_time_limit: Span,
-    /// Where Python starts once and forks for each input. `runs`: for runs, and for the problems
-    /// and contests that enable it; `practice`: also outside contests; `always`; `never`.
+    /// Where Python starts once and forks for each input. `runs`: for runs, checkers, and the
+    /// problems and contests that enable it; `practice`: also outside contests; `always`; `never`.
     pub fork_server: ForkPolicy,
     /// How often an idle judgehost times its calibration program, in seconds; 0 means never.
     pub calibration_seconds: u64,

@@ -1,6 +1,5 @@
 //! Decides which programs may be started by their language's fork server.
 
-use judging::rules::RunLimits;
 use judging::submissions::Submission;
 use sandboxes::outcome::{NotForked, Outcome};
 use serde::{Deserialize, Serialize};
@@ -14,7 +13,7 @@ pub(super) const MANY_RUNS: usize = 3;
 pub enum ForkPolicy {
     /// Nowhere.
     Never,
-    /// For runs, and for the problems and contests that enable them.
+    /// For runs and checkers, and for the problems and contests that enable them.
     Runs,
     /// Also for all submissions outside contests.
     #[default]
@@ -53,8 +52,8 @@ impl ForkPolicy {
 
 /// Whether a run must be repeated with a plain start. A page that a child changes counts twice, so
 /// a forked program can exceed a memory limit that it would otherwise just meet.
-pub(super) fn needs_plain_start(outcome: &Outcome, limits: &RunLimits) -> bool {
-    outcome.forked && (outcome.memory_bytes >= limits.memory_bytes || outcome.oom_kills > 0)
+pub(super) fn needs_plain_start(outcome: &Outcome, limit_bytes: u64) -> bool {
+    outcome.forked && (outcome.memory_bytes >= limit_bytes || outcome.oom_kills > 0)
 }
 
 /// Counts a run that was forked, or that was expected to be.

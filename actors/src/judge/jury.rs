@@ -146,8 +146,15 @@ pub(super) async fn output_validators(
         return Err(JudgingFailure::Permanent(reason.to_owned()));
     }
     let mut programs = Vec::with_capacity(validators.len());
+    // A validator's time is not the contestant's, so contests need not enable its fork. One with
+    // several passes keeps files, and so could not be repeated with a plain start.
+    let may_fork = env.fork_policy.allows_runs()
+        && validators.len() == 1
+        && !(package.kind.interactive || package.kind.multi_pass);
     for source in validators {
-        programs.push(program(env, package, "the output validator", source, lease).await?);
+        let mut validator = program(env, package, "the output validator", source, lease).await?;
+        validator.program = validator.program.forking(may_fork, package.testcases.len());
+        programs.push(validator);
     }
     Ok(Some(programs))
 }

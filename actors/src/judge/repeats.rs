@@ -36,7 +36,7 @@ impl Repeats {
         Self {
             starved: self.starved
                 || (outcome.may_be_starved && outcome.stop == Some(Stop::WallLimit)),
-            forked: self.forked || needs_plain_start(outcome, limits),
+            forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),
             output: self.output || (was_charged && outcome.oom_kills > 0),
             ..self
         }

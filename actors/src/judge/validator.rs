@@ -18,6 +18,7 @@ use sandboxes::sandbox::{
 use super::calling::INTERACTOR_OUTPUT;
 use super::evidence::evidence;
 use super::feedback::{Feedback, MESSAGE_BYTES, wanted};
+use super::forking::needs_plain_start;
 use super::jury::JuryProgram;
 use super::pass::Turn;
 use super::traces::Trace;
@@ -119,7 +120,7 @@ impl<'a> Validators<'a> {
             } else {
                 let (sandbox, mut run) = self.prepare(index, turn).await?;
                 run.stdin = Some(Arc::clone(&output));
-                let outcome = sandbox.run(run).await;
+                let outcome = run_validator(sandbox, run).await;
                 self.conclude(index, outcome).await?
             };
             let done = decision != Decision::Accept;
@@ -158,7 +159,7 @@ impl<'a> Validators<'a> {
             run.stdin = Some(Arc::clone(file));
         }
         sandbox.place(vec![calling.output_file(output)]).await?;
-        let outcome = sandbox.run(run).await;
+        let outcome = run_validator(sandbox, run).await;
         let (mut decision, mut feedback) = self.conclude(index, outcome).await?;
         if convention.has_score_file() {
             let written = feedback.score.take();
@@ -282,6 +283,17 @@ impl<'a> Validators<'a> {
         }
         Ok((decision, feedback))
     }
+}
+
+/// Runs a validator, and once more with a plain start if its fork may have cost it its memory.
+async fn run_validator(sandbox: &mut SandboxHandle, mut run: Run) -> Result<Outcome, BackendError> {
+    let outcome = sandbox.run(run.clone()).await?;
+    if !needs_plain_start(&outcome, run.limits.memory_bytes) {
+        return Ok(outcome);
+    }
+    run.manner.fork_server = None;
+    sandbox.reset_work(&[FEEDBACK]).await?;
+    sandbox.run(run).await
 }
 
 /// Collects the feedback files that the package format does not name.
