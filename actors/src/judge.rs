@@ -72,6 +72,7 @@ use judging::judgements::VerdictReport;
 use store::event_log::LogError;
 use tokio::sync::{Notify, oneshot};
 
+pub use self::ahead::precompile;
 pub use self::answers::ANSWERS;
 pub use self::communication::misses_pool;
 pub use self::environment::{Environment, Measuring, PrecompiledPackages};

@@ -28,6 +28,7 @@ mod sharing;
 mod sweeping;
 mod toolchains;
 mod usage;
+mod waking;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,6 +49,7 @@ pub use records::StreamRecords;
 pub use sharing::{ShareError, Sharing};
 pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
 pub use usage::report_usage;
+pub use waking::announce_packages;
 
 use crate::stream_log::StreamLog;
 
@@ -86,6 +88,11 @@ impl Housekeeping {
             self.reseed_after.unwrap_or(sweeping::RESEED_AFTER),
         )
         .await;
+    }
+
+    /// Tells judgehosts about queued jobs while this gateway is the leader. Runs forever.
+    pub async fn wake_judgehosts(self) {
+        waking::run(&self).await;
     }
 
     /// Queues the jobs of deferred submissions when it is their tenant's turn. Runs forever.

@@ -10,6 +10,7 @@
 
 mod commits;
 mod envelope;
+mod notices;
 mod passed;
 mod size;
 
@@ -28,6 +29,8 @@ use crate::publisher::Message;
 use crate::topology::{self, Topology};
 pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
+pub(crate) use notices::{Notice, TO_ALL, key_of_host};
+pub use notices::{RELAYED_WAKES, UpcomingPackages};
 pub use passed::{history, passed_job};
 pub(crate) use size::publish_fitting;
 

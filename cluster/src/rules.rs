@@ -16,6 +16,7 @@ pub mod presence;
 pub mod repair;
 pub mod replica;
 pub mod sweeper;
+pub mod waking;
 
 /// Milliseconds of a monotonic clock, injected by the caller.
 pub type Millis = u64;

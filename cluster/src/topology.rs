@@ -16,11 +16,13 @@ mod arguments;
 mod checking;
 mod declaring;
 mod job_queue;
+mod wake_queue;
 
 pub(crate) use arguments::INTAKE_LIMIT;
 pub use checking::BrokerInfo;
 pub(crate) use declaring::{declare_queue, depth, is_refused};
 pub(crate) use job_queue::JobQueue;
+pub(crate) use wake_queue::WakeQueue;
 
 use lapin::{Channel, Connection};
 

@@ -1,36 +1,61 @@
-//! Compiles a package's validators and graders on an idle slot while its first submission is
-//! compiling. Otherwise that submission would wait for both compilations in sequence.
+//! Compiles a package's validators and graders on an idle slot: before a contest, or while the
+//! first submission is compiling, which would otherwise wait for both compilations in sequence.
 
 use judging::packages::ProblemPackage;
 
 use super::environment::Environment;
 use super::jury;
-use crate::pool::SlotLease;
+use crate::pool::{SlotLease, Urgency};
 
 /// A package that was forgotten costs one more look into the compile cache.
 const MAX_REMEMBERED: usize = 4096;
 
 /// Never returns. A judgement that needs the programs waits for them in the compile cache.
 pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {
-    let made = &env.precompiled_packages.0;
     // Compiling in another pool releases the slot. It might not be reacquired while other
     // judgements wait for these programs.
     let compiles_here = env.pools.compiler_for(lease.pool().kind()).is_none();
     if compiles_here
-        && jury::sources(package).next().is_some()
-        && !made.lock().contains(&package.hash)
+        && is_due(env, package)
         && let Some(idle) = lease.pool().try_lease_idle()
     {
-        for source in jury::sources(package) {
-            // Errors are reported later, when the program is needed. The future is boxed because
-            // this is rare and would enlarge every judgement's future.
-            let _ = Box::pin(jury::program(env, package, "a program", source, &idle)).await;
-        }
-        let mut made = made.lock();
-        if made.len() >= MAX_REMEMBERED {
-            made.clear();
-        }
-        made.insert(package.hash);
+        compile_all(env, package, &idle).await;
     }
     std::future::pending().await
+}
+
+/// Compiles the programs that judging needs. Returns false if a job needed the slot first.
+pub async fn precompile(env: &Environment, package: &ProblemPackage) -> bool {
+    if !is_due(env, package) {
+        remember(env, package);
+        return true;
+    }
+    let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
+        return false;
+    };
+    tokio::select! {
+        () = compile_all(env, package, &lease) => true,
+        () = env.pools.until_wanted() => false,
+    }
+}
+
+fn is_due(env: &Environment, package: &ProblemPackage) -> bool {
+    jury::sources(package).next().is_some() && !env.precompiled_packages.contains(package.hash)
+}
+
+async fn compile_all(env: &Environment, package: &ProblemPackage, lease: &SlotLease) {
+    for source in jury::sources(package) {
+        // Errors are reported later, when the program is needed. The future is boxed because this
+        // is rare and would enlarge every judgement's future.
+        let _ = Box::pin(jury::program(env, package, "a program", source, lease)).await;
+    }
+    remember(env, package);
+}
+
+fn remember(env: &Environment, package: &ProblemPackage) {
+    let mut made = env.precompiled_packages.0.lock();
+    if made.len() >= MAX_REMEMBERED {
+        made.clear();
+    }
+    made.insert(package.hash);
 }

@@ -20,6 +20,14 @@ use crate::problems::ProblemLibrary;
 #[derive(Debug, Default)]
 pub struct PrecompiledPackages(pub(super) Mutex<HashSet<ContentHash>>);
 
+impl PrecompiledPackages {
+    /// Whether the package with this hash is one of them.
+    #[must_use]
+    pub fn contains(&self, package: ContentHash) -> bool {
+        self.0.lock().contains(&package)
+    }
+}
+
 /// Everything a judge needs besides its job.
 pub struct Environment {
     /// The name of this judgehost, part of every verdict.

@@ -1,14 +1,20 @@
 //! Finds and loads versions by their content hash, and chooses the one that judges a submission.
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use judging::ids::{ContentHash, ProblemId};
+use contests::Phase;
+use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::packages::{Leniency, PackageError, ProblemPackage};
 use judging::submissions::Submission;
 
 use super::state::VersionKey;
 use super::{BrokenPackage, ProblemLibrary, UploadError, broken};
+use crate::contests::Contests;
+
+/// The most versions that judgehosts fetch in advance.
+const MAX_UPCOMING: usize = 128;
 
 impl ProblemLibrary {
     /// Returns a package with this content hash, of any problem: a configured one, or any version
@@ -58,6 +64,25 @@ impl ProblemLibrary {
         let contents = self.contents();
         let loaded = contents.by_id.get(id).map(|it| it.hash);
         loaded.or_else(|| contents.awaited.get(id).copied())
+    }
+
+    /// Returns the versions of the contests that are not over, those with the nearest start first.
+    #[must_use]
+    pub fn upcoming(&self, all: &Contests, now: Timestamp) -> Vec<(ProblemId, ContentHash)> {
+        let mut open = Vec::from_iter(all.by_id.values().filter(|it| it.phase(now) != Phase::Over));
+        open.sort_by_key(|it| it.schedule.start.0.abs_diff(now.0));
+        let ids = open.into_iter().take(MAX_UPCOMING).flat_map(|contest| {
+            contest
+                .problems
+                .iter()
+                .filter_map(move |it| self.listed(contest, &it.id))
+        });
+        let versions = ids.filter_map(|id| self.in_use(&id).map(|hash| (id, hash)));
+        let mut seen = HashSet::new();
+        versions
+            .filter(|it| seen.insert(it.1))
+            .take(MAX_UPCOMING)
+            .collect()
     }
 
     /// Returns the version that judges a submission: the one that was in use when it was accepted.

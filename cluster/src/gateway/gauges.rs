@@ -19,7 +19,7 @@ use crate::topology::{JobQueue, Topology, depth};
 const EVERY: Millis = 5_000;
 /// The wait target for [`Need`]. Longer waits call for more slots.
 const SLO: Duration = Duration::from_secs(10);
-const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
+pub(super) const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 const PRIORITIES: [Priority; 3] = [Priority::High, Priority::Normal, Priority::Low];
 /// More slots than any cluster has.
 const NO_BOUND: usize = 1_000_000;

@@ -1,25 +1,24 @@
 //! Keeps a judgehost connected and tracks which queues have jobs. It uses wake-up messages from
-//! gateways, and polls the queue depths every second.
+//! gateways and the queue depths from their leader. Without a leader, it polls every second.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-
 use lapin::message::Delivery;
-use lapin::options::BasicConsumeOptions;
-use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
+use tokio::time::Instant;
 
 use super::jobs::AmqpJobs;
 use super::link::Link;
 use super::shared::Shared;
-use crate::messages::Wake;
+use crate::messages::{Notice, TO_ALL, Wake, key_of_host};
 use crate::rules::Millis;
-use crate::topology::{JobQueue, depth, is_refused};
+use crate::topology::{JobQueue, WakeQueue, depth, is_refused};
 
 /// Interval between polls of the queue depths.
 const POLL_INTERVAL: Duration = Duration::from_millis(1000);
+/// How long the leader's queue depths replace this host's polls.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a host without the package lets other hosts pull first. This is longer than a pull
 /// takes, and negligible compared to fetching a package.
 const HESITATION: Duration = Duration::from_millis(25);
@@ -59,36 +58,27 @@ async fn linked(
 ) -> Result<std::convert::Infallible, lapin::Error> {
     let link = Link::open(connection).await?;
     let mut looking = Some(connection.create_channel().await?);
-    let listening = connection.create_channel().await?;
-    let kinds: Vec<&str> = shared.kinds.iter().map(|kind| kind.name()).collect();
-    let wake = shared
-        .topology
-        .declare_wake(&listening, &shared.name, &kinds);
-    let wake = wake.await.map_err(std::io::Error::other)?;
-    let options = BasicConsumeOptions {
-        no_ack: true,
-        ..BasicConsumeOptions::default()
-    };
-    let none = FieldTable::default();
-    let mut wakes = listening
-        .basic_consume(wake.into(), "".into(), options, none)
-        .await?;
+    let mut wakes = WakeQueue::open(&shared.topology, connection, &shared.name).await?;
+    wakes.hear(TO_ALL, true).await?;
+    wakes.hear(&key_of_host(&shared.name), true).await?;
     let link = Arc::new(link);
     shared.state.lock().link = Some(Arc::clone(&link));
-    let mut next_look = tokio::time::Instant::now();
+    let mut next_look = Instant::now();
     let (mut has_runs, mut next_probe) = (false, next_look);
     loop {
         tokio::select! {
-            woken = wakes.next() => {
-                let Some(woken) = woken else {
-                    return Err(std::io::Error::other("the wake queue is gone").into());
-                };
-                note_wake(shared, &woken?);
+            delivery = wakes.receive() => {
+                if let Some(relays) = handle(shared, &delivery?) {
+                    wakes.hear_jobs(&shared.kinds, !relays).await?;
+                    next_look = Instant::now() + LEADER_TIMEOUT;
+                    check_health(shared);
+                }
             }
             () = link.broken() => {
                 return Err(std::io::Error::other("the broker closed a job channel").into());
             }
             () = tokio::time::sleep_until(next_look) => {
+                wakes.hear_jobs(&shared.kinds, true).await?;
                 if !has_runs && next_look >= next_probe {
                     has_runs = has_queues_of_runs(shared, connection).await?;
                     next_probe = next_look + PROBE;
@@ -100,7 +90,8 @@ async fn linked(
                     }
                     looked => looked?,
                 }
-                next_look = tokio::time::Instant::now() + POLL_INTERVAL;
+                next_look = Instant::now() + POLL_INTERVAL;
+                check_health(shared);
             }
         }
     }
@@ -126,13 +117,45 @@ async fn has_queues_of_runs(
     }
 }
 
-/// Handles a gateway's notice that it queued a job. A host that would have to fetch the package
-/// waits briefly, so that hosts that have it pull first. If none of them is free, the job is still
-/// queued afterwards.
-fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
-    let mut queues = shared.kinds.iter().copied().flat_map(JobQueue::all);
-    if let Some(queue) = queues.find(|queue| queue.key() == woken.routing_key.as_str()) {
-        let wake = serde_json::from_slice::<Wake>(&woken.data).ok();
+/// Handles a message of a gateway. If it has the queue depths, returns whether the leader relays.
+fn handle(shared: &Arc<Shared>, delivery: &Delivery) -> Option<bool> {
+    let to = delivery.routing_key.as_str();
+    if to.starts_with("job.") {
+        note_wake(
+            shared,
+            to,
+            serde_json::from_slice(&delivery.data).ok(),
+            false,
+        );
+        return None;
+    }
+    match serde_json::from_slice(&delivery.data).ok()? {
+        Notice::Job { key, wake } => note_wake(shared, &key, Some(wake), to != TO_ALL),
+        Notice::Packages(packages) => drop(shared.upcoming.send_replace(packages)),
+        Notice::Queues { depths, relays } => {
+            let depth = |name: String| depths.get(&name).copied().unwrap_or(0);
+            let mut state = shared.state.lock();
+            for kind in &shared.kinds {
+                for queue in JobQueue::all(*kind) {
+                    state.note_reported(queue, depth(queue.name(&shared.topology)));
+                }
+                let quarantined = depth(shared.topology.quarantine(kind.name()));
+                state.quarantined.insert(*kind, quarantined);
+            }
+            if state.ready_of(&shared.kinds) > 0 {
+                shared.wake.notify_one();
+            }
+            return Some(relays);
+        }
+    }
+    None
+}
+
+/// Handles a gateway's notice that it queued a job. Unless it was chosen for the job, a host that
+/// would have to fetch the package waits briefly, so that hosts that have it pull first. If none of
+/// them is free, the job is still queued afterwards.
+fn note_wake(shared: &Arc<Shared>, key: &str, wake: Option<Wake>, is_chosen: bool) {
+    if let Some(queue) = JobQueue::with_key(&shared.kinds, key) {
         let is_unable = wake.as_ref().is_some_and(|wake| {
             let program = wake.program.as_ref();
             wake.unable.contains(&shared.name)
@@ -149,7 +172,7 @@ fn note_wake(shared: &Arc<Shared>, woken: &Delivery) {
             let package = wake.package;
             package.is_none_or(|package| shared.shelf.has(&wake.problem, package))
         });
-        if here {
+        if here || is_chosen {
             return shared.wake.notify_one();
         }
         let shared = Arc::clone(shared);
@@ -171,6 +194,7 @@ async fn look(
         Some(channel) => depth(channel, &queue).await,
         None => Ok(1),
     };
+    metrics::counter!("gavel_queue_polls_total").increment(1);
     let mut any = false;
     for kind in &shared.kinds {
         for queue in JobQueue::all(*kind).filter(|queue| has_runs || !queue.of_runs) {
@@ -182,6 +206,14 @@ async fn look(
         shared.state.lock().quarantined.insert(*kind, depth);
         any |= depth > 0;
     }
+    if any {
+        shared.wake.notify_one();
+    }
+    Ok(())
+}
+
+/// Starts a self-test if one is due.
+fn check_health(shared: &Arc<Shared>) {
     let now = shared.now();
     let mut state = shared.state.lock();
     if state.health.unfit().is_some() {
@@ -200,10 +232,6 @@ async fn look(
     if test {
         test_oneself(shared);
     }
-    if any {
-        shared.wake.notify_one();
-    }
-    Ok(())
 }
 
 /// Runs the self-test. After a failure this host accepts no work until the test passes, because a

@@ -98,6 +98,7 @@ impl AmqpJobs {
             self_test: parts.self_test,
             faults: parts.faults,
             wake: Arc::default(),
+            upcoming: watch::Sender::default(),
             stopping: watch::Sender::new(false),
             state: Mutex::default(),
             runtime: Handle::current(),

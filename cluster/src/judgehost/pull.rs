@@ -108,6 +108,14 @@ impl State {
         *wakes = wakes.wrapping_add(1);
     }
 
+    /// Records a depth from the leader, which may not include the latest jobs.
+    pub(super) fn note_reported(&mut self, queue: JobQueue, depth: u32) {
+        let wakes = self.wakes_of(Place::Jobs(queue));
+        let was_woken = self.wakes_at_report.insert(queue, wakes).unwrap_or(0) != wakes;
+        let ready = self.ready.entry(queue).or_default();
+        *ready = depth.max(u32::from(was_woken && *ready > 0));
+    }
+
     fn wakes_of(&self, place: Place) -> u32 {
         match place {
             Place::Jobs(queue) => self.wakes.get(&queue).copied(),
@@ -182,6 +190,16 @@ mod tests {
         state.note_wake(QUEUE);
         state.note_left(PLACE, before, 0);
         assert_eq!(state.ready_in(PLACE), 1);
+    }
+
+    #[test]
+    fn only_the_second_report_of_an_empty_queue_outweighs_a_wake() {
+        let mut state = State::default();
+        state.note_wake(QUEUE);
+        for expected in [1, 0] {
+            state.note_reported(QUEUE, 0);
+            assert_eq!(state.ready_in(PLACE), expected);
+        }
     }
 
     #[test]

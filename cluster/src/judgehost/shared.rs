@@ -27,7 +27,7 @@ use super::link::Link;
 use super::outbox::Outbox;
 use super::shelf::Shelf;
 use crate::broker::Broker;
-use crate::messages::Envelope;
+use crate::messages::{Envelope, UpcomingPackages};
 use crate::operating::AnnouncedPause;
 use crate::publisher::Publisher;
 use crate::rules::Millis;
@@ -82,6 +82,8 @@ pub(super) struct State {
     pub(super) quarantined: HashMap<PoolKind, u32>,
     /// The number of wake-up messages received for each queue.
     pub(super) wakes: HashMap<JobQueue, u32>,
+    /// Those numbers when the leader last reported the depths.
+    pub(super) wakes_at_report: HashMap<JobQueue, u32>,
     /// Pulls in progress.
     pub(super) pulls: Vec<Pull>,
     pub(super) order: PullOrder,
@@ -119,6 +121,7 @@ pub(super) struct Shared {
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
     pub(super) wake: Arc<Notify>,
+    pub(super) upcoming: watch::Sender<UpcomingPackages>,
     /// Whether the host is shutting down and accepts no more jobs.
     pub(super) stopping: watch::Sender<bool>,
     pub(super) state: Mutex<State>,

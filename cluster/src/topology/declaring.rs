@@ -201,12 +201,11 @@ pub(super) async fn declare_wake(
     node: &str,
     pools: &[&str],
 ) -> Result<String, BrokerError> {
-    // One wake-up message is enough, because a judgehost that wakes up checks all its queues.
     let name = declare_transient(
         channel,
         &topology.wake_exchange(),
         node,
-        Arguments::transient(1, 1000),
+        Arguments::transient(100, 1000),
     )
     .await?;
     for pool in pools {

@@ -46,6 +46,15 @@ impl JobQueue {
             .flat_map(move |it| Self::both(pool, it))
     }
 
+    /// Returns the queue of one of these pools that has a routing key.
+    pub(crate) fn with_key(pools: &[PoolKind], key: &str) -> Option<Self> {
+        pools
+            .iter()
+            .copied()
+            .flat_map(Self::all)
+            .find(|it| it.key() == key)
+    }
+
     /// Returns the queue's name on the broker.
     pub(crate) fn name(self, topology: &Topology) -> String {
         topology.named(&self.key())

@@ -86,6 +86,11 @@ impl PinnedPackage {
         Self { entry, path }
     }
 
+    /// Returns its size, including the files that it shares with other versions.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.entry.bytes
+    }
+
     /// Returns the package's directory, which is named after the problem.
     #[must_use]
     pub fn path(&self) -> &Path {

@@ -14,6 +14,7 @@ use cluster::gateway::{
     Members, RECORD_BUCKETS, SCORING_2, TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
+use cluster::messages::RELAYED_WAKES;
 use cluster::rules::presence::Role;
 use cluster::transfer::builds::{BuildQueue, TRIALS};
 use judging::records;
@@ -109,6 +110,7 @@ pub(crate) fn host_announcer(
     Box::new(move |draining| {
         let mut empty = empty_announcement(Role::Judgehost, &name);
         empty.reads.extend(tries_uploads.then(|| TRIALS.to_owned()));
+        empty.reads.push(RELAYED_WAKES.to_owned());
         // In this order, a language whose test ends meanwhile is never missing from both.
         let (testing, toolchains) = (is_testing(&pools), toolchains(&pools));
         let backends = pools.all().iter();

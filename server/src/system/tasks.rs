@@ -78,6 +78,7 @@ impl System {
             );
             self.start_workspace_tasks(config)?;
             self.start_import_tasks(config)?;
+            self.start_prefetching(config);
         }
         match &self.link {
             Some(link) => self.start_member_tasks(config, link),
@@ -286,6 +287,35 @@ impl System {
         Ok(())
     }
 
+    fn start_prefetching(&self, config: &Config) {
+        let tasks = &self.tasks.early;
+        if let (Some(storage), Some(link)) = (&self.storage, &self.link) {
+            let (problems, contests) = (self.problems.clone(), Arc::clone(&storage.contests));
+            let store = storage.store.clone();
+            let upcoming = move || problems.upcoming(&contests.current(), store.clock().now());
+            let state = (link.publisher.clone(), link.topology.clone(), upcoming);
+            tasks.actor(
+                "upcoming-packages",
+                state,
+                |(publisher, topology, upcoming)| {
+                    cluster::gateway::announce_packages(publisher, topology, upcoming)
+                },
+            );
+        }
+        if let Some(judging) = self.judging().filter(|_| config.pools.judging)
+            && let Some(jobs) = judging.jobs.clone()
+        {
+            let state = (
+                jobs,
+                Arc::clone(&judging.environment),
+                config.cluster.package_cache.0,
+            );
+            tasks.actor("prefetching", state, |(jobs, environment, cache_bytes)| {
+                cluster::judgehost::prefetch(jobs, environment, cache_bytes)
+            });
+        }
+    }
+
     fn start_member_tasks(&self, config: &Config, link: &ClusterLink) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let state = (link.broker.clone(), link.topology.clone());
@@ -390,6 +420,7 @@ impl System {
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
         let (tasks, state) = (&self.tasks.cluster, || gateway.housekeeping(config));
         tasks.thread("leader", state(), |it| with_history(it, Housekeeping::lead))?;
+        tasks.thread("waking", state(), Housekeeping::wake_judgehosts)?;
         tasks.actor("lost-jobs", state(), |it| {
             with_history(it, Housekeeping::sweep)
         });

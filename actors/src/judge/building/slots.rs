@@ -14,7 +14,7 @@ use super::BuildFailure;
 use crate::judge::errors::AttemptError;
 use crate::pool::{Pools, SlotLease, Urgency};
 
-/// How often a step looks for a slot to borrow, and for a submission that needs it back.
+/// How often a step looks for a slot to borrow.
 const POLL: Duration = Duration::from_millis(10);
 /// How long no slot is borrowed after one had to be given back.
 const PAUSE: Duration = Duration::from_secs(2);

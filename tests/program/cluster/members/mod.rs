@@ -14,6 +14,7 @@ mod evidence;
 mod extensions;
 mod fairness;
 mod feeds;
+mod fleet;
 mod gateways;
 mod imports;
 mod judgehosts;

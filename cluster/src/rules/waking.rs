@@ -1,0 +1,88 @@
+//! Chooses the judgehost to wake for a job: the least loaded one. Among equals, a problem always
+//! prefers the same judgehost, which then has its package.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use super::Millis;
+
+/// A judgehost that has missed two announcements is not chosen.
+const MAX_SILENCE: Millis = 5000;
+
+/// A judgehost that could take a job, as it last announced itself.
+#[derive(Clone, Debug)]
+pub struct Candidate {
+    /// Its name.
+    pub name: String,
+    /// The number of its slots.
+    pub slots: usize,
+    /// The number of its jobs.
+    pub running: usize,
+    /// The age of the announcement.
+    pub silent_ms: Millis,
+}
+
+/// Remembers the jobs that the announcements cannot show yet.
+#[derive(Debug, Default)]
+pub struct Waking {
+    /// When each judgehost was first woken after an announcement, and how often since.
+    woken: HashMap<String, (Millis, usize)>,
+}
+
+impl Waking {
+    /// Chooses a judgehost, and counts the job towards its load.
+    pub fn choose(&mut self, hosts: Vec<Candidate>, problem: &str, now: Millis) -> Option<String> {
+        self.woken
+            .retain(|_, (since, _)| now.saturating_sub(*since) <= MAX_SILENCE);
+        let woken = |host: &Candidate| {
+            let known = self.woken.get(&host.name).copied();
+            known
+                .filter(|(since, _)| since + host.silent_ms >= now)
+                .unwrap_or((now, 0))
+        };
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        let live = hosts.into_iter().filter(|it| it.silent_ms <= MAX_SILENCE);
+        let host = live.min_by_key(|it| {
+            let load = (it.running + woken(it).1) * 1000 / it.slots.max(1);
+            (load, hasher.hash_one((&it.name, problem)))
+        })?;
+        let (since, count) = woken(&host);
+        self.woken.insert(host.name.clone(), (since, count + 1));
+        Some(host.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Host N has N + 1 slots, and every third host has one job.
+    fn hosts(silent_ms: Millis) -> Vec<Candidate> {
+        Vec::from_iter((0..30).map(|it| Candidate {
+            name: it.to_string(),
+            slots: it + 1,
+            running: usize::from(it % 3 == 0),
+            silent_ms,
+        }))
+    }
+
+    #[test]
+    fn a_burst_fills_every_free_slot_once() {
+        let mut free = Vec::from_iter(hosts(0).iter().map(|it| it.slots - it.running));
+        let mut waking = Waking::default();
+        for now in 0..free.iter().sum::<usize>() as Millis {
+            let name = waking.choose(hosts(now), "sum", now).unwrap();
+            free[name.parse::<usize>().unwrap()] -= 1;
+        }
+        assert_eq!(free, [0; 30]);
+    }
+
+    #[test]
+    fn a_problem_returns_to_its_idle_host_unless_that_is_silent() {
+        let mut waking = Waking::default();
+        let first = waking.choose(hosts(0), "sum", 0);
+        assert_ne!(waking.choose(hosts(900), "sum", 900), first);
+        assert_eq!(waking.choose(hosts(0), "sum", 2000), first);
+        assert_eq!(waking.choose(hosts(6000), "sum", 8000), None);
+    }
+}
