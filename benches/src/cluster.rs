@@ -7,6 +7,7 @@
 mod bare;
 mod client;
 mod fixture;
+mod fleet;
 mod judgehosts;
 mod latency;
 mod noop_host;
@@ -22,12 +23,13 @@ use anyhow::bail;
 use super::figures::Output;
 use fixture::Fixture;
 
-const PARTS: [&str; 6] = [
+const PARTS: [&str; 7] = [
     "latency",
     "throughput",
     "reads",
     "urgency",
     "judgehosts",
+    "fleet",
     "replay",
 ];
 
@@ -63,6 +65,7 @@ async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
             "reads" => reads::measure(output).await?,
             "urgency" => urgency::measure(fixture, output).await?,
             "judgehosts" => judgehosts::measure(fixture, output).await?,
+            "fleet" => fleet::measure(output).await?,
             _ => replay::measure(fixture, output).await?,
         }
     }

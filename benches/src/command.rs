@@ -21,6 +21,7 @@ pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("import", crate::import::run),
     ("first", first::run),
     ("warm", crate::warm::run),
+    ("typical", crate::typical::run),
     ("runs", crate::runs::run),
     ("trainers", crate::trainers::run),
     ("interactive", interactive::run),

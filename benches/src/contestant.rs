@@ -37,22 +37,26 @@ impl Contestant {
 
     /// Submits, and returns when the submission is accepted.
     pub(super) async fn submit(mut self, submission: &Value) -> anyhow::Result<()> {
-        self.until_accepted("", submission).await.map(drop)
+        self.until_verdict("", submission, "AC").await.map(drop)
     }
 
-    /// Submits as the given user, and also fetches the submission afterwards.
-    pub(super) async fn submit_as(
+    /// Submits as the given user. Returns the milliseconds until the verdict, and the submission.
+    pub(super) async fn judged(
         mut self,
         user: &str,
         submission: &Value,
-    ) -> anyhow::Result<Times> {
+        expected: &str,
+    ) -> anyhow::Result<(f64, Value)> {
         let (began, line) = (Instant::now(), format!("X-Gavel-User: {user}\r\n"));
-        let id = self.until_accepted(&line, submission).await?;
+        let id = self.until_verdict(&line, submission, expected).await?;
         let whole_ms = began.elapsed().as_secs_f64() * 1e3;
-        let (_, view) = self
-            .connection
-            .json(&get(&format!("/api/v1/submissions/{id}")))
-            .await?;
+        let request = get(&format!("/api/v1/submissions/{id}"));
+        Ok((whole_ms, self.connection.json(&request).await?.1))
+    }
+
+    /// Submits as the given user, and also fetches the submission afterwards.
+    pub(super) async fn submit_as(self, user: &str, submission: &Value) -> anyhow::Result<Times> {
+        let (whole_ms, view) = self.judged(user, submission, "AC").await?;
         let at = |field: &str| {
             view[field]
                 .as_str()
@@ -66,7 +70,12 @@ impl Contestant {
         })
     }
 
-    async fn until_accepted(&mut self, lines: &str, submission: &Value) -> anyhow::Result<String> {
+    async fn until_verdict(
+        &mut self,
+        lines: &str,
+        submission: &Value,
+        expected: &str,
+    ) -> anyhow::Result<String> {
         let request = post_with("/api/v1/submissions", lines, &submission.to_string());
         let (status, response) = self.connection.json(&request).await?;
         ensure!(status == 202, "status {status}: {response}");
@@ -75,7 +84,7 @@ impl Contestant {
         self.socket.send(&subscribe.to_string()).await?;
         let verdict = tokio::time::timeout(VERDICT_TIMEOUT, self.verdict()).await;
         match verdict.context("no verdict within two minutes")??.as_str() {
-            "AC" => Ok(response["id"].as_str().context("no id")?.to_owned()),
+            got if got == expected => Ok(response["id"].as_str().context("no id")?.to_owned()),
             other => bail!("the bench's program got {other}"),
         }
     }

@@ -37,6 +37,7 @@ mod sessions;
 mod siege;
 mod synthetic;
 mod trainers;
+mod typical;
 mod users;
 mod warm;
 mod workspaces;

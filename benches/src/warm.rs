@@ -120,7 +120,7 @@ fn run_all(gavel: &Server, case: &Case, sources: &[String]) -> anyhow::Result<()
 }
 
 /// Waits until a gauge has reached `value`.
-fn wait_for(gavel: &Server, gauge: &str, value: usize) -> anyhow::Result<()> {
+pub(super) fn wait_for(gavel: &Server, gauge: &str, value: usize) -> anyhow::Result<()> {
     let (url, began) = (format!("http://{}/metrics", gavel.address), Instant::now());
     loop {
         let text = ureq::get(&url).call()?.body_mut().read_to_string()?;

@@ -66,6 +66,14 @@ impl Fixture {
         Ok(dir)
     }
 
+    /// Returns a handle to the broker that shares no connection with others.
+    pub(super) fn own_broker(&self, name: &str) -> anyhow::Result<Broker> {
+        Ok(Broker::new(BrokerConfig::new(
+            std::slice::from_ref(&self.url),
+            name,
+        )?))
+    }
+
     /// Opens a connection for the bare client.
     pub(super) async fn connect(&self) -> anyhow::Result<Connection> {
         let connected = Connection::connect(&self.url, ConnectionProperties::default()).await;

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use actors::job_source::{Job, JobSource};
 use actors::pool::PoolKind;
 use anyhow::Context;
-use cluster::gateway::{Announcement, announcing_message};
+use cluster::broker::Broker;
+use cluster::gateway::{Announcement, LiveParts, Members, announce_and_listen};
 use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NothingNeeded};
 use cluster::publisher::Publisher;
 use cluster::rules::presence::Role;
@@ -41,11 +42,14 @@ pub(super) struct Begun {
 /// The stub judgehost. It stops when it is dropped.
 pub(super) struct NoopHost {
     works: JoinSet<()>,
+    name: String,
+    broker: Broker,
+    publisher: Publisher,
 }
 
 impl NoopHost {
-    /// Starts a host with the given number of slots and a new outbox at `outbox`. It notifies
-    /// `begun` of each judgement.
+    /// Starts a host with the given number of slots and a new outbox at `outbox`. It is named after
+    /// that file, and notifies `begun` of each judgement.
     pub(super) fn start(
         fixture: &Fixture,
         outbox: PathBuf,
@@ -70,12 +74,19 @@ impl NoopHost {
         judge: Judge,
         begun: mpsc::UnboundedSender<Begun>,
     ) -> anyhow::Result<Self> {
+        let name = outbox
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        let broker = fixture.own_broker(&name)?;
+        let publisher = Publisher::start(&broker, &fixture.topology);
         let jobs = AmqpJobs::open(HostParts {
-            broker: fixture.broker.clone(),
+            broker: broker.clone(),
             topology: fixture.topology.clone(),
-            publisher: Publisher::start(&fixture.broker, &fixture.topology),
+            publisher: publisher.clone(),
             clock: SystemClock::shared(),
-            name: "bench".to_owned(),
+            name: name.clone(),
             slots,
             kinds: KINDS.to_vec(),
             outbox,
@@ -95,24 +106,32 @@ impl NoopHost {
             let free = Arc::clone(&free);
             works.spawn(pump(jobs.clone(), free, Arc::clone(&judge), begun.clone()));
         }
-        Ok(Self { works })
+        Ok(Self {
+            works,
+            name,
+            broker,
+            publisher,
+        })
     }
 
     /// Makes the host known to the gateways, which only then release deferred submissions.
     pub(super) fn announced(mut self, fixture: &Fixture, slots: usize) -> anyhow::Result<Self> {
         let announcement: Announcement = serde_json::from_value(serde_json::json!({
-            "role": Role::Judgehost, "name": "bench", "version": env!("CARGO_PKG_VERSION"),
+            "role": Role::Judgehost, "name": self.name, "version": env!("CARGO_PKG_VERSION"),
             "slots": slots, "serves": KINDS, "languages": ["c"],
-            "reads": [judging::records::REJUDGING],
+            "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES],
         }))?;
-        let topology = fixture.topology.clone();
-        let publisher = Publisher::start(&fixture.broker, &topology);
-        self.works.spawn(async move {
-            loop {
-                publisher.transient(announcing_message(&topology, &announcement));
-                tokio::time::sleep(Duration::from_millis(500)).await;
-            }
-        });
+        self.works.spawn(announce_and_listen(LiveParts {
+            broker: self.broker.clone(),
+            topology: fixture.topology.clone(),
+            publisher: self.publisher.clone(),
+            members: Members::new(SystemClock::shared(), Vec::new()),
+            announce: Arc::new(move || vec![announcement.clone()]),
+            now: Arc::default(),
+            hears_all: false,
+            news: Arc::new(|_| {}),
+            usage: Arc::new(|_| {}),
+        }));
         Ok(self)
     }
 }

@@ -14,11 +14,11 @@ use super::bare::Hops;
 use super::fixture::Fixture;
 use super::noop_host::NoopHost;
 
-const ROUNDS: usize = 3;
-const SUBMISSIONS: u32 = 3000;
+pub(super) const ROUNDS: usize = 3;
+pub(super) const SUBMISSIONS: u32 = 3000;
 /// The number of submissions in flight. It is more than a gateway processes concurrently.
-const WINDOW: usize = 128;
-const SLOTS: usize = 8;
+pub(super) const WINDOW: usize = 128;
+pub(super) const SLOTS: usize = 8;
 
 pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
     let _gateway = fixture.gateway("throughput").await?;
