@@ -12,4 +12,5 @@ pub(crate) mod named_files;
 pub(crate) mod newcomer;
 pub(crate) mod samples;
 pub(crate) mod sessions;
+mod spreading;
 pub(crate) mod warm;

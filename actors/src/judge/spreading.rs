@@ -1,7 +1,7 @@
 //! Decides when idle slots help with the testcases of a submission or the inputs of a run.
 //!
-//! **Invariants**: a helper never delays a job, because it is stopped as soon as one waits. It never
-//! slows a program, because it has a whole core. The judgement's own slot does whatever is left.
+//! **Invariants**: a helper never delays a job, because it is stopped as soon as one waits. It
+//! shares its core with no program. The judgement's own slot does whatever is left.
 
 #[cfg(test)]
 mod tests;

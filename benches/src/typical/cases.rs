@@ -157,7 +157,7 @@ impl Case {
             }
         }
         if self.has_subtasks {
-            yaml += "type: scoring\n";
+            yaml += "problem_format_version: 2025-09-gavel.1\ntype: scoring\n";
             let names = Vec::from_iter((1..=self.testcases).map(|it| format!("secret/{it:02}")));
             let subtasks = names.chunks(10).zip(1..).map(|(names, number)| {
                 serde_json::json!({"name": format!("s{number}"), "points": 10, "testcases": names})

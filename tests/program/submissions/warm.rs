@@ -1,7 +1,7 @@
 //! Precompiled preambles and spare compilers give the results of the ordinary commands, keep
 //! submissions apart, and are released again.
 
-mod jury;
+pub(super) mod jury;
 mod preambles;
 mod spares;
 
@@ -103,7 +103,7 @@ fn run(server: &Server, body: &Value) -> Value {
 }
 
 /// Creates a run or a submission, and returns it when it is done.
-fn finish(server: &Server, route: &str, body: &Value) -> Value {
+pub(super) fn finish(server: &Server, route: &str, body: &Value) -> Value {
     let created = post(server.url(), route, body, &[]);
     assert_eq!(created.status, 202, "{created:?}");
     let path = format!("{route}/{}", created.json()["id"].as_str().unwrap());

@@ -26,7 +26,7 @@ async fn world(slots: u32) -> World {
         ..Package::echo("checked", 12)
     };
     let subtasks = Package {
-        yaml: "name: Subtasks\ntype: scoring\n",
+        yaml: "name: Subtasks\nproblem_format_version: 2025-09-gavel.1\ntype: scoring\n",
         files: vec![("scoring.yaml", SUBTASKS.to_owned())],
         ..Package::echo("subtasks", 12)
     };

@@ -12,7 +12,7 @@ use super::{Compiled, Pair, finish, observe, only, precompile, program, run, wai
 use crate::common::server::Options;
 
 /// The entries of a directory, or else the path itself.
-fn entries(path: &Path) -> Vec<PathBuf> {
+pub(crate) fn entries(path: &Path) -> Vec<PathBuf> {
     let Ok(all) = std::fs::read_dir(path) else {
         return vec![path.to_owned()];
     };
@@ -21,7 +21,7 @@ fn entries(path: &Path) -> Vec<PathBuf> {
     all
 }
 
-fn name(path: &Path) -> &str {
+pub(crate) fn name(path: &Path) -> &str {
     path.file_name().unwrap().to_str().unwrap()
 }
 
