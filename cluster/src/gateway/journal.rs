@@ -3,7 +3,7 @@
 //! is republished to the stream. A gateway that could not lead leaves the journal to the others,
 //! because every event would seem to be missing.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
+use tokio::time::{Instant, sleep_until};
 
 use super::leader::await_can_lead;
 use crate::messages::StreamMessage;
@@ -20,8 +21,13 @@ use crate::stream_log::Shared;
 
 /// Maximum number of unacknowledged entries.
 const PREFETCH: u16 = 256;
+/// This many new entries are settled without waiting for more.
+const BATCH: usize = PREFETCH as usize / 4;
 /// Interval between checks for overdue events.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long entries are collected, so that one acknowledgement covers many. The broker writes each
+/// acknowledgement to disk.
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// Timeout for one publish.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -56,7 +62,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     let mut entries: HashMap<u64, Entry> = HashMap::new();
     let mut looking = tokio::time::interval(POLL_INTERVAL);
     let mut unable = std::pin::pin!(await_can_lead(shared, false));
-    let mut grown = shared.store_grown();
+    let (mut grown, mut arrived, mut due) = (shared.store_grown(), 0, None);
     loop {
         tokio::select! {
             () = &mut unable => return channel.close(200, "".into()).await,
@@ -69,16 +75,21 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
                     continue;
                 };
                 let tag = delivery.delivery_tag;
-                if core.delivered(tag, &message.id(), shared.has(&message), shared.now()) {
-                    delivery.acker.ack(BasicAckOptions::default()).await?;
-                } else {
-                    entries.insert(tag, Entry { delivery, message });
-                }
+                // The next batch finds out whether the event is on disk.
+                let _ = core.delivered(tag, &message.id(), false, shared.now());
+                entries.insert(tag, Entry { delivery, message });
+                arrived += 1;
+                due = match arrived >= BATCH {
+                    true => Some(Instant::now()),
+                    false => due.or(Some(Instant::now() + BATCH_DELAY)),
+                };
             }
-            _ = grown.changed(), if !entries.is_empty() => {
+            _ = grown.changed(), if due.is_none() && !entries.is_empty() => {
+                due = Some(Instant::now() + BATCH_DELAY);
+            }
+            () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
+                (arrived, due) = (0, None);
                 settle(shared, &mut core, &mut entries).await?;
-                // The log grows with every commit, so limit how often the entries are checked.
-                tokio::time::sleep(Duration::from_millis(5)).await;
             }
             _ = looking.tick() => {
                 settle(shared, &mut core, &mut entries).await?;
@@ -116,12 +127,18 @@ async fn settle(
 ) -> Result<(), lapin::Error> {
     let here = entries.values().filter(|entry| shared.has(&entry.message));
     let here: Vec<String> = here.map(|entry| entry.message.id()).collect();
-    for event in here {
-        for tag in core.folded(&event) {
-            if let Some(entry) = entries.remove(&tag) {
-                entry.delivery.acker.ack(BasicAckOptions::default()).await?;
-            }
-        }
+    let tags = here.iter().flat_map(|event| core.folded(event));
+    let mut done = BTreeMap::from_iter(tags.filter_map(|tag| entries.remove_entry(&tag)));
+    // One acknowledgement covers everything before the first entry that must stay.
+    let later = done.split_off(entries.keys().min().unwrap_or(&u64::MAX));
+    if let Some((_, last)) = done.pop_last() {
+        last.delivery
+            .acker
+            .ack(BasicAckOptions { multiple: true })
+            .await?;
+    }
+    for entry in later.into_values() {
+        entry.delivery.acker.ack(BasicAckOptions::default()).await?;
     }
     Ok(())
 }
