@@ -253,8 +253,10 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
                 .has_broker
                 .then_some(fairness.alpha * fairness.buffer as f64);
             drop(checks);
-            *until = now + POSITION_TTL_PER_SUBMISSION.mul_f64(waiting.len() as f64);
+            let ttl = POSITION_TTL_PER_SUBMISSION.mul_f64(waiting.len() as f64);
             *positions = line::positions(waiting, direct.unwrap_or(0.0) as usize);
+            // On a busy host, a period that began at `now` could be over already.
+            *until = self.clock.monotonic() + ttl;
         }
         let position = *positions.get(&id.number())?;
         Some(Place {

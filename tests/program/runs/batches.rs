@@ -48,10 +48,12 @@ fn each_item_has_its_answer_in_order() {
 #[test]
 fn a_thousand_are_stored_in_few_groups() {
     let open = Open::with(&["pools.judging=false"]);
+    let before = waited_ms(open.server.pid());
     let ids = open.batch(
         "submissions",
         vec![merged(bash("echo"), &json!({"problem": "sum", "priority": "low"})); 1000],
     );
+    let waited = waited_ms(open.server.pid()).saturating_sub(before);
     let read = open.get(&format!("/api/v1/submissions/batch?ids={}", ids.join(",")));
     has(
         &read["items"],
@@ -60,9 +62,23 @@ fn a_thousand_are_stored_in_few_groups() {
     let metrics = open.ask("GET /metrics").text;
     let commits = metrics.lines().find_map(|it| {
         it.strip_prefix("gavel_store_commit_seconds_count ")?
-            .parse::<u32>()
+            .parse::<u64>()
             .ok()
     });
-    // Expect ten commits, plus the janitor's.
-    assert!(commits.unwrap() <= 15, "{commits:?}");
+    // Expect ten commits, plus the janitor's. The store waits 20 ms for the rest of a group, so a
+    // host that withholds the CPU for that long causes one more.
+    assert!(
+        commits.unwrap() <= 15 + waited / 20,
+        "{commits:?}, {waited} ms"
+    );
+}
+
+/// Returns how long the threads of a process have waited for a CPU.
+fn waited_ms(pid: u32) -> u64 {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
+    let each = threads.flatten().filter_map(|thread| {
+        let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
+        text.split(' ').nth(1)?.parse::<u64>().ok()
+    });
+    each.sum::<u64>() / 1_000_000
 }
