@@ -95,6 +95,7 @@ impl ProblemLibrary {
         let before = uploads.inventory.borrow().mark(&key.0, key.1);
         if is_removed {
             uploads.versions.remove(&key.0, key.1);
+            self.shared.testcases.close(key.1);
             self.shared
                 .cache
                 .forget(&uploads.versions.package_dir(&key.0, key.1));

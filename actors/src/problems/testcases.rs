@@ -101,6 +101,13 @@ impl OpenTestcases {
         });
         opening.await.map_err(io::Error::other)?
     }
+
+    /// Closes the files of a removed version, which would otherwise keep their disk space. Blocks.
+    pub(super) fn close(&self, version: ContentHash) {
+        let mut open = self.open.lock();
+        let _closed = Vec::from_iter(open.entries.extract_if(|key, _| key.0 == version));
+        drop(open);
+    }
 }
 
 impl Lru {

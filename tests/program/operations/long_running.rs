@@ -8,7 +8,7 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use serde_json::{Value, json};
 
 use super::deleting::has_text;
-use crate::common::http::{Client, get, post};
+use crate::common::http::{Client, delete, get, post};
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 use crate::common::tasks::panic_after_start;
@@ -160,4 +160,31 @@ fn a_store_without_descriptors_refuses_writes_and_recovers() {
     assert_eq!(client.get("/api/v1/submissions").status, 200);
     prlimit(pid, Resource::Nofile, before).unwrap();
     until("it judges again", || judge("c").json()["verdict"] == "AC");
+}
+
+#[test]
+fn the_testcases_of_a_deleted_problem_are_closed() {
+    let problems = tempfile::tempdir().unwrap();
+    let server = start(problems.path(), &[]);
+    // Only a large answer is kept open under its own name.
+    let answer = format!("3{}\n", " ".repeat(100_000));
+    let problem = json!({"id": "gone", "timeLimitMs": 5000,
+        "testcases": [{"input": "1 2\n", "output": answer}]});
+    assert_eq!(
+        post(server.url(), "/api/v1/problems", &problem, &[]).status,
+        201
+    );
+    let body = json!({"problem": "gone", "language": "bash", "source": SUM});
+    assert_eq!(
+        post(server.url(), JUDGE, &body, &[]).json()["verdict"],
+        "AC"
+    );
+    let is_open = || {
+        let all = std::fs::read_dir(format!("/proc/{}/fd", server.pid())).unwrap();
+        let mut files = all.filter_map(|it| it.ok()?.path().read_link().ok());
+        files.any(|it| it.to_string_lossy().contains("/gone/data/"))
+    };
+    assert!(is_open());
+    assert!(delete(server.url(), "/api/v1/problems/gone?force=true").status < 300);
+    until("the testcase is closed", || !is_open());
 }
