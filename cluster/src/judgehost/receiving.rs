@@ -285,7 +285,10 @@ async fn package(
         (Lack::Content, why)
     };
     let transfer = shared.transfer.as_ref().ok_or_else(nowhere)?;
-    let package = transfer.package(problem, hash).await;
+    let mut package = transfer.package(problem, hash).await;
+    while matches!(package, Err(TransferError::Full { .. })) && shelf.close_idle() {
+        package = transfer.package(problem, hash).await;
+    }
     let package = package.map_err(|error| lacking(&error))?;
     let (own, id) = (Arc::clone(shelf), problem.clone());
     let installed = supervision::blocking(move || {

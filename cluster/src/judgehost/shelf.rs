@@ -31,6 +31,12 @@ pub trait Shelf: Send + Sync + 'static {
     /// Returns the reason why the package cannot be used.
     fn install(&self, problem: &ProblemId, package: PinnedPackage) -> Result<(), String>;
 
+    /// Closes some installed packages that no judgement uses, so that the cache can evict them.
+    /// Returns whether there were any.
+    fn close_idle(&self) -> bool {
+        false
+    }
+
     /// Returns an artifact if it is stored locally.
     fn artifact(&self, hash: ContentHash) -> Option<Vec<u8>>;
 }

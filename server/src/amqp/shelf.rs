@@ -54,6 +54,10 @@ impl LocalShelf {
     }
 }
 
+fn is_idle((package, _): &(Arc<ProblemPackage>, PinnedPackage)) -> bool {
+    Arc::strong_count(package) == 1
+}
+
 impl Shelf for LocalShelf {
     fn has(&self, problem: &ProblemId, package: ContentHash) -> bool {
         self.at_hand(problem, Some(package)).is_some()
@@ -92,12 +96,23 @@ impl Shelf for LocalShelf {
         open.push_back((Arc::new(loaded), package));
         if open.len() > MAX_OPEN {
             // Only close a package that no judgement is using.
-            let idle = |(package, _): &(Arc<ProblemPackage>, _)| Arc::strong_count(package) == 1;
-            if let Some(oldest) = open.iter().take(MAX_OPEN).position(idle) {
+            if let Some(oldest) = open.iter().take(MAX_OPEN).position(is_idle) {
                 open.remove(oldest);
             }
         }
         Ok(())
+    }
+
+    /// Closes the older half, so that a download is repeated only a few times.
+    fn close_idle(&self) -> bool {
+        let mut open = self.open.lock();
+        let idle = open.iter().filter(|it| is_idle(it)).count();
+        for _ in 0..idle.div_ceil(2) {
+            if let Some(oldest) = open.iter().position(is_idle) {
+                open.remove(oldest);
+            }
+        }
+        idle > 0
     }
 
     fn artifact(&self, hash: ContentHash) -> Option<Vec<u8>> {

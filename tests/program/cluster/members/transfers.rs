@@ -181,3 +181,26 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
     let unmeasured = anyone.post_zip(gateway.url(), "problems?id=big", &zipped(&root, ""));
     unmeasured.refused(422, "package_no_time_limit");
 }
+
+#[test]
+fn a_full_package_cache_makes_room_for_the_next_problem() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let start = fixture.member("judgehost", "j1");
+    let host = fixture.start(start.set("cluster.package_cache=2560KiB"));
+    host.ready();
+    for (index, problem) in ["one", "two", "three", "four"].into_iter().enumerate() {
+        let input = format!("20 22\n{}", " ".repeat(LARGE + index));
+        let body = json!({"id": problem, "timeLimitMs": 5000,
+            "testcases": [{"input": input, "output": "42\n"}]});
+        let made = Caller::default().send(gateway.url(), "POST /api/v1/problems", &body);
+        assert_eq!(made.status, 201, "{made:?}");
+        let program = Program {
+            problem,
+            ..Program::right(problem)
+        };
+        let id = client::submit(gateway.url(), &program, None).unwrap().id();
+        assert_eq!(verdict(&gateway, &id, WAIT_TIMEOUT), "AC", "{problem}");
+    }
+    assert!(host.metric("gavel_package_cache_evictions_total") >= 2.0);
+}
