@@ -7,6 +7,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import app_plans as plans
@@ -28,8 +29,9 @@ OTHER_PLATFORMS = {
 CAUSES = [
     r"ERROR: .*(requires a different Python.*)",
     r"ERROR: (No matching distribution.*|Cannot install.*)",
-    r"npm (?:error|ERR!) (?:notarget|404|403|gyp ERR! stack) +(.+)",
+    r"npm (?:error|ERR!) (?:notarget|network|404|403|gyp ERR! stack) +(.+)",
     r"(.*(?i:error): .+|.*: (?:command )?not found)",
+    r"npm (?:error|ERR!) (code .+)",
 ]
 
 
@@ -57,7 +59,7 @@ def python_steps(declared: str) -> list[Step]:
     requirements = plans.declared_requirements()
     if not requirements and not USES_PYTHON.search(declared):
         return []
-    requirements += [it for it in PYTHON_SERVERS.findall(declared) if not shutil.which(it)]
+    requirements += {it for it in PYTHON_SERVERS.findall(declared) if not shutil.which(it)}
     port = os.environ["PORT"]
     os.environ.update(FLASK_RUN_PORT=port, UVICORN_PORT=port, FLASK_DEBUG="0")
     return plans.pip_steps(requirements) + django_steps(declared)
@@ -134,6 +136,8 @@ def run(step: Step) -> str | None:
     causes = (found[1] for it in CAUSES if (found := re.search(f"(?m)^(?:{it})", tail)))
     what, separator, advice = step.failure.partition("; ")
     cause = next(causes, f"exit code {process.returncode}")
+    if "require a different python version" in tail:
+        cause += f"; some versions need another Python than {sys.version.split()[0]}"
     return f"{what} ({cause[:200]}){separator}{advice}"
 
 

@@ -9,7 +9,7 @@ use workspaces::state::{AppChange, Check, Reason, State, Status, WARNING, Worksp
 use crate::views::times;
 
 const STARVED: &str = "this workspace is waiting for CPU time because the machine is busy; \
-    set workspaces.cpus to reserve CPUs for workspaces";
+    workspaces.cpus can give workspaces CPUs that nothing else uses";
 
 /// A workspace; in a race, the result of one contender.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]

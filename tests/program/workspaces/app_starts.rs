@@ -40,7 +40,10 @@ fn declared_commands_run_and_unused_ones_are_named() {
     for (files, text, notice) in projects {
         let app = when(yard.url(), &start(&yard, files), "ready");
         assert_eq!(page(&app, "/"), text);
-        assert!(app["notices"].to_string().contains(notice), "{app}");
+        let mut notices = app["notices"].as_array().unwrap().clone();
+        // A busy machine adds one.
+        notices.retain(|it| !it.to_string().contains("workspaces.cpus"));
+        assert!(format!("{notices:?}").contains(notice), "{app}");
     }
     for broken in [
         ("Procfile", "release: absent\nweb: node server.js"),
