@@ -45,7 +45,9 @@ impl Member {
     /// Returns how much of the input it has mapped, and how much of that is resident and unchanged.
     pub(super) fn mapped_input(&self, proc: &OwnedFd, input: &libc::stat) -> (u64, u64) {
         // Reading the mappings is slow, and the input is shared memory.
-        if sum_of(&self.status, &["RssShmem"]).min(input.st_size.cast_unsigned()) < 1 << 20 {
+        let size = input.st_size.cast_unsigned();
+        let shared = sum_of(&self.status, &["RssShmem"]);
+        if shared.min(size) < 1 << 20 {
             return (0, 0);
         }
         let (major, minor) = (libc::major(input.st_dev), libc::minor(input.st_dev));
@@ -55,10 +57,13 @@ impl Member {
         let lines = smaps.lines().skip_while(is_other);
         let mapping = Vec::from_iter(lines.take_while(|it| !it.starts_with("VmFlags:"))).join("\n");
         let unchanged = |key| {
-            let bytes = sum_of(&mapping, &[key]).min(input.st_size.cast_unsigned());
+            let bytes = sum_of(&mapping, &[key]).min(size);
             bytes.saturating_sub(sum_of(&mapping, &["Anonymous"]))
         };
-        (unchanged("Size"), unchanged("Rss"))
+        // The process may have unmapped the input or ended since its status was read.
+        let left = live_status(proc, &self.thread).map_or(0, |it| sum_of(&it, &["RssShmem"]));
+        let released = shared.saturating_sub(left).min(size);
+        (unchanged("Size"), unchanged("Rss").max(released))
     }
 
     pub(super) fn is_alive(&self, proc: &OwnedFd) -> bool {
