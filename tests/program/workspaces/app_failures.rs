@@ -162,3 +162,11 @@ fn a_timeout_names_the_expected_port() {
         "its app did not respond in time: nothing responds on port 3000 ($PORT)"
     );
 }
+
+#[test]
+fn a_timeout_names_the_error_that_the_app_printed() {
+    let yard = fixture("ready_within = '1s'");
+    let id = start(&yard, &[("start.sh", "echo 'Error: no table'; read -r a")]);
+    let message = when(yard.url(), &id, "ended")["message"].to_string();
+    assert!(message.contains("($PORT): Error: no table"), "{message}");
+}

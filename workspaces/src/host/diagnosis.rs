@@ -38,10 +38,10 @@ impl Running {
             tail.iter().for_each(|line| status.log(line));
         });
         let obstacle = self.obstacle.lock().take();
-        match obstacle.as_deref().or_else(|| cause(&output)) {
-            Some(cause) => format!("{message}: {cause}"),
-            None => message.to_owned(),
-        }
+        // An obstacle such as the status 500 is only a symptom of the error that the app printed.
+        let cause = cause(&output).filter(|it| obstacle.is_none() || ERROR.is_match(it));
+        let parts = [Some(message), obstacle.as_deref(), cause];
+        Vec::from_iter(parts.into_iter().flatten()).join(": ")
     }
 }
 
