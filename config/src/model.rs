@@ -361,7 +361,7 @@ pub struct Store {
     pub cache: Size,
     /// Interval between checks for obsolete records, old versions of problems and unused space.
     pub maintenance_interval: Span,
-    /// Compact the database when half of its submissions, and at least 10,000, have been deleted.
+    /// Compact the database when half of its submissions are gone, or most of its file is unused.
     pub auto_compact: bool,
     /// How long an unused version of a problem is kept after it was replaced. The newest ten always
     /// stay. `0s`: forever.

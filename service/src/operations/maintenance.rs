@@ -21,12 +21,15 @@ const KEEP_COMMITS: Duration = Duration::from_secs(86_400);
 const KEEP_REPETITIONS: Duration = Duration::from_secs(30 * 86_400);
 /// The versions of each problem that are kept even if they are old and unused.
 const NEWEST_VERSIONS: usize = 10;
+/// A smaller database is not compacted for being sparse.
+const MIN_SPARSE_BYTES: u64 = 64 << 20;
 
 impl Service {
     /// Runs forever. Versions of problems are deleted only while this process is on duty.
     pub async fn maintain(&self, settings: &Settings, duty: &Duty) {
         let interval = settings.maintenance_interval.0;
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
+        let mut due_bytes = MIN_SPARSE_BYTES;
         loop {
             let mut results = Vec::new();
             if !self.operations.store.is_retention_held() {
@@ -36,7 +39,10 @@ impl Service {
                 }
             }
             if settings.auto_compact {
-                results.push(self.blocking(compact_if_worthwhile).await);
+                let next = self
+                    .blocking(move |it| compact_if_worthwhile(it, due_bytes))
+                    .await;
+                results.push(next.map(|it| due_bytes = it));
             }
             for error in results.into_iter().filter_map(Result::err) {
                 tracing::warn!(%error, "a step of the store's maintenance failed; retrying in the next pass");
@@ -110,11 +116,15 @@ impl Service {
     }
 }
 
-fn compact_if_worthwhile(store: &Store) -> Result<(), StoreError> {
-    if store.is_worth_compacting()? {
+/// Looks for unused space once the database has `due_bytes`. Returns the size for the next look.
+fn compact_if_worthwhile(store: &Store, due_bytes: u64) -> Result<u64, StoreError> {
+    let is_due = store.bytes_on_disk() >= due_bytes;
+    if store.is_worth_compacting()? || (is_due && store.is_sparse()?) {
         store.compact(&())?;
+    } else if !is_due {
+        return Ok(due_bytes);
     }
-    Ok(())
+    Ok(MIN_SPARSE_BYTES.max(store.bytes_on_disk() / 4 * 5))
 }
 
 fn ago(span: Duration, now: Timestamp) -> Timestamp {

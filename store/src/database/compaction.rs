@@ -1,4 +1,4 @@
-//! Compaction returns disk space. sled reuses the space of deleted rows but keeps its file, so the
+//! Compaction returns disk space. sled reuses only part of the space of deleted rows, so the
 //! rows are copied into a new database, which then replaces the old one.
 //!
 //! Commits continue during the copy, and are applied to it in rounds. Readers and the store thread
@@ -36,6 +36,10 @@ const MAX_SETBACKS: u32 = 3;
 const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 /// Fewer deleted submissions free too little to compact by itself.
 const MIN_DELETED: u64 = 10_000;
+/// A file that is this many times as large as its rows is sparse. A new one has about twice theirs.
+const SPARSE_FACTOR: u64 = 5;
+/// Submissions usually take less of the file. Below that, it is not worth reading the rows.
+const SUBMISSION_BYTES: u64 = 16 << 10;
 
 /// The result of a compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +60,34 @@ impl Store {
     pub fn is_worth_compacting(&self) -> Result<bool, StoreError> {
         let counts = self.shared.with(IndexedRecord::read)?;
         Ok(counts.peak.saturating_sub(counts.submissions) >= counts.submissions.max(MIN_DELETED))
+    }
+
+    /// Whether most of the database's file is unused, as it becomes when submissions come and go.
+    /// Blocks, and reads at most a fifth of the file's size.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn is_sparse(&self) -> Result<bool, StoreError> {
+        self.fills_little_of(self.bytes_on_disk())
+    }
+
+    fn fills_little_of(&self, file_bytes: u64) -> Result<bool, StoreError> {
+        let counts = self.shared.with(IndexedRecord::read)?;
+        if counts.submissions >= file_bytes / SUBMISSION_BYTES {
+            return Ok(false);
+        }
+        let (mut from, mut used) = (Some(Bound::Unbounded), 0_u64);
+        while let Some(start) = from {
+            let (rows, last) = self.shared.with(|it| it.stored_chunk(start, CHUNK_BYTES))?;
+            for (key, value) in &rows {
+                used += (key.len() + value.len()) as u64;
+            }
+            if used >= file_bytes / SPARSE_FACTOR {
+                return Ok(false);
+            }
+            from = last.map(Bound::Excluded);
+        }
+        Ok(true)
     }
 
     /// Rewrites the database without its unused space. Blocks.

@@ -120,3 +120,13 @@ fn a_store_is_worth_compacting_once_after_it_has_halved() {
     store.compact(&()).unwrap();
     assert!(!store.is_worth_compacting().unwrap());
 }
+
+#[test]
+fn a_file_is_sparse_at_five_times_its_rows() {
+    let (_dir, store) = temporary();
+    let row = |n: u32| (Table::Meta.key(&n.to_be_bytes()), Some(vec![1_u8; 3000]));
+    let rows = (0..1000).map(row).collect();
+    store.shared.with(|db| db.load(rows)).unwrap();
+    assert!(!store.fills_little_of(14_000_000).unwrap());
+    assert!(store.fills_little_of(16_000_000).unwrap());
+}
