@@ -143,9 +143,7 @@ impl Service {
     ) -> Result<WorkspaceView, Refusal> {
         let found = self.own(caller, id, Scope::Submit)?;
         if !found.status.has_ended() {
-            self.directory()
-                .order(&found.head, HostOrder::Cancel(id))
-                .await?;
+            self.directory().cancel(found).await?;
         }
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))

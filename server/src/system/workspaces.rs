@@ -14,7 +14,9 @@ use workspaces::registries::Registries;
 use super::{System, name};
 
 /// Timeout for stopping all workspaces and storing their final state.
-const STOP_TIMEOUT: Duration = Duration::from_secs(8);
+const STOP_TIMEOUT: Duration = Duration::from_secs(17);
+/// A gateway that is further behind the log cannot tell whether a host is alive.
+const MOST_LAG: Duration = Duration::from_secs(8);
 
 impl System {
     pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
@@ -46,7 +48,7 @@ impl System {
             .map(|it| (Arc::clone(&it.link.members), it.log.clone()));
         move |host: &str| {
             cluster.as_ref().is_some_and(|(members, log)| {
-                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > STOP_TIMEOUT);
+                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > MOST_LAG);
                 members.each(|it| may |= it.state.name == host && it.state.slots > 0);
                 may
             })

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use store::records::RecordError;
 use uuid::Uuid;
 
-use super::{Directory, WORKSPACES};
+use super::{Directory, OrderError, WORKSPACES};
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
@@ -147,6 +147,18 @@ impl Directory {
         workspace.status.end(Reason::Failed, why);
         workspace.status.revision = LOST_REVISION;
         self.write(&workspace).await
+    }
+
+    /// Cancels a workspace. An app does not wait for a host that has shut down, which deletes it
+    /// when it returns.
+    pub async fn cancel(&self, mut workspace: Workspace) -> Result<(), OrderError> {
+        let head = &workspace.head;
+        if !workspace.status.suspended || self.link(head).is_some() {
+            return self.order(head, HostOrder::Cancel(head.id)).await;
+        }
+        workspace.status.end(Reason::Cancelled, "it was cancelled");
+        workspace.status.revision = LOST_REVISION;
+        Ok(self.write(&workspace).await?)
     }
 
     /// Applies the records that were written since the last call.

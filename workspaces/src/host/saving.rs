@@ -33,8 +33,8 @@ const ARCHIVE: &str = "files.tar.gz";
 const UNFINISHED: &str = "unfinished";
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const PACK_TIMEOUT: Duration = Duration::from_secs(60);
-/// The server gives all workspaces eight seconds to stop.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
+/// The server gives all workspaces 17 seconds to stop.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(15);
 const NOT_SAVED: &str = "the app's files could not be saved for a restart";
 /// A small app keeps its packages, which may have been uploaded and not installed.
 const PACK_IF_SMALL: &str = r#"set -- $(du -sk .); [ "${1:-0}" -gt 20480 ] || exec tar -czf - ."#;

@@ -96,11 +96,15 @@ fn an_app_waits_for_a_judgehost_that_was_shut_down() {
         &json!({"files": [{"name": "index.html", "content": "kept"}]}),
     );
     let views = gateways.each_ref().map(|it| when(it.url(), &id, "ready"));
+    let unwanted = make(gateways[0].url(), &json!({"prompt": "another"}));
+    when(gateways[0].url(), &unwanted, "ready");
     assert!(host.terminate(WAIT_TIMEOUT).success());
     gateways[1].kill();
     gateways[1].start_again();
     // A host that is away for 15 seconds without notice counts as lost.
     std::thread::sleep(std::time::Duration::from_secs(19));
+    let ended = delete(gateways[0].url(), &format!("{ALL}/{unwanted}"));
+    assert_eq!(ended.json()["reason"], "cancelled");
     host.start_again();
     for view in &views {
         within("it runs again", WAIT_TIMEOUT, || {
