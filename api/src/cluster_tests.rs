@@ -157,12 +157,19 @@ async fn a_judgehosts_secret_opens_no_snapshot() {
     let judgehost = fixture.transfer(server.address, secret(SECRET));
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     judgehost.package(&hello.id, hello.hash).await.unwrap();
-    let refused = judgehost.snapshot(&to).await.unwrap_err().to_string();
+    let refused = judgehost
+        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("refused the secret"), "{refused}");
     assert!(!to.exists());
     drop(judgehost);
     let gateway = fixture.transfer(server.address, own);
-    gateway.snapshot(&to).await.unwrap();
+    gateway
+        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .await
+        .unwrap();
     assert!(std::fs::read(&to).unwrap().starts_with(b"gavel-snapshot-2"));
     server.stop().await;
 }
@@ -193,7 +200,10 @@ async fn a_judgehost_fetches_what_it_needs() {
     let artifact = transfer.artifact(ContentHash::of(&source)).await.unwrap();
     assert!(artifact == source);
     let to = fixture.dir.path().join("fetched");
-    transfer.snapshot(&to).await.unwrap();
+    transfer
+        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .await
+        .unwrap();
     let snapshot = std::fs::read(&to).unwrap();
     assert!(snapshot.windows(source.len()).any(|it| it == source));
     let other = ContentHash::of(b"another");

@@ -85,7 +85,7 @@ impl<T: Send + 'static> Consumer<T> {
         batch: usize,
     ) -> Result<Self, FollowError> {
         let log = Arc::new(records.store().log());
-        let resumed = cursor.fit_to(&*log)?;
+        let resumed = cursor.fit_to(records.store())?;
         let read = resumed.least();
         Ok(Self {
             max_deliveries: usize::MAX,

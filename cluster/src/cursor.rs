@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 
 use judging::events::Sequenced;
-use judging::ids::{ContentHash, SubmissionId};
+use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use serde::{Deserialize, Serialize};
+use store::Store;
 use store::event_log::{EventLog, LogError};
 
 /// The number of events by which the logs of two gateways may differ.
@@ -24,6 +25,9 @@ pub struct Cursor {
     behind: BTreeMap<String, u64>,
     /// The last event that the cursor's writer had read.
     last: Option<(u64, SubmissionId)>,
+    /// The time of that event, which tells it from the other events of its submission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_at: Option<Timestamp>,
 }
 
 /// Returns the short name under which a cursor lists a receiver.
@@ -60,21 +64,26 @@ impl Cursor {
     /// Notes the event that was read last, by which [`Cursor::fit_to`] recognises the log.
     pub fn note_read(&mut self, event: &Sequenced) {
         self.last = Some((event.seq, event.event.submission()));
+        self.last_at = Some(event.at);
     }
 
-    /// Adapts the cursor to this gateway's log. After a stream repair, gateways may number events
-    /// differently. In that case the cursor is rewound far enough to lose nothing.
+    /// Adapts the cursor to this gateway's log. If it was written by a gateway that
+    /// differed, or for a part of the stream that is lost, it is rewound far enough to lose
+    /// nothing.
     ///
     /// # Errors
     /// Fails if the log cannot be read.
-    pub fn fit_to(self, log: &dyn EventLog) -> Result<Self, LogError> {
+    pub fn fit_to(self, store: &Store) -> Result<Self, LogError> {
         let Some((seq, id)) = self.last else {
             return Ok(self);
         };
-        let is_other = log
-            .read(seq - 1, 1)?
-            .first()
-            .is_some_and(|it| it.seq == seq && it.event.submission() != id);
+        let log = store.log();
+        let is_other = match log.read(seq - 1, 1)?.first().filter(|it| it.seq == seq) {
+            Some(it) => it.event.submission() != id || self.last_at.is_some_and(|at| at != it.at),
+            None => store
+                .is_foreign_number(seq)
+                .map_err(|it| LogError::Failed(it.to_string()))?,
+        };
         if !is_other && seq <= log.last_seq() {
             return Ok(self);
         }
@@ -93,6 +102,7 @@ impl Cursor {
         let cursor = Self {
             through,
             last: self.last,
+            last_at: self.last_at,
             behind: before
                 .filter(|(_, seq)| *seq < through)
                 .chain(unsettled.map(|(name, first)| (name, first - 1)))

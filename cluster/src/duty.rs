@@ -98,8 +98,14 @@ impl Duty {
         let Some(replica) = &self.0 else {
             return std::future::pending().await;
         };
-        while replica.is_on() {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+        let off_duty = async {
+            while replica.is_on() {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = off_duty => {}
+            () = replica.log.history_lost() => {}
         }
     }
 }
@@ -116,7 +122,7 @@ impl Replica {
                 leader = leader.max(state.seq);
             }
         });
-        self.mark.lock().is_overdue(leader, own, now) || leads
+        (self.mark.lock().is_overdue(leader, own, now) || leads) && !self.log.lacks_history()
     }
 }
 

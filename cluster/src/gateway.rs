@@ -20,7 +20,7 @@ mod live;
 mod members;
 mod package_lists;
 mod peer_checks;
-mod reconciling;
+
 mod records;
 mod releasing;
 pub mod roster;
@@ -44,7 +44,7 @@ pub use members::{
     Announcement, FUNCTION_NAMES, FUNCTION_SHAPES, Members, Peer, SCORING_2, TESTCASE_SELECTION,
 };
 pub use peer_checks::PeerChecks;
-pub use reconciling::RECORD_BUCKETS;
+
 pub use records::StreamRecords;
 pub use sharing::{ShareError, Sharing};
 pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
@@ -111,14 +111,10 @@ impl Housekeeping {
         dead_letters::run(&self.log.shared, &self.members, &self.languages).await;
     }
 
-    /// Repairs the stream from the journal, republishes records that other gateways lack, and
-    /// reattaches this replica when it stops receiving the stream. Runs forever.
+    /// Repairs the stream from the journal, and reattaches this replica when it stops receiving the
+    /// stream. Runs forever.
     pub async fn heal(self) {
         let shared = &self.log.shared;
-        tokio::join!(
-            journal::run(shared),
-            keeping_up::run(shared, &self.members),
-            reconciling::reconcile(shared, &self.members)
-        );
+        tokio::join!(journal::run(shared), keeping_up::run(shared, &self.members));
     }
 }

@@ -26,6 +26,7 @@ use lapin::types::{AMQPValue, FieldTable, LongString};
 use serde::{Deserialize, Serialize};
 
 use crate::publisher::Message;
+use crate::rules::history::StartMarker;
 use crate::topology::{self, Topology};
 pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
@@ -46,7 +47,7 @@ pub const JUDGED: &str = "submission.judged.v1";
 pub const ARTIFACT: &str = "artifact.kept.v1";
 /// The jobs of deferred submissions have been queued.
 pub const RELEASED: &str = "submissions.released.v1";
-/// The results of deleted submissions, which a repair republishes.
+/// The results of deleted submissions, which a gateway hands over.
 pub const RESULTS: &str = "results.restored.v1";
 /// A rejudging was applied, or the jury made a decision about a submission.
 pub const AMENDED: &str = "submissions.amended.v1";
@@ -58,6 +59,10 @@ pub const COMMITTED_RECORD: &str = "record.set.v2";
 pub const COMMIT: &str = "commit.v1";
 /// A part of a large commit.
 pub const COMMIT_PART: &str = "commit.part.v1";
+/// A history starts.
+pub const HISTORY_STARTED: &str = "history.started.v1";
+/// Sequence numbers that a gateway has used outside the history are skipped.
+pub const NUMBERS_SKIPPED: &str = "numbers.skipped.v1";
 /// A progress event, which is useless once the judgement has ended.
 pub const PROGRESS: &str = "run.progress.v1";
 
@@ -69,6 +74,9 @@ pub const AT: &str = "x-gavel-at";
 pub const PUBLISH: &str = "x-gavel-publish";
 /// The header with the generation of the judgement that a job belongs to.
 pub const GENERATION: &str = "x-gavel-generation";
+/// The header with the id of the sender's history, if that starts from a snapshot. It outlives the
+/// marker, which retention drops.
+pub const HISTORY: &str = "x-gavel-history";
 /// The header that marks a requeued job.
 pub const RESEND: &str = "x-gavel-resend";
 /// The offset of a message in the stream; the broker sets it.
@@ -121,7 +129,11 @@ pub enum StreamMessage {
     Commit(CommitMessage),
     /// A part of a large commit, which names it by its hash.
     CommitPart(Vec<u8>),
-    /// A repair republishes the results of deleted submissions.
+    /// A history starts.
+    Start(StartMarker),
+    /// The next event gets a sequence number above this one.
+    Skip(u64),
+    /// A gateway hands over the results of deleted submissions.
     Results(Vec<store::KeptRow>),
     /// A progress event of a judgement.
     Progress(Box<Event>),
@@ -154,6 +166,8 @@ impl StreamMessage {
             Self::Artifact(_) => ARTIFACT,
             Self::Released(_) => RELEASED,
             Self::Results(_) => RESULTS,
+            Self::Start(_) => HISTORY_STARTED,
+            Self::Skip(_) => NUMBERS_SKIPPED,
             Self::Amended(_) => AMENDED,
             Self::Record(set) if set.is_committed() => COMMITTED_RECORD,
             Self::Record(_) => RECORD,
@@ -172,7 +186,9 @@ impl StreamMessage {
             Self::Artifact(content) | Self::CommitPart(content) => {
                 format!("a-{}", ContentHash::of(content))
             }
-            Self::Released(_) | Self::Results(_) => format!("r-{}", ContentHash::of(&self.body())),
+            Self::Released(_) | Self::Results(_) | Self::Start(_) | Self::Skip(_) => {
+                format!("r-{}", ContentHash::of(&self.body()))
+            }
             Self::Amended(_) => format!("m-{}", ContentHash::of(&self.body())),
             Self::Record(set) => format!("s-{}", set.hash()),
             Self::Commit(commit) => format!("c-{}", commit.id().0),
@@ -190,6 +206,8 @@ impl StreamMessage {
             Self::Released(submissions) => serde_json::to_vec(submissions),
             Self::Amended(amendments) => serde_json::to_vec(amendments),
             Self::Results(rows) => serde_json::to_vec(rows),
+            Self::Start(marker) => serde_json::to_vec(marker),
+            Self::Skip(through) => serde_json::to_vec(through),
             Self::Record(set) => serde_json::to_vec(set),
             Self::Commit(commit) => serde_json::to_vec(commit),
             Self::Progress(event) => serde_json::to_vec(event),
@@ -240,6 +258,8 @@ impl StreamMessage {
             ARTIFACT => Ok(Self::Artifact(body.to_vec())),
             RELEASED => Ok(Self::Released(parse(body)?)),
             RESULTS => Ok(Self::Results(parse(body)?)),
+            HISTORY_STARTED => Ok(Self::Start(parse(body)?)),
+            NUMBERS_SKIPPED => Ok(Self::Skip(parse(body)?)),
             AMENDED => Ok(Self::Amended(parse(body)?)),
             COMMIT => Ok(Self::Commit(parse(body)?)),
             COMMIT_PART => Ok(Self::CommitPart(body.to_vec())),
@@ -348,137 +368,4 @@ pub fn text(value: &str) -> AMQPValue {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use judging::ids::{JudgementId, LanguageId, TenantId, UserId};
-    use judging::submissions::{Priority, SourceFile, Submission};
-    use judging::verdicts::Verdict;
-    use uuid::Uuid;
-
-    use super::*;
-
-    fn submission(contents: &[&[u8]]) -> Submission {
-        let files = contents.iter().enumerate();
-        let files = files.map(|(n, content)| SourceFile {
-            name: format!("{n}.c"),
-            content: content.to_vec(),
-        });
-        Submission {
-            id: SubmissionId(Uuid::from_u128(7)),
-            problem: ProblemId::from("hello"),
-            language: LanguageId::from("c"),
-            entry_point: None,
-            files: files.collect(),
-            tenant: TenantId::from("tenant"),
-            user: UserId::from("user"),
-            contest: None,
-            team: None,
-            priority: Priority::Normal,
-            received_at: Timestamp(5),
-            idempotency_key: Some("once".to_owned()),
-            extras: Default::default(),
-        }
-    }
-
-    fn check(message: &StreamMessage) {
-        let read = StreamMessage::read(message.kind(), &message.body()).expect("it reads");
-        assert_eq!(&read, message);
-        assert_eq!(read.id(), message.id());
-        let properties = message.properties(Timestamp(1_234_567));
-        assert_eq!(number(&properties, AT), Some(1_234_567));
-    }
-
-    #[test]
-    fn large_files_are_left_behind_and_found_again() {
-        let large = vec![b'x'; INLINE_BYTES + 1];
-        let original = submission(&[b"int main(){}", &large, b"\xff\xfe"]);
-        let (envelope, behind) = Envelope::pack(original.clone());
-        assert_eq!(behind, std::slice::from_ref(&large));
-        let hash = ContentHash::of(&large);
-        assert_eq!(envelope.elsewhere().collect::<Vec<_>>(), [hash]);
-        let message = StreamMessage::Accepted(Box::new(envelope.clone()));
-        assert!(message.body().len() < 2_000);
-        check(&message);
-        let unpacked = envelope.unpack(|_| Ok::<_, ()>(large.clone()));
-        assert_eq!(unpacked, Ok(original));
-        assert_eq!(envelope.unpack(|_| Err("gone")), Err("gone"));
-    }
-
-    #[test]
-    fn the_content_is_what_a_repetition_repeats() {
-        let pack = |submission: &Submission| Envelope::pack(submission.clone()).0;
-        let same = |one: &Submission, other: &Submission| {
-            let (one, other) = (pack(one), pack(other));
-            assert_eq!(one.repeats(&other), one.content() == other.content());
-            one.repeats(&other)
-        };
-        let large = vec![b'x'; INLINE_BYTES + 1];
-        let original = submission(&[b"a", &large]);
-        let mut again = original.clone();
-        again.received_at = Timestamp(99);
-        again.id = SubmissionId(Uuid::from_u128(8));
-        assert!(same(&original, &again));
-        let mut other = original.clone();
-        other.files[1].content[7] = b'y';
-        assert!(!same(&original, &other));
-        let mut other = original.clone();
-        other.entry_point = Some(String::new());
-        assert!(!same(&original, &other));
-    }
-
-    #[test]
-    fn a_verdict_carries_its_submission() {
-        let (of, _) = Envelope::pack(submission(&[b"x"]));
-        let judgement = JudgementId {
-            submission: of.id(),
-            generation: 1,
-        };
-        let report = VerdictReport {
-            judgement,
-            verdict: Verdict::Je,
-            score: Some(0.1),
-            compile: None,
-            runs: Vec::new(),
-            testcase_count: 3,
-            time_limit: Duration::from_millis(1500),
-            memory_limit_bytes: 1,
-            message: String::new(),
-            staff_message: None,
-            provenance: None,
-            started_at: Timestamp(1),
-            ended_at: Timestamp(2),
-        };
-        let message = StreamMessage::Judged(Box::new(Judged { report, of }));
-        assert!(message.may_come_under("ev.judged"));
-        check(&message);
-        check(&StreamMessage::Artifact(vec![0, 255, 10]));
-        check(&StreamMessage::Released(vec![judgement.submission]));
-    }
-
-    /// Judgehosts may use the verdict key, and could publish any message type with it.
-    #[test]
-    fn under_the_key_of_verdicts_only_verdicts_are_believed() {
-        let (of, _) = Envelope::pack(submission(&[b"x"]));
-        for message in [
-            StreamMessage::Released(vec![of.id()]),
-            StreamMessage::Artifact(vec![1]),
-            StreamMessage::Accepted(Box::new(of)),
-        ] {
-            assert!(!message.may_come_under("ev.judged"), "{message:?}");
-            assert!(message.may_come_under("job.container.high"), "{message:?}");
-        }
-    }
-
-    #[test]
-    fn what_makes_no_sense_is_said() {
-        assert!(matches!(
-            StreamMessage::read("x", b""),
-            Err(UnreadableMessage::Type(_))
-        ));
-        for kind in [ACCEPTED, JUDGED, PROGRESS] {
-            let read = StreamMessage::read(kind, b"{}");
-            assert!(matches!(read, Err(UnreadableMessage::Body(_))), "{kind}");
-        }
-    }
-}
+mod tests;

@@ -5,15 +5,16 @@
 //! thousands of faulty clusters. Times are [`Millis`] of a monotonic clock. Clocks of different
 //! machines are never compared.
 
+pub mod agreement;
 pub mod deferral;
 pub mod delivery;
+pub mod history;
 pub mod host_health;
 pub mod journal;
 pub mod leadership;
 pub mod outbox;
 pub mod passing;
 pub mod presence;
-pub mod repair;
 pub mod replica;
 pub mod sweeper;
 pub mod waking;

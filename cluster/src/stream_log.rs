@@ -5,7 +5,7 @@
 //!
 //! - An append resolves only when the broker has confirmed the event *and* the event has been read
 //!   back from the stream and is on disk.
-//! - The store holds exactly what the stream contains.
+//! - The store holds the snapshot of its history and what the stream has added to it.
 //! - A republished message keeps its id.
 //!
 //! Progress goes over the live exchange and is not stored.
@@ -14,19 +14,23 @@ mod apply;
 mod attach;
 mod catching_up;
 mod commits;
+mod comparing;
 mod detached;
 mod doubts;
 mod echoes;
 mod folding;
-mod history;
-mod horizon;
+mod handover;
+mod joining;
 mod markers;
 mod meaning;
 mod outage;
 mod reader;
-mod repair;
+#[cfg(test)]
+mod simulation;
+mod standing;
+
 mod rereading;
-mod shown;
+
 mod status;
 #[cfg(test)]
 mod tests;
@@ -56,8 +60,8 @@ use crate::topology::{JobQueue, Topology};
 pub use apply::run;
 use doubts::Doubts;
 use echoes::Echoes;
-pub use history::HistorySource;
-pub(crate) use repair::publish_records;
+pub use joining::HistorySource;
+pub use standing::Agreement;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
 use turns::Turns;
@@ -120,8 +124,7 @@ pub(crate) struct Shared {
     notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, Note>>,
     /// The monotonic time, in milliseconds, at which the replica was last at the end of the stream.
     current_at: AtomicU64,
-    /// How many times the stream was found to have lost its tail or been recreated.
-    pub(crate) regressed: AtomicU64,
+
     /// The monotonic time until which the stream is read only over AMQP.
     chunks_not_before: AtomicU64,
     /// How long attaching has been failing, in milliseconds, or 0 while the replica is attached.
@@ -129,8 +132,9 @@ pub(crate) struct Shared {
     /// Whether a confirmed message was not read back in time, and no other message has arrived
     /// since.
     missed: AtomicBool,
-    /// Whether the replica is waiting for a peer's snapshot.
+    /// Whether the replica is waiting for a history, or has yet to hand its old data over to one.
     lacks_history: watch::Sender<bool>,
+    standing: standing::OwnStanding,
     /// Set while the replica reads a stream that has everything that the replica has.
     pub(crate) attachment: watch::Sender<Option<Attachment>>,
     pub(crate) outage: outage::Outage,
@@ -173,11 +177,12 @@ impl StreamLog {
                 turns: Turns::default(),
                 notes: Mutex::default(),
                 current_at: AtomicU64::new(0),
-                regressed: AtomicU64::new(0),
+
                 chunks_not_before: AtomicU64::new(0),
                 unusable: AtomicU64::new(0),
                 missed: AtomicBool::new(false),
                 lacks_history: watch::Sender::new(false),
+                standing: standing::OwnStanding::default(),
                 attachment: watch::Sender::new(None),
                 outage: outage::Outage::default(),
             }),
@@ -195,7 +200,7 @@ impl StreamLog {
     }
 
     /// Returns the time since the replica was last at the end of the stream, or `None` if it has
-    /// never been.
+    /// never been or lacks its history.
     #[must_use]
     pub fn lag(&self) -> Option<Duration> {
         self.shared.lag()
@@ -282,7 +287,9 @@ impl Shared {
         let destination = (self.route)(&submission);
         let id = submission.id;
         let queue = JobQueue::of(destination.pool, &submission);
+        let key_free_at = self.key_free_at(&submission);
         let (mut envelope, large) = Envelope::pack(submission);
+        envelope.key_free_at = key_free_at;
         envelope.package = destination.package;
         envelope.via.clone_from(&self.name);
         envelope.reply = note.reply;
@@ -314,6 +321,15 @@ impl Shared {
         Ok(self.came(echo).await?.seq)
     }
 
+    /// Returns the current sequence number if a submission's idempotency key is unused.
+    fn key_free_at(&self, submission: &Submission) -> Option<u64> {
+        let (key, seq) = (
+            submission.idempotency_key.as_ref()?,
+            self.store.log().last_seq(),
+        );
+        matches!(self.store.known(&submission.tenant, key), Ok(None)).then_some(seq)
+    }
+
     /// Publishes an event and waits until it has been read back and is on disk.
     pub(crate) async fn publish_event(
         &self,
@@ -338,7 +354,7 @@ impl Shared {
             exchange: self.topology.exchange(),
             key: key.to_owned(),
             body: message.body(),
-            properties: message.properties(self.clock.now()),
+            properties: self.name_history(message.properties(self.clock.now())),
         };
         let deadline = tokio::time::Instant::now() + PUBLISH_TIMEOUT;
         let backoff = ExponentialBuilder::new().with_min_delay(REFUSED);
@@ -442,6 +458,8 @@ impl Shared {
             StreamMessage::Commit(_)
             | StreamMessage::CommitPart(_)
             | StreamMessage::Progress(_)
+            | StreamMessage::Start(_)
+            | StreamMessage::Skip(_)
             | StreamMessage::Results(_) => Ok(true),
         }
         .unwrap_or(false)
@@ -469,6 +487,7 @@ impl Shared {
     pub(crate) fn lag(&self) -> Option<Duration> {
         match self.current_at.load(Ordering::Relaxed) {
             0 => None,
+            _ if *self.lacks_history.borrow() => None,
             at => Some(
                 self.clock
                     .monotonic()

@@ -269,3 +269,16 @@ tests:
           - exp_labels: {job: gavel, instance: a, severity: warning}
             exp_annotations:
               summary: Webhook deliveries were given up.
+
+  - interval: 1m
+    input_series:
+      - series: gavel_agreement_age_seconds{job="gavel",instance="a"}
+        values: 1x5 60+60x20
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GavelGatewaysDisagree, exp_alerts: []}
+      - eval_time: 19m
+        alertname: GavelGatewaysDisagree
+        exp_alerts:
+          - exp_labels: {job: gavel, instance: a, severity: warning}
+            exp_annotations:
+              summary: A gateway has data that differs from the others.

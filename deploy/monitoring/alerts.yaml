@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: The canary is not judged correctly.
 
+      - alert: GavelGatewaysDisagree
+        expr: gavel_agreement_age_seconds > 120 or gavel_stores_set_aside > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A gateway has data that differs from the others.
+
       - alert: GavelQueueDeep
         expr: job:queued_submissions:max > 100
         for: 5m

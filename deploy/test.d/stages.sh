@@ -425,11 +425,12 @@ PYTHON
 # The three ways to install, each in a clean system.
 check_install() { as_root deploy/install-check; }
 
-# The first and the previous release, built from history, each in one cluster with the current version.
+# Three releases, built from history, each in one cluster with the current version.
 tests_upgrade() {
   GAVEL_TEST_RELEASED=$(deploy/released)
   GAVEL_TEST_PREVIOUS=$(deploy/released 0e0a293)
-  export GAVEL_TEST_RELEASED GAVEL_TEST_PREVIOUS
+  GAVEL_TEST_0_3_0=$(deploy/released 83e43fd)
+  export GAVEL_TEST_RELEASED GAVEL_TEST_PREVIOUS GAVEL_TEST_0_3_0
   run_cluster_tests
 }
 

@@ -136,6 +136,13 @@ fn status(options: &Options) -> anyhow::Result<()> {
         text("broker"),
         text("name")
     );
+    match status.agreed_at() {
+        Some(at) => println!(
+            "Gateways: last agreed at {}",
+            gavel_service::views::times::iso(at)
+        ),
+        None => println!("Gateways: not compared yet; all known gateways need version 0.4.0"),
+    }
     let older = Vec::from_iter(status.commits.waiting_for).join(", ");
     match (status.commits.started, older.is_empty()) {
         (true, _) => println!("Commits: started"),

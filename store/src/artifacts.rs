@@ -35,6 +35,7 @@ use self::remote::Remote;
 use crate::StoreError;
 use crate::bucket::CONCURRENCY;
 use crate::recovery::damage;
+use crate::replica::previous;
 
 /// A listing of the directory that the next pass continues.
 type Listing = Box<dyn Iterator<Item = Found> + Send>;
@@ -52,7 +53,7 @@ pub(crate) struct Artifacts {
     listing: Mutex<Option<Listing>>,
     /// Removals are paused while this has other owners.
     pause: Arc<()>,
-    /// Whether a damaged database that may refer to any artifact is in the data directory.
+    /// Whether another database that may refer to any artifact is in the data directory.
     is_protected: AtomicBool,
 }
 
@@ -92,11 +93,12 @@ impl Artifacts {
         Arc::clone(&self.pause)
     }
 
-    /// Keeps all artifacts, until the next call, if a damaged database was moved aside.
-    pub(crate) fn protect_for_damaged_database(&self) {
+    /// Keeps all artifacts, until the next call, if a damaged or replaced database remains.
+    pub(crate) fn protect_for_other_databases(&self) {
         let aside = self.directory().parent().and_then(damage::moved_aside);
-        let was_protected = self.is_protected.swap(aside.is_some(), Ordering::Relaxed);
-        metrics::gauge!("gavel_store_cleanup_suspended").set(u8::from(aside.is_some()));
+        let is_needed = aside.is_some() || self.directory().parent().is_some_and(previous::exists);
+        let was_protected = self.is_protected.swap(is_needed, Ordering::Relaxed);
+        metrics::gauge!("gavel_store_cleanup_suspended").set(u8::from(is_needed));
         if let Some(aside) = aside.filter(|_| !was_protected) {
             tracing::warn!(
                 damaged = %aside.display(),

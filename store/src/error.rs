@@ -77,9 +77,7 @@ pub enum StoreError {
     /// A peer's snapshot or a write into sled has failed.
     #[error("database is broken: {0}")]
     Broken(String),
-    /// A snapshot comes from a replica that is not ahead of this store.
-    #[error("the snapshot is not newer than this store")]
-    Behind,
+
     /// Reading the database failed.
     #[error("failed to read from the database")]
     Read(#[source] sled::Error),

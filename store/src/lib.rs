@@ -53,6 +53,7 @@ pub use queries::views::{
 pub use records::recent_changes::RecordKey;
 pub use recovery::damage::ensure_complete;
 pub use recovery::{Losses, Report, Revoke, StoppedStore};
+pub use replica::history::{Digest, History, Origin, ReplicaState};
 pub use retention::erasures::ErasureStage;
 pub use retention::expiry::IndexRange;
 pub use retention::tally::Tally;

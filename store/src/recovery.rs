@@ -229,6 +229,9 @@ impl StoppedStore {
         if let Some(digest) = digest {
             output(Table::Meta.key(keys::RECORDS), digest.to_vec())?;
         }
+        if database.get(&Table::Meta.key(keys::POSITION))?.is_some() {
+            output(Table::Meta.key(keys::CHANGED), Vec::new())?;
+        }
         loader.finish()
     }
 

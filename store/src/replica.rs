@@ -5,18 +5,22 @@
 //! Events are applied by the same code as for the embedded log.
 
 pub(crate) mod deferred;
+pub(crate) mod deleted;
+pub(crate) mod history;
 pub(crate) mod kept_rows;
 pub(crate) mod position;
+pub(crate) mod previous;
 pub(crate) mod snapshot;
 pub(crate) mod unlogged;
 
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
-use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
+use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
+use judging::records::Property;
 use tokio::sync::oneshot;
 
 use crate::database::read;
@@ -25,8 +29,9 @@ use crate::event_log::LogError;
 use crate::event_log::recent::weight;
 use crate::records::record_sets;
 use crate::replica::deferred::has_turn;
+use crate::replica::history::DigestRecord;
 use crate::replica::position::{PositionRecord, position};
-use crate::schema::codec::{Record, decode};
+use crate::schema::codec::Record;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
 use crate::writer::requests::{Aside, Folded, Position, Replicated, Replication, Request};
@@ -48,17 +53,6 @@ impl Record for UnderstoodRecord {
     const VERSION: u8 = 1;
 }
 
-/// `meta/repairing`: the newest sequence number when the repair began. Older versions write an
-/// empty value.
-#[derive(Encode, Decode)]
-struct RepairRecord {
-    seq: u64,
-}
-
-impl Record for RepairRecord {
-    const VERSION: u8 = 1;
-}
-
 /// Applies a request to a batch. Returns a result for each entry and adds the new events to `new`.
 pub(crate) fn replicate(
     batch: &mut Batch<'_>,
@@ -67,19 +61,16 @@ pub(crate) fn replicate(
 ) -> Result<Vec<Folded>, StoreError> {
     match replication {
         Replication::Fold(entries) => return fold(batch, entries, new),
-        Replication::Forget => {
-            batch.remove(Table::Meta, keys::POSITION.to_vec());
-            if !batch.has(Table::Meta, keys::REPAIRING)? {
-                let record = RepairRecord { seq: batch.seq };
-                batch.put(Table::Meta, keys::REPAIRING.to_vec(), &record)?;
-            }
-            batch.reread_commits_from(0)?;
-            // These rows depend on the order of entries in the old log.
-            for item in batch.database.prefix(Table::Repetitions, &[]) {
-                batch.remove(Table::Repetitions, item?.0);
-            }
+        Replication::Start(start) => {
+            let (history, origin, position) = *start;
+            batch.start_history(&history, origin)?;
+            reached(batch, position)?;
         }
-        Replication::Repaired => batch.remove(Table::Meta, keys::REPAIRING.to_vec()),
+        Replication::Leave => batch.put_empty(Table::Meta, keys::CHANGED.to_vec()),
+        Replication::Undone(sets) => {
+            sets.iter().try_for_each(|it| batch.note_undone(it))?;
+            batch.resets_readers = true;
+        }
         Replication::Records(sets) => {
             for set in sets {
                 record_sets::fold(batch, set)?;
@@ -90,6 +81,7 @@ pub(crate) fn replicate(
             return Ok(vec![Folded {
                 seq: batch.seq,
                 applied,
+                digest: None,
             }]);
         }
         Replication::Purge(purge) => batch.purge(purge)?,
@@ -110,68 +102,98 @@ fn understood(batch: &mut Batch<'_>, position: PositionRecord) -> Result<(), Sto
     batch.put(Table::Meta, keys::UNDERSTOOD.to_vec(), &record)
 }
 
+/// Stores the position with the digest up to it.
+fn reached(batch: &mut Batch<'_>, position: Position) -> Result<(), StoreError> {
+    let Position { offset, anchor } = position;
+    let digest = DigestRecord {
+        digest: batch.digest,
+        read_at: batch.now.0,
+    };
+    batch.put(Table::Meta, keys::DIGEST.to_vec(), &digest)?;
+    if batch.has(Table::Meta, keys::RESTORED)? {
+        batch.remove(Table::Meta, keys::RESTORED.to_vec());
+    }
+    let record = PositionRecord { offset, anchor };
+    batch.put(Table::Meta, keys::POSITION.to_vec(), &record)?;
+    understood(batch, record)
+}
+
 fn fold(
     batch: &mut Batch<'_>,
     entries: Vec<Replicated>,
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<Vec<Folded>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
-    let mut reached = stored.map(|stored| stored.offset);
-    if let (None, Some(first)) = (reached, entries.first()) {
-        batch.reread_commits_from(first.position.offset)?;
-    }
-    let mut last = None;
+    let (mut offset, mut last, now) = (stored.map(|it| it.offset), None, batch.now);
+    let stored = batch.read::<DigestRecord>(Table::Meta, keys::DIGEST)?;
+    batch.digest = stored.unwrap_or_default().digest;
+    batch.has_history = batch.has(Table::Meta, keys::HISTORY)?;
     let mut folded = Vec::with_capacity(entries.len());
     for entry in entries {
-        let is_new = reached.is_none_or(|reached| entry.position.offset > reached);
-        let mut applied = false;
-        if is_new {
-            batch.now = entry.at;
-            (batch.restoring, batch.deciding) = (entry.restored, entry.decides);
-            for event in entry.events {
-                if batch.concerns_erased(&event)? {
-                    continue;
-                }
-                if let Event::Judged(report) = &event {
-                    has_turn(batch, report.judgement.submission)?;
-                }
-                let sequenced = batch.apply(event)?;
-                applied = sequenced.is_some();
-                new.extend(sequenced);
-            }
-            if let Some(deferral) = entry.deferral {
-                deferral.fold(batch, applied)?;
-            }
-            match entry.aside {
-                Some(Aside::Record(set)) => {
-                    applied = batch.logged_record(set, entry.position.offset)?
-                }
-                Some(Aside::Commit(commit)) => {
-                    applied = batch.commit(commit, Some(entry.position.offset), new)?;
-                }
-                Some(Aside::Note(id, note)) if applied => {
-                    let key = Table::Notes.key(&keys::submission(id));
-                    if !batch.has(Table::Notes, &keys::submission(id))? {
-                        batch.writes.insert(key, Some(note));
-                    }
-                }
-                Some(Aside::Results(rows)) => batch.merge_kept_rows(rows)?,
-                Some(Aside::Note(..)) | None => {}
-            }
-            reached = Some(entry.position.offset);
-            last = Some(entry.position);
+        let (own, mut applied) = (Some(entry.position.offset), false);
+        if own > offset {
+            (offset, last) = (own, Some(entry.position.clone()));
+            applied = fold_entry(batch, entry, new)?;
         }
         folded.push(Folded {
             seq: batch.seq,
             applied,
+            digest: (own == offset).then_some(batch.digest),
         });
     }
-    if let Some(Position { offset, anchor }) = last {
-        let record = PositionRecord { offset, anchor };
-        batch.put(Table::Meta, keys::POSITION.to_vec(), &record)?;
-        understood(batch, record)?;
+    batch.now = now;
+    if let Some(position) = last {
+        reached(batch, position)?;
     }
     Ok(folded)
+}
+
+/// Returns [`Folded::applied`].
+fn fold_entry(
+    batch: &mut Batch<'_>,
+    entry: Replicated,
+    new: &mut Vec<Arc<Sequenced>>,
+) -> Result<bool, StoreError> {
+    (batch.now, batch.restoring) = (entry.at, entry.restored);
+    batch.key_free_at = entry.key_free_at.filter(|_| batch.has_history);
+    let is_change =
+        !entry.events.is_empty() || !matches!(entry.aside, None | Some(Aside::Note(..)));
+    batch.digest.inputs += u64::from(is_change && batch.has_history);
+    let mut applied = false;
+    for event in entry.events {
+        if let Event::Judged(report) = &event {
+            has_turn(batch, report.judgement.submission)?;
+        }
+        let sequenced = batch.apply_logged(event)?;
+        applied = sequenced.is_some();
+        new.extend(sequenced);
+    }
+    if let Some(deferral) = entry.deferral {
+        deferral.fold(batch, applied)?;
+    }
+    match entry.aside {
+        Some(Aside::Record(set)) => {
+            // Whether a repeated write of such a record wins depends on the time of a local purge.
+            let (hash, expires) = (set.hash(), Property::Expiring.applies_to(&set.kind));
+            applied = record_sets::fold(batch, set)?;
+            if applied || expires {
+                batch.digest.add(&hash.0);
+            }
+        }
+        Some(Aside::Commit(commit)) => {
+            applied = batch.commit(commit, Some(entry.position.offset), new)?;
+        }
+        Some(Aside::Note(id, note)) if applied => {
+            let key = Table::Notes.key(&keys::submission(id));
+            if !batch.has(Table::Notes, &keys::submission(id))? {
+                batch.writes.insert(key, Some(note));
+            }
+        }
+        Some(Aside::Results(rows)) => batch.merge_kept_rows(rows)?,
+        Some(Aside::Skip(through)) => batch.skip_foreign_numbers(through)?,
+        Some(Aside::Note(..)) | None => {}
+    }
+    Ok(applied)
 }
 
 impl Store {
@@ -204,45 +226,6 @@ impl Store {
         self.replication(Replication::Fold(entries), bytes, on_durable)
     }
 
-    /// Resets the read position because the log was replaced. The store keeps its data, and
-    /// remembers until [`Store::repaired`] that the data must be republished to the log.
-    pub fn forget_position(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
-        self.replication(Replication::Forget, 0, |_| {})
-    }
-
-    /// Returns the newest sequence number from before the unfinished repair, or 0 if it is unknown.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn seq_before_repair(&self) -> Result<u64, StoreError> {
-        self.shared.with(
-            |database| match database.get(Table::Meta, keys::REPAIRING)? {
-                Some(value) if !value.is_empty() => Ok(decode::<RepairRecord>(&value)?.seq),
-                _ => Ok(0),
-            },
-        )
-    }
-
-    /// Records that the log again contains everything that this store has.
-    pub fn repaired(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
-        self.replication(Replication::Repaired, 0, |_| {})
-    }
-
-    /// Whether this store may have data that the log lacks, because a repair is unfinished or the
-    /// store was used before it followed a log.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn is_ahead(&self) -> Result<bool, StoreError> {
-        self.shared.with(|database| {
-            let begun = database.get(Table::Meta, keys::REPAIRING)?.is_some();
-            let has_records = database.get(Table::Meta, keys::RECORDS)?.is_some();
-            let is_filled = has_records || crate::database::applied(database)? > 0;
-            let own = is_filled && position(database)?.is_none();
-            Ok(begun || own)
-        })
-    }
-
     /// Whether an older version has read part of the log into this store and may have skipped
     /// entries that this version understands.
     ///
@@ -260,6 +243,11 @@ impl Store {
     /// Records that the skipped entries have now been applied.
     pub fn understood(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
         self.replication(Replication::Understood, 0, |_| {})
+    }
+
+    /// Makes a change that has no result.
+    pub(crate) fn change(&self, change: Replication) -> BoxFuture<'static, Result<(), LogError>> {
+        self.replication(change, 0, |_| {}).map_ok(drop).boxed()
     }
 
     pub(crate) fn replication(
@@ -297,7 +285,8 @@ impl Store {
             .with(|database| Ok(database.get(Table::Submissions, &key)?.is_some()))
     }
 
-    /// Whether a submission was discarded because it reused another one's idempotency key.
+    /// Whether a submission was discarded because it reused another one's idempotency key, or was
+    /// recently deleted. Messages about it are ignored in both cases.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.

@@ -104,6 +104,7 @@ fn retire(batch: &mut Batch<'_>, deletion: Deletion) -> Result<bool, StoreError>
         batch.keep_attempt(&submission, attempt)?;
     }
     delete(batch, id, &record)?;
+    batch.note_deleted(&submission, !is_erased)?;
     if is_erased {
         for hash in batch.orphans.clone() {
             batch.put_empty(Table::Cursors, keys::erased_file(&hash));
@@ -199,7 +200,7 @@ fn delete(
 impl Batch<'_> {
     /// Deletes the judgements whose keys begin with `prefix`, with their runs and the events of
     /// their verdicts.
-    pub(crate) fn delete_judgements(&mut self, prefix: &[u8]) -> Result<(), StoreError> {
+    fn delete_judgements(&mut self, prefix: &[u8]) -> Result<(), StoreError> {
         for (key, value) in rows(self, Table::Judgements, prefix)? {
             if let Some(record) = decode_among::<JudgementRecord>("judgements", &value) {
                 self.release(judgement_bodies(&record))?;

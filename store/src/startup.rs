@@ -41,10 +41,31 @@ impl Store {
         let lock = lock::lock_dir(&config.dir)?;
         let database = open_or_replace(&config, clock.now().0)?;
         let artifacts = Artifacts::create(&config.dir, config.object_tier.clone())?;
-        artifacts.protect_for_damaged_database();
+        artifacts.protect_for_other_databases();
+        let shared = Shared::new(config, database, artifacts, supervision, clock)?;
+        *shared.lock.lock() = Some(lock);
+        let own = Arc::clone(&shared);
+        let body = move |beat: &supervision::Heartbeat| writer::run(&own, beat);
+        let thread = supervision
+            .supervise_thread("store", body)
+            .map_err(StoreError::Thread)?;
+        *shared.thread.lock() = Some(thread);
+        Ok(Self { shared })
+    }
+}
+
+impl Shared {
+    /// Creates the state of a store that has no thread yet.
+    pub(crate) fn new(
+        config: StoreConfig,
+        database: Database,
+        artifacts: Artifacts,
+        supervision: &Supervision,
+        clock: Arc<dyn Clock>,
+    ) -> Result<Arc<Self>, StoreError> {
         let excuses = InterruptedAttempts::open(&config.dir);
         let kept = unlogged::Kept::new(&database)?;
-        let shared = Arc::new(Shared {
+        Ok(Arc::new(Self {
             durable: watch::Sender::new(crate::database::applied(&database)?),
             database: RwLock::new(Some(database)),
             artifacts,
@@ -70,17 +91,10 @@ impl Store {
             retention_guard: OnceLock::new(),
             begun_elsewhere: unlogged::BegunElsewhere::default(),
             kept,
-            lock: Mutex::new(Some(lock)),
+            lock: Mutex::default(),
             thread: Mutex::default(),
             config,
-        });
-        let own = Arc::clone(&shared);
-        let body = move |beat: &supervision::Heartbeat| writer::run(&own, beat);
-        let thread = supervision
-            .supervise_thread("store", body)
-            .map_err(StoreError::Thread)?;
-        *shared.thread.lock() = Some(thread);
-        Ok(Self { shared })
+        }))
     }
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
                 if let Some(Request::Snapshot { snapshot, reply }) =
                     requests.pop_if(|last| matches!(last, Request::Snapshot { .. }))
                 {
-                    snapshot::answer(shared, snapshot, reply, beat);
+                    snapshot::answer(shared, &snapshot, reply, beat);
                 }
                 if requests.iter().any(|it| it.records() > LARGE_REQUEST) {
                     pause = Some(shared.supervision.announce_pause());
@@ -202,7 +202,8 @@ fn commit(
     let guard = shared.database.read();
     let database = guard.as_ref().ok_or(StoreError::NotOpen)?;
     let faults = shared.supervision.faults();
-    let mut batch = Batch::new(database, *shared.durable.borrow(), shared.clock.now());
+    let before = shared.last_seq();
+    let mut batch = Batch::new(database, before, shared.clock.now());
     batch.concealed = std::mem::take(&mut shared.concealed.lock());
     let (mut events, mut replies) = (Vec::new(), Vec::with_capacity(requests.len()));
     for request in requests {
@@ -254,7 +255,7 @@ fn commit(
     verdict_metrics::record(database, &events);
     *shared.concealed.lock() = std::mem::take(&mut batch.concealed);
     let has_decisions = announce_records(shared, &mut batch);
-    show(shared, &events);
+    show(shared, &events, batch.seq);
     if let Some(mut commits) = commits {
         *commits += 1;
     }
@@ -262,7 +263,7 @@ fn commit(
     // Reply before waking the followers, because clients are waiting and there may be few CPUs.
     replies.into_iter().for_each(PendingReply::give);
     submission_log::write(shared, database, &events);
-    Ok(has_decisions || !events.is_empty())
+    Ok(has_decisions || batch.seq > before)
 }
 
 /// Notifies the readers of records. Returns whether a decision is among them, which can release the
@@ -296,8 +297,7 @@ fn remove_orphans(shared: &Shared, orphans: &[ContentHash]) -> Result<(), StoreE
 }
 
 /// Makes durable events visible to readers.
-fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
-    let Some(last) = events.last() else { return };
+fn show(shared: &Shared, events: &[Arc<Sequenced>], newest: u64) {
     shared.recent.push(events);
     for event in events {
         shared.excuses.heard(&event.event);
@@ -305,7 +305,7 @@ fn show(shared: &Shared, events: &[Arc<Sequenced>]) {
             shared.begun_elsewhere.ended(report.judgement);
         }
     }
-    reach(shared, last.seq);
+    reach(shared, newest);
 }
 
 /// Reopens the database after a failure, once there is the disk space and the descriptors that this
@@ -376,7 +376,7 @@ fn reopen(shared: &Shared) -> Result<(), StoreError> {
     drop(slot);
     shared.recent.clear();
     records_changed(shared, None);
-    show(shared, &missed);
+    show(shared, &missed, newest);
     wake(shared);
     Ok(())
 }

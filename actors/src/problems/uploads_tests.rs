@@ -7,7 +7,7 @@ use judging::ids::{ContentHash, Timestamp};
 use judging::records::commits::{CommitId, Condition, REVISIONS};
 use judging::records::{Aggregate, Commit, RecordSet, Write};
 use store::records::Records;
-use store::{Aside, Position, Replicated, Store, StoreConfig};
+use store::{Store, StoreConfig};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 
@@ -124,19 +124,7 @@ impl Fixture {
             amendments: Vec::new(),
             restored: false,
         };
-        let entry = Replicated {
-            position: Position {
-                offset: 0,
-                anchor: hash.to_string(),
-            },
-            at: Timestamp(1),
-            events: Vec::new(),
-            deferral: None,
-            aside: Some(Aside::Commit(commit)),
-            restored: false,
-            decides: false,
-        };
-        self.records.store().replicate(vec![entry]).await.unwrap();
+        assert!(self.records.store().apply_commit(commit).await.unwrap());
     }
 
     fn active(&self) -> ContentHash {
@@ -177,7 +165,10 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
     fixture.commit_first(undone).await;
     fixture.library.settle().unwrap();
     assert_eq!(fixture.active(), undone);
-    fixture.records.store().forget_position().await.unwrap();
+    let store = fixture.records.store().clone();
+    let sets = store.records(None).unwrap();
+    store.purge_records(sets.clone()).await.unwrap();
+    store.note_undone(sets).await.unwrap();
     fixture.commit_first(winner).await;
     fixture.restart();
     assert_eq!(fixture.library.unrecorded(9), []);

@@ -119,9 +119,14 @@ impl ReadBarrier {
     /// Waits until this gateway has been stale for so long that its clients should move.
     pub fn lost(&self) -> impl Future<Output = ()> + use<> {
         let mut is_lost = self.is_lost.subscribe();
+        // A snapshot changes the store without events, however short the interruption is.
+        let history_lost = self.peers.log.history_lost();
         async move {
-            // If the barrier is gone, so is the gateway.
-            let _ = is_lost.wait_for(|is_lost| *is_lost).await;
+            tokio::select! {
+                // If the barrier is gone, so is the gateway.
+                _ = is_lost.wait_for(|is_lost| *is_lost) => {}
+                () = history_lost => {}
+            }
         }
     }
 

@@ -85,9 +85,6 @@ pub async fn announce_and_listen(parts: LiveParts) {
             for mut announcement in (parts.announce)() {
                 if announcement.role == Role::Gateway {
                     announcement.resting = parts.members.resting.lock().clone();
-                    let digest = announcement.records.as_deref().unwrap_or_default();
-                    announcement.record_buckets =
-                        parts.members.buckets_of(digest).unwrap_or_default();
                 }
                 parts
                     .publisher

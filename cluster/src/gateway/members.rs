@@ -76,7 +76,7 @@ pub struct Announcement {
     /// Gateways only: the digest of its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub records: Option<String>,
-    /// Gateways only: checksums of parts of its records, while another gateway's digest differs.
+    /// Gateways of 0.3.0 only: checksums of parts of its records, while another's digest differs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub record_buckets: Vec<u32>,
     /// Gateways only: the number of imported problems whose tests wait for a judgehost.
@@ -85,7 +85,7 @@ pub struct Announcement {
     /// Gateways only: the number of uploads that wait for a judgehost to try them.
     #[serde(default)]
     pub waiting_trials: usize,
-    /// Gateways only: whether it is republishing what the stream has lost.
+    /// Gateways only: whether it is about to publish changes that the others lack.
     #[serde(default)]
     pub repairing: bool,
     /// Gateways only: whether it is the leader.
@@ -174,8 +174,6 @@ pub struct Members {
     pub(super) announcements: AtomicU64,
     /// Judgements whose jobs this process holds.
     pub(super) resting: Mutex<Vec<JudgementId>>,
-    /// A digest of this gateway's records, and the checksums of their buckets.
-    pub(super) record_buckets: Mutex<Option<(String, Vec<u32>)>>,
     /// Has a further reference for each build or trial that this process works on.
     pub(crate) builds: Arc<()>,
     /// The process of each gateway that has last reported its start to this one.
@@ -197,7 +195,6 @@ impl Members {
             configured,
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
-            record_buckets: Mutex::default(),
             builds: Arc::default(),
             started: Mutex::default(),
             listening: Mutex::default(),

@@ -39,6 +39,9 @@ pub struct KnownGateway {
     /// The id of its last process, if that has shut down cleanly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Uuid>,
+    /// Whether its version follows histories and compares digests.
+    #[serde(default)]
+    pub reads_histories: bool,
 }
 
 /// Returns the known gateways by name.
@@ -144,6 +147,16 @@ pub async fn start_commits(records: &Records, members: &Members) -> Result<bool,
     commits_started(records)
 }
 
+/// Whether every known gateway is known to follow histories.
+pub(crate) fn all_read_histories(store: &store::Store, members: &Members) -> bool {
+    let known = known_gateways(&Records::new(store, store.clone()));
+    known.is_ok_and(|known| {
+        with_live(known, members)
+            .iter()
+            .all(|it| it.1.reads_histories)
+    })
+}
+
 /// Waits until this process has heard from all live members.
 pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> {
     let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
@@ -199,6 +212,11 @@ pub(super) fn with_live(
             let gateway = KnownGateway {
                 url: member.state.url.clone().or(before.and_then(|it| it.url)),
                 stopped: stopped.filter(|_| stopped == instance),
+                reads_histories: member
+                    .state
+                    .status
+                    .as_ref()
+                    .is_some_and(|it| it.agreement.is_some()),
                 reads_commits: member.state.reads.iter().any(|it| it == REVISION),
             };
             all.insert(member.name.to_owned(), gateway);

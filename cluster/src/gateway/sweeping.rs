@@ -280,7 +280,7 @@ impl<'a> Sweeping<'a> {
         !has_leader && members.are_known() && self.shared.unusable() > self.useless * turn
     }
 
-    /// Deletes and recreates the stream. Every replica then republishes its events.
+    /// Deletes and recreates the stream. The gateways then start a new history in it.
     async fn reseed(&self, connection: &Connection) {
         tracing::error!("cannot attach to the stream; recreating it");
         metrics::counter!("gavel_stream_reseeds_total").increment(1);

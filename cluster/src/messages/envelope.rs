@@ -80,6 +80,9 @@ pub struct Envelope {
     /// Whether it was published again by a replica because the stream had lost it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
+    /// See [`store::Replicated::key_free_at`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_free_at: Option<u64>,
 }
 
 /// The metadata of a job, stored while its submission is deferred.
@@ -148,6 +151,7 @@ impl Envelope {
             expires_at: None,
             deferred: false,
             restored: false,
+            key_free_at: None,
         };
         (envelope, large)
     }

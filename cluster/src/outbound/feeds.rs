@@ -232,7 +232,9 @@ impl FeedTask {
     ) -> Result<Vec<Message>, FollowError> {
         let mut messages = Vec::new();
         for event in events {
-            if event.seq > read.max(self.feed.created_after) + 1 {
+            if event.seq > read.max(self.feed.created_after) + 1
+                && !self.outbound.store.is_foreign_number(event.seq - 1)?
+            {
                 metrics::counter!("gavel_feed_gaps_total").increment(1);
                 tracing::error!(
                     queue = self.queue,

@@ -10,9 +10,9 @@
 pub struct Position {
     /// Offset of the last folded message.
     pub offset: u64,
-    /// Identifies the message at `offset`. It must identify one *publish*, not one event. A repair
-    /// can republish the same event at the same offset of a recreated stream, with different
-    /// messages before it.
+    /// Identifies the message at `offset`. It must identify one *publish*, not one event. A
+    /// handover can republish the same event at the same offset of a recreated stream, with
+    /// different messages before it.
     pub anchor: String,
 }
 
@@ -30,10 +30,10 @@ pub enum Attach {
 pub enum Finding {
     /// The stream is the one that the replica knows. Continue reading.
     Resumed,
-    /// The stream lost its tail or was recreated. Repair it and read from the first offset.
+    /// The stream lost its tail or was recreated. The replica needs a history again.
     Regressed,
-    /// Retention has deleted messages that the replica has not read. Fetch a peer's snapshot if
-    /// [`confirm_gap`] agrees.
+    /// Retention has deleted messages that the replica has not read. A recreated stream with a hole
+    /// at the replica's offset looks the same.
     Gap,
 }
 
@@ -72,19 +72,6 @@ pub fn first_delivery(
         }
         Some((offset, _)) if offset > stored.offset => Finding::Gap,
         Some(_) => Finding::Regressed,
-    }
-}
-
-/// Confirms a [`Finding::Gap`] by comparing the replica's position with the stream's first offset.
-///
-/// A recreated stream can have a hole at exactly the replica's offset. Its first delivery is then
-/// also later than requested, but a snapshot would discard events that only this replica still has.
-#[must_use]
-pub fn confirm_gap(stored: Option<&Position>, first_in_stream: Option<u64>) -> Finding {
-    match (stored, first_in_stream) {
-        (None, _) => Finding::Gap,
-        (Some(stored), Some(first)) if first > stored.offset => Finding::Gap,
-        (Some(_), _) => Finding::Regressed,
     }
 }
 
@@ -134,14 +121,6 @@ mod tests {
     fn behind_retention_is_a_gap() {
         check(Some(5), Some(9000), Some((8820, "m8820")), Finding::Gap);
         check(None, Some(9000), Some((8820, "m8820")), Finding::Gap);
-    }
-
-    #[test]
-    fn a_hole_in_a_recreated_stream_is_no_gap() {
-        assert_eq!(confirm_gap(Some(&at(5)), Some(8820)), Finding::Gap);
-        assert_eq!(confirm_gap(Some(&at(5)), Some(0)), Finding::Regressed);
-        assert_eq!(confirm_gap(Some(&at(5)), None), Finding::Regressed);
-        assert_eq!(confirm_gap(None, Some(8820)), Finding::Gap);
     }
 
     #[test]

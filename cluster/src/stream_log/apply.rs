@@ -5,35 +5,41 @@
 //! message is logged as an error and skipped, until a version that supports it rereads it
 //! (`rereading.rs`).
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use actors::in_full;
 use lapin::Connection;
+use tokio::sync::Notify;
 
-use super::attach::{self, Attached};
+use super::attach::{self, in_time};
 use super::detached::Detached;
 use super::folding::fold;
-use super::history::{self, HistorySource};
+use super::joining::{self, HistorySource};
 use super::reader::{QUIET, Reader};
-use super::{Attachment, Shared, StreamLog, catching_up, repair, rereading};
+use super::{Shared, StreamLog, catching_up, comparing, handover, rereading};
 use crate::broker::Purpose;
-use crate::rules::replica::Finding;
+use crate::rules::history::Phase;
 
-/// Timeout for attaching. A consumer of a stream that the broker has only just recovered may never
-/// receive a message.
-const ATTACHING: Duration = Duration::from_secs(10);
 /// Delay before reattaching.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Keeps the replica of `log` at the end of the stream. Fetches a snapshot from `source` if the
-/// stream starts after the replica's position. Runs forever.
+/// Keeps the replica of `log` at the end of the stream, and in agreement with the other gateways.
+/// Runs forever.
 pub async fn run(log: StreamLog, source: HistorySource) {
-    let shared = log.shared;
+    tokio::join!(
+        keep_attached(&log.shared, &source),
+        comparing::run(&log.shared, &source)
+    );
+}
+
+async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
     let mut since: Option<Instant> = None;
     let mut knows_turns = false;
-    shared.attachment.send_replace(None);
+    shared.set_phase(Phase::Attaching);
+    joining::await_peers_with_data(shared, source).await;
     loop {
         let connection = shared.broker.connect(Purpose::Stream).await;
         let began = Instant::now();
@@ -43,27 +49,36 @@ pub async fn run(log: StreamLog, source: HistorySource) {
             continue;
         }
         let error = loop {
-            match attached(&shared, &connection, &source).await {
+            match attached(shared, &connection).await {
                 Err(Detached::CaughtUp) => {}
+                Err(Detached::OtherHistory) => {
+                    let joined = joining::join(shared, &connection, source).await;
+                    break joined.err().unwrap_or(Detached::Joined);
+                }
+                Err(Detached::Differs(peer)) => {
+                    joining::yield_to(shared, source, &peer).await;
+                    break Detached::Joined;
+                }
                 Err(error) => break error,
             }
         };
-        shared.attachment.send_replace(None);
-        if matches!(error, Detached::ReadAgain) {
+        shared.set_phase(Phase::Attaching);
+        // A snapshot has other deferred submissions, and a failed handover interrupts the reader.
+        knows_turns = !*shared.lacks_history.borrow() && !matches!(error, Detached::ReadAgain);
+        if matches!(error, Detached::ReadAgain | Detached::Joined) {
             // Closing the connection also ends the consumers that were waiting meanwhile.
             let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
             continue;
         }
-        // A peer's snapshot has different deferred submissions, so they must be reloaded.
-        knows_turns = !matches!(error, Detached::Bridged);
         let lasted = began.elapsed();
         tracing::warn!(error = %in_full(&error), "lost the stream; attaching again");
         metrics::counter!("gavel_stream_detached_total").increment(1);
         // Closing a broken connection may fail or hang.
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
-        // The leader recreates the stream if attaching keeps failing.
-        // A failure of the store or the object store says nothing about the stream.
-        let useless = lasted < PAUSE * 10 && !matches!(error, Detached::Store(_));
+        // The sweeper recreates the stream if attaching keeps failing.
+        // A failure of the store, or an alarm of the broker, says nothing about the stream.
+        let useless =
+            lasted < PAUSE * 10 && !matches!(error, Detached::Store(_) | Detached::Publish(_));
         if useless || matches!(error, Detached::Silent) {
             // The node may be at fault. After a partition it can lack a replica of the stream for
             // minutes.
@@ -78,68 +93,55 @@ pub async fn run(log: StreamLog, source: HistorySource) {
     }
 }
 
-async fn attached(
-    shared: &Arc<Shared>,
-    connection: &Connection,
-    source: &HistorySource,
-) -> Result<std::convert::Infallible, Detached> {
-    let attaching = tokio::time::timeout(ATTACHING, async {
+async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infallible, Detached> {
+    let state = shared.load_standing()?;
+    let (last, reader) = in_time(async {
         shared.topology.declare(connection).await?;
-        attach::attach(shared, connection).await
-    });
-    let Attached {
-        consumer,
-        finding,
-        last,
-        first,
-    } = attaching.await.map_err(|_| Detached::Silent)??;
-    tracing::info!(?finding, last, "attached to the stream");
-    // Reading to the end can take minutes, and the leader would recreate a stream that appears
+        let last = attach::last_offset(shared, connection).await?;
+        Ok((
+            last,
+            attach::resume(shared, connection, &state, last).await?,
+        ))
+    })
+    .await?;
+    tracing::info!(resumes = reader.is_some(), last, "attached to the stream");
+    // Reading to the end can take minutes, and the sweeper would recreate a stream that appears
     // unusable for that long.
     shared.note_unusable(None);
-    let mut repair = None;
-    match finding {
-        Finding::Resumed if rereading::reread_records(shared, connection).await? => {
-            return Err(Detached::ReadAgain);
-        }
-        Finding::Resumed => {}
-        Finding::Regressed => {
-            tracing::error!("the stream is not the one this replica knows: repairing it");
-            shared.regressed.fetch_add(1, Ordering::Relaxed);
-            repair = Some(repair::Repair::new(last));
-        }
-        Finding::Gap => history::bridge(shared, source).await?,
+    let reader = reader
+        .filter(|_| !state.is_changed)
+        .ok_or(Detached::OtherHistory)?;
+    if rereading::reread_records(shared, connection).await? {
+        return Err(Detached::ReadAgain);
     }
-    shared.set_lacks_history(false);
-    if repair.is_none() && catching_up::catch_up(shared, last).await? {
+    if catching_up::catch_up(shared, Some(last)).await? {
         return Err(Detached::CaughtUp);
     }
-    follow(shared, Reader::over_amqp(consumer, first), last, repair).await
+    let at_end = Notify::new();
+    let serving = async {
+        at_end.notified().await;
+        handover::run(shared, &**shared).await?;
+        shared.begin_serving(last);
+        std::future::pending().await
+    };
+    tokio::select! {
+    ended = follow(shared, reader, last, &at_end) => ended,
+    failed = serving => failed,
+    }
 }
 
 /// Applies messages as they arrive. `last` was the end of the stream when the replica attached.
 async fn follow(
     shared: &Arc<Shared>,
     mut reader: Reader,
-    last: Option<u64>,
-    mut repair: Option<repair::Repair>,
-) -> Result<std::convert::Infallible, Detached> {
+    last: u64,
+    at_end: &Notify,
+) -> Result<Infallible, Detached> {
     loop {
-        if let Some(under_way) = repair.as_mut()
-            && under_way.go_on(shared).await?
-        {
-            repair = None;
-            let noted = shared.store.repaired().await;
-            noted.map_err(|error| Detached::Store(error.to_string()))?;
-            tracing::info!("the stream has everything again");
+        if let Some(peer) = shared.take_difference() {
+            return Err(Detached::Differs(peer));
         }
         let asked = Instant::now();
-        if repair.is_none() && shared.attachment.borrow().is_none() {
-            shared.attachment.send_replace(Some(Attachment {
-                since: asked,
-                end: last,
-            }));
-        }
         let group = reader.group().await?;
         if group.is_empty() {
             if shared.missed.swap(false, Ordering::Relaxed) {
@@ -152,11 +154,12 @@ async fn follow(
             reader.acknowledge().await?;
             continue;
         }
-        let group = fold(shared, &mut reader, group, repair.as_mut()).await?;
+        let group = reader.during(fold(shared, group)).await?;
         shared.missed.store(false, Ordering::Relaxed);
-        if let Some(newest) = group.last() {
-            // This check uses offsets, so it does not depend on the writers' timestamps.
-            if Some(newest.position.offset) >= last && reader.has_all() {
+        // This check uses offsets, so it does not depend on the writers' timestamps.
+        if group.last().is_some_and(|it| it.position.offset >= last) {
+            at_end.notify_one();
+            if reader.has_all() {
                 shared.mark_caught_up();
             }
         }

@@ -1,35 +1,23 @@
 //! Attaches a replica to the stream. Finds the stream's end, and checks that it is the stream that
 //! the replica knows.
 
-use std::time::Duration;
-
 use futures_util::StreamExt;
-use lapin::message::Delivery;
+
+use judging::ids::Timestamp;
 use lapin::options::{BasicConsumeOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, LongString};
 use lapin::{Connection, Consumer};
-use store::Position;
+use store::{Position, ReplicaState};
 
-use super::Shared;
 use super::detached::Detached;
-use super::reader::{PREFETCH, position};
+use super::reader::{PREFETCH, Reader, position};
+use super::{ECHO, Shared};
+use crate::publisher::PublishError;
 use crate::rules::replica::{self, Attach, Finding};
 
-/// How long a probe waits for the last message. Deliveries of a stream that has messages come
-/// within milliseconds.
-const PROBE: Duration = Duration::from_millis(1500);
-/// How long a probe waits for further messages. The messages of a chunk arrive together.
-const PROBE_MORE: Duration = Duration::from_millis(50);
-
-/// The result of attaching: a consumer and the state of the stream.
-pub(super) struct Attached {
-    pub(super) consumer: Consumer,
-    pub(super) finding: Finding,
-    /// The last offset at the time of attaching; `None` for an empty stream.
-    pub(super) last: Option<u64>,
-    /// The first message, if it had to be read for the check.
-    pub(super) first: Option<Delivery>,
-}
+/// How much earlier than the replica's last read the survey of another stream begins. It allows for
+/// the difference between the clocks of the gateway and the broker.
+const CLOCK_MARGIN_SECONDS: i64 = 600;
 
 /// Returns the replica's position.
 pub(super) fn reached(shared: &Shared) -> Result<Option<Position>, Detached> {
@@ -37,57 +25,43 @@ pub(super) fn reached(shared: &Shared) -> Result<Option<Position>, Detached> {
     stored.map_err(|error| Detached::Store(error.to_string()))
 }
 
-/// Attaches at the replica's position, or at the start if the stream has regressed.
-pub(super) async fn attach(shared: &Shared, connection: &Connection) -> Result<Attached, Detached> {
-    let stored = reached(shared)?.map(|at| replica::Position {
+/// Reads from the replica's position on. Returns `None` if the stream, which ends at the offset
+/// `last`, does not have that position.
+pub(super) async fn resume(
+    shared: &Shared,
+    connection: &Connection,
+    state: &ReplicaState,
+    last: u64,
+) -> Result<Option<Reader>, Detached> {
+    let stored = state.position.clone().map(|at| replica::Position {
         offset: at.offset,
         anchor: at.anchor,
     });
-    let last = last_offset(shared, connection).await?;
-    let mut finding = replica::first_delivery(stored.as_ref(), last, None);
-    let is_ahead = shared.store.is_ahead();
-    if is_ahead.map_err(|error| Detached::Store(error.to_string()))? {
-        // Restart a repair that was interrupted.
-        finding = Finding::Regressed;
-    }
-    let mut first = None;
-    let mut consumer = None;
-    if finding == Finding::Resumed && last.is_some() {
-        let mut attached = consume(shared, connection, replica::attach(stored.as_ref())).await?;
-        let delivery = attached.next().await.ok_or(Detached::Cancelled)??;
-        let first_at = position(&delivery)?;
-        let is = Some((first_at.offset, first_at.anchor.as_str()));
-        finding = replica::first_delivery(stored.as_ref(), last, is);
-        if finding == Finding::Gap && stored.is_some() {
-            let begins = first_offset(shared, connection).await?;
-            finding = replica::confirm_gap(stored.as_ref(), begins);
-        }
-        first = Some(delivery);
-        consumer = Some(attached);
-    }
-    if finding == Finding::Regressed {
-        forget(shared).await?;
-        // The consumer at the old position ends with its channel.
-        first = None;
-        consumer = None;
-    }
-    let consumer = match consumer {
-        Some(consumer) => consumer,
-        None => consume(shared, connection, Attach::FromStart).await?,
+    let resumes = |first: Option<(u64, &str)>| {
+        replica::first_delivery(stored.as_ref(), Some(last), first) == Finding::Resumed
     };
-    Ok(Attached {
-        consumer,
-        finding,
-        last,
-        first,
-    })
+    if !resumes(None) {
+        return Ok(None);
+    }
+    let mut consumer = consume(shared, connection, replica::attach(stored.as_ref())).await?;
+    let delivery = consumer.next().await.ok_or(Detached::Cancelled)??;
+    let first = position(&delivery)?;
+    Ok(resumes(Some((first.offset, &first.anchor)))
+        .then(|| Reader::over_amqp(consumer, Some(delivery))))
 }
 
-async fn forget(shared: &Shared) -> Result<(), Detached> {
-    let forgotten = shared.store.forget_position().await;
-    forgotten
-        .map(drop)
-        .map_err(|error| Detached::Store(error.to_string()))
+/// Reads the messages that the broker has got since about this time, or all.
+pub(super) async fn read_since(
+    shared: &Shared,
+    connection: &Connection,
+    time: Option<Timestamp>,
+) -> Result<Reader, Detached> {
+    let seconds = time.and_then(|it| u64::try_from(it.0 / 1000 - CLOCK_MARGIN_SECONDS).ok());
+    let from = seconds.map_or_else(|| text("first"), AMQPValue::Timestamp);
+    Ok(Reader::over_amqp(
+        open(shared, connection, from, PREFETCH).await?,
+        None,
+    ))
 }
 
 pub(super) async fn consume(
@@ -125,24 +99,49 @@ fn text(text: &str) -> AMQPValue {
     AMQPValue::LongString(LongString::from(text.to_owned()))
 }
 
-/// The offset of the last message; `None` when there is none.
-async fn last_offset(shared: &Shared, connection: &Connection) -> Result<Option<u64>, Detached> {
-    let mut probe = open(shared, connection, text("last"), PREFETCH).await?;
+/// Finds the end of the stream with a marker, because a busy stream never pauses. The caller limits
+/// the time.
+pub(super) async fn last_offset(shared: &Shared, connection: &Connection) -> Result<u64, Detached> {
+    let mut probe = Reader::over_amqp(
+        open(shared, connection, text("last"), PREFETCH).await?,
+        None,
+    );
+    let (id, marker) = shared.new_marker();
+    let published = shared.publisher.publish(marker, ECHO).await;
     let mut last = None;
-    let mut max_wait = PROBE;
-    while let Ok(next) = tokio::time::timeout(max_wait, probe.next()).await {
-        let delivery = next.ok_or(Detached::Cancelled)??;
-        last = Some(position(&delivery)?.offset);
-        max_wait = PROBE_MORE;
+    loop {
+        let group = probe.group().await?;
+        last = group.last().map(|it| it.position.offset).or(last);
+        match (&published, last) {
+            (_, Some(last)) if group.iter().any(|it| it.id.as_ref() == Some(&id)) => {
+                return Ok(last);
+            }
+            // Nobody can publish during an alarm.
+            (Err(PublishError::Blocked(_)), Some(last)) if group.is_empty() => return Ok(last),
+            (Err(error), _) if group.is_empty() => {
+                return Err(Detached::Publish(error.to_string()));
+            }
+            _ if group.is_empty() => {}
+            _ => probe.done_with(group).await?,
+        }
     }
-    Ok(last)
 }
 
-/// The offset of the first message; `None` when there is none.
-async fn first_offset(shared: &Shared, connection: &Connection) -> Result<Option<u64>, Detached> {
+/// Returns the first offset of a stream that is not empty.
+pub(super) async fn first_offset(
+    shared: &Shared,
+    connection: &Connection,
+) -> Result<u64, Detached> {
     let mut probe = open(shared, connection, text("first"), 1).await?;
-    match tokio::time::timeout(PROBE, probe.next()).await {
-        Ok(next) => Ok(Some(position(&next.ok_or(Detached::Cancelled)??)?.offset)),
-        Err(_) => Ok(None),
-    }
+    Ok(position(&probe.next().await.ok_or(Detached::Cancelled)??)?.offset)
+}
+
+/// Limits the time of a step. A consumer of a stream that the broker has only just recovered may
+/// never receive a message.
+pub(super) async fn in_time<T>(
+    step: impl Future<Output = Result<T, Detached>>,
+) -> Result<T, Detached> {
+    tokio::time::timeout(2 * ECHO, step)
+        .await
+        .map_err(|_| Detached::Silent)?
 }

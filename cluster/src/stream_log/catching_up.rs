@@ -15,7 +15,7 @@ use store::Position;
 use super::Shared;
 use super::attach::reached;
 use super::detached::Detached;
-use super::folding::replicate;
+use super::folding::{fold, replicate};
 use super::meaning::Contents;
 use super::reader::{Reader, Received};
 use crate::broker::{Chunks, Stored};
@@ -48,7 +48,7 @@ pub(super) async fn catch_up(shared: &Arc<Shared>, last: Option<u64>) -> Result<
             tracing::info!(behind, took = ?began.elapsed(), "caught up with the stream");
             Ok(true)
         }
-        Err(error @ Detached::Store(_)) => {
+        Err(error @ (Detached::Store(_) | Detached::OtherHistory)) => {
             shared.chunks_not_before.store(0, Ordering::Relaxed);
             Err(error)
         }
@@ -75,16 +75,19 @@ async fn read(
     let mut reader = Reader::new(messages(chunks, known), GROUP);
     let mut contents = Contents::default();
     let group = reader.group().await?;
-    let mut prepared = contents.prepare(shared, group, None).await?;
+    let mut prepared = contents.prepare(shared, group).await?;
     loop {
-        let newest = prepared
-            .group
-            .last()
-            .map(|received| received.position.offset);
-        if newest >= last {
+        let newest = prepared.rest.last().or(prepared.group.last());
+        let is_last = newest.map(|it| it.position.offset) >= last;
+        if is_last || !prepared.rest.is_empty() {
             let folded = replicate(shared, &mut prepared).await?;
             shared.folded(&prepared.group, &folded);
-            return Ok(());
+            fold(shared, prepared.rest).await?;
+            if is_last {
+                return Ok(());
+            }
+            prepared = contents.prepare(shared, reader.group().await?).await?;
+            continue;
         }
         // Prepare the next group while the store writes this one. It is submitted only once this
         // one is on disk.
@@ -92,7 +95,7 @@ async fn read(
             let mut replicating = pin!(replicate(shared, &mut prepared));
             let early = reader.until_full(replicating.as_mut()).await;
             let next = match reader.group().await {
-                Ok(group) => contents.prepare(shared, group, None).await,
+                Ok(group) => contents.prepare(shared, group).await,
                 Err(error) => Err(error),
             };
             let folded = match early {

@@ -1,16 +1,12 @@
-//! Publishes commits, and republishes those that the stream has lost.
+//! Publishes commits.
 //!
 //! Commits bypass the journal, which would also bring back rejected ones. An acknowledged commit is
 //! on the disk of its gateway, which is all that the journal waits for.
-
-use std::time::Instant;
 
 use judging::ids::Timestamp;
 use judging::records::Commit;
 use store::event_log::LogError;
 
-use super::detached::Detached;
-use super::repair::COMES_BACK;
 use super::{PUBLISH_TIMEOUT, Shared};
 use crate::messages::{CommitMessage, StreamMessage};
 use crate::publisher::Message;
@@ -37,7 +33,7 @@ impl Shared {
             exchange: self.topology.repair_exchange(),
             key: String::new(),
             body: message.body(),
-            properties: message.properties(at),
+            properties: self.name_history(message.properties(at)),
         }
     }
 
@@ -51,44 +47,9 @@ impl Shared {
         Ok(StreamMessage::Commit(message))
     }
 
-    async fn publish_to_stream(&self, message: &StreamMessage) -> Result<(), LogError> {
+    pub(super) async fn publish_to_stream(&self, message: &StreamMessage) -> Result<(), LogError> {
         let message = self.stream_only(message, self.clock.now());
         let published = self.publisher.publish(message, PUBLISH_TIMEOUT).await;
         published.map_err(|error| LogError::Failed(error.to_string()))
-    }
-}
-
-/// The first step of a repair.
-#[derive(Default)]
-pub(super) enum CommitRepair {
-    #[default]
-    Due,
-    Published(Instant),
-    Done,
-}
-
-impl CommitRepair {
-    /// Republishes the unconfirmed commits in their order. Returns whether each of them has been
-    /// read back or undone.
-    pub(super) async fn go_on(&mut self, shared: &Shared) -> Result<bool, Detached> {
-        if matches!(self, Self::Done) {
-            return Ok(true);
-        }
-        let lost = shared.store.unconfirmed_commits()?;
-        match self {
-            _ if lost.is_empty() => *self = Self::Done,
-            Self::Published(at) if at.elapsed() > COMES_BACK => return Err(Detached::Silent),
-            Self::Published(_) | Self::Done => {}
-            Self::Due => {
-                let failed = |error: LogError| Detached::Repair(error.to_string());
-                for receipt in lost {
-                    let commit = shared.store.restored_commit(receipt)?;
-                    let message = shared.publish_parts(commit).await.map_err(failed)?;
-                    shared.publish_to_stream(&message).await.map_err(failed)?;
-                }
-                *self = Self::Published(Instant::now());
-            }
-        }
-        Ok(matches!(self, Self::Done))
     }
 }

@@ -17,15 +17,15 @@ pub(crate) enum Detached {
     /// Confirmed messages are not being delivered.
     #[error("the stream has gone silent")]
     Silent,
-    /// A peer's snapshot has replaced this replica, which must reattach at the snapshot's position.
-    #[error("a peer's snapshot was taken over")]
-    Bridged,
-    /// The stream starts after the replica's position.
-    #[error(
-        "this gateway lacks events that the stream no longer has, and got no snapshot ({0}): start \
-         a gateway that has them, or set cluster.accept_missing_history"
-    )]
-    NoHistory(String),
+    /// The replica has a history again, and must reattach at its position.
+    #[error("this gateway has joined a history")]
+    Joined,
+    /// The stream does not continue this replica.
+    #[error("the stream is not the one this replica knows")]
+    OtherHistory,
+    /// This replica yields to the gateway with this name.
+    #[error("this gateway differs from gateway {0}")]
+    Differs(String),
     /// The replica has caught up in chunks, and reads the rest over AMQP.
     #[error("the replica has caught up")]
     CaughtUp,
@@ -43,9 +43,15 @@ pub(crate) enum Detached {
     /// The store failed to write or read.
     #[error("the store failed: {0}")]
     Store(String),
-    /// The events that the stream lacks could not be republished.
-    #[error("failed to repair the stream: {0}")]
-    Repair(String),
+    /// A marker, or a message of a handover, was not confirmed or not read back.
+    #[error("failed to publish to the stream: {0}")]
+    Publish(String),
+}
+
+impl From<store::event_log::LogError> for Detached {
+    fn from(error: store::event_log::LogError) -> Self {
+        Self::Store(error.to_string())
+    }
 }
 
 impl From<store::StoreError> for Detached {

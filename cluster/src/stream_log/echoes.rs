@@ -85,6 +85,7 @@ mod tests {
         let folded = Folded {
             seq: 7,
             applied: true,
+            digest: None,
         };
         echoes.arrived("a", folded);
         assert_eq!((first.came().await, second.came().await), (folded, folded));

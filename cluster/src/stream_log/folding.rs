@@ -2,15 +2,17 @@
 //! requests that wait for them.
 
 use std::sync::Arc;
+
 use std::time::Duration;
 
-use store::Folded;
+use store::{Folded, Origin};
 
+use super::Shared;
 use super::detached::Detached;
 use super::meaning::{Contents, Prepared};
-use super::reader::{Reader, Received};
-use super::{Shared, repair};
+use super::reader::Received;
 use crate::messages::StreamMessage;
+use crate::rules::history::Base;
 
 /// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -18,17 +20,33 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// Folds a group and returns it once it is on disk and the waiting requests have been notified.
 pub(super) async fn fold(
     shared: &Arc<Shared>,
-    reader: &mut Reader,
-    group: Vec<Received>,
-    repair: Option<&mut repair::Repair>,
+    mut group: Vec<Received>,
 ) -> Result<Vec<Received>, Detached> {
-    if repair.is_none() && shared.skip_markers(&group) {
+    if shared.count_in_history(&group) == group.len() && shared.skip_markers(&group) {
         return Ok(group);
     }
-    let mut prepared = Contents::default().prepare(shared, group, repair).await?;
-    let folded = reader.during(replicate(shared, &mut prepared)).await?;
-    shared.folded(&prepared.group, &folded);
-    Ok(prepared.group)
+    let mut done = Vec::new();
+    loop {
+        let mut prepared = Contents::default().prepare(shared, group).await?;
+        let folded = replicate(shared, &mut prepared).await?;
+        shared.folded(&prepared.group, &folded);
+        done.append(&mut prepared.group);
+        group = prepared.rest;
+        let Some(next) = group.first() else {
+            return Ok(done);
+        };
+        let marker = next.start_marker().ok_or(Detached::OtherHistory)?;
+        let Base::Stream { compared_after } = marker.base else {
+            return Err(Detached::OtherHistory);
+        };
+        shared
+            .start_history(
+                marker.history,
+                Origin::Log { compared_after },
+                next.position.clone(),
+            )
+            .await?;
+    }
 }
 
 /// Writes a group to disk and notifies the requests that wait for its messages.
@@ -66,6 +84,7 @@ pub(super) async fn replicate(
 impl Shared {
     /// Notifies the other parts of the log that a group is on disk.
     pub(super) fn folded(&self, group: &[Received], folded: &[Folded]) {
+        self.note_folded(group, folded);
         for (received, folded) in group.iter().zip(folded) {
             let message = &received.message;
             if let Some(StreamMessage::Released(submissions)) = message {

@@ -32,7 +32,11 @@ impl Shared {
             exchange: self.topology.repair_exchange(),
             key: String::new(),
             body: b"[]".to_vec(),
-            properties: with_header(properties, AT, AMQPValue::LongLongInt(self.clock.now().0)),
+            properties: with_header(
+                self.name_history(properties),
+                AT,
+                AMQPValue::LongLongInt(self.clock.now().0),
+            ),
         };
         (id, marker)
     }
@@ -62,16 +66,10 @@ impl Shared {
         let mut skipped = 0;
         for marker in group.iter().take_while(|it| is_marker(it)) {
             let id = marker.id.as_deref().unwrap_or_default();
-            self.echoes.arrived(
-                id,
-                Folded {
-                    seq: 0,
-                    applied: false,
-                },
-            );
+            self.echoes.arrived(id, Folded::default());
             skipped += usize::from(marker.position.offset % STORED_EVERY != 0);
         }
-        skipped == group.len()
+        skipped == group.len() && self.note_unchanged(group)
     }
 }
 

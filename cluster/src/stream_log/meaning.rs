@@ -8,9 +8,9 @@ use judging::events::Event;
 use judging::ids::{ContentHash, SubmissionId};
 use store::{Aside, Deferral, Replicated, StoreError};
 
+use super::Shared;
 use super::detached::Detached;
 use super::reader::Received;
-use super::{Shared, repair};
 use crate::messages::{Envelope, StreamMessage};
 
 /// Names and warnings are bounded, so no gateway writes a longer note. A judgehost could, however.
@@ -28,13 +28,13 @@ struct Meaning {
     brings: bool,
     /// See [`Replicated::restored`].
     restored: bool,
-    /// See [`Replicated::decides`].
-    decides: bool,
 }
 
 /// A group of messages with their interpretations.
 pub(super) struct Prepared {
     pub(super) group: Vec<Received>,
+    /// The messages from the next change of history on, which are not prepared.
+    pub(super) rest: Vec<Received>,
     meanings: Vec<Meaning>,
     entries: Vec<Replicated>,
 }
@@ -67,25 +67,17 @@ impl Contents {
     pub(super) async fn prepare(
         &mut self,
         shared: &Arc<Shared>,
-        group: Vec<Received>,
-        mut repair: Option<&mut repair::Repair>,
+        mut group: Vec<Received>,
     ) -> Result<Prepared, Detached> {
         self.before = std::mem::take(&mut self.accepted);
+        let rest = group.split_off(shared.count_in_history(&group));
         let mut meanings = Vec::with_capacity(group.len());
         for received in &group {
-            if let Some(repair) = repair.as_deref_mut() {
-                let read = repair.horizon.read(&shared.store, received);
-                read.map_err(|error| Detached::Store(error.to_string()))?;
-            }
-            let decides = match (&received.message, repair.as_deref_mut()) {
-                (Some(message), Some(repair)) => repair.saw(message, received.position.offset),
-                _ => false,
-            };
-            let meaning = self.meaning(shared, received, repair.as_deref()).await?;
-            meanings.push(Meaning { decides, ..meaning });
+            meanings.push(self.meaning(shared, received).await?);
         }
         let mut prepared = Prepared {
             group,
+            rest,
             meanings,
             entries: Vec::new(),
         };
@@ -125,7 +117,6 @@ impl Contents {
         &mut self,
         shared: &Arc<Shared>,
         received: &Received,
-        repair: Option<&repair::Repair>,
     ) -> Result<Meaning, Detached> {
         let mut meaning = Meaning::default();
         match &received.message {
@@ -135,14 +126,13 @@ impl Contents {
                 | StreamMessage::Released(_)
                 | StreamMessage::Record(_)
                 | StreamMessage::Commit(_)
+                | StreamMessage::Start(_)
+                | StreamMessage::Skip(_)
                 | StreamMessage::Results(_),
             ) => {}
             Some(StreamMessage::Accepted(envelope)) => {
                 self.first(envelope);
-                // During a repair, this replica accepts every submission that is valid in the
-                // stream, even if another one has its idempotency key locally.
-                let counts = repair.is_some_and(|repair| !repair.lacks(envelope.id()));
-                meaning.restored = envelope.restored || counts;
+                meaning.restored = envelope.restored;
             }
             Some(StreamMessage::Judged(judged)) => {
                 let known = self.has(shared, &judged.of)?;
@@ -209,6 +199,8 @@ impl Shared {
                 | StreamMessage::Record(_)
                 | StreamMessage::Commit(_)
                 | StreamMessage::CommitPart(_)
+                | StreamMessage::Start(_)
+                | StreamMessage::Skip(_)
                 | StreamMessage::Results(_),
             ) => (Vec::new(), None),
         };
@@ -222,7 +214,10 @@ impl Shared {
                 other => other.as_ref().and_then(aside),
             },
             restored: meaning.restored,
-            decides: meaning.decides,
+            key_free_at: match &received.message {
+                Some(StreamMessage::Accepted(envelope)) => envelope.key_free_at,
+                _ => None,
+            },
         })
     }
 
@@ -251,6 +246,7 @@ fn aside(message: &StreamMessage) -> Option<Aside> {
     let envelope = match message {
         StreamMessage::Record(set) => return Some(Aside::Record(set.clone())),
         StreamMessage::Results(rows) => return Some(Aside::Results(rows.clone())),
+        StreamMessage::Skip(through) => return Some(Aside::Skip(*through)),
         StreamMessage::Accepted(envelope) => envelope,
         StreamMessage::Judged(judged) => &judged.of,
         _ => return None,

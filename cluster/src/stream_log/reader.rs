@@ -12,11 +12,14 @@ use lapin::Consumer;
 use lapin::message::Delivery;
 use lapin::options::BasicAckOptions;
 use store::Position;
+use uuid::Uuid;
 
 use super::Shared;
 use super::detached::Detached;
 use crate::broker::Stored;
-use crate::messages::{AT, OFFSET, PUBLISH, StreamMessage, number, word};
+use crate::messages::{AT, HISTORY, OFFSET, PUBLISH, StreamMessage, number, word};
+use crate::rules::history::StartMarker;
+use crate::topology::VERDICTS;
 
 /// Maximum unacknowledged messages.
 pub(super) const PREFETCH: u16 = 1000;
@@ -37,7 +40,9 @@ pub(super) struct Received {
     pub(super) position: Position,
     /// The message id.
     pub(super) id: Option<String>,
-    at: Option<Timestamp>,
+    pub(super) at: Option<Timestamp>,
+    /// The history that a gateway has named in it.
+    pub(super) history: Option<Uuid>,
     /// `None` when it cannot be read, or when its sender may not send it.
     pub(super) message: Option<StreamMessage>,
     bytes: usize,
@@ -54,6 +59,10 @@ impl Received {
             position: position(&delivery)?,
             id: id.map(|id| id.as_str().to_owned()),
             at: number(properties, AT).map(Timestamp),
+            history: history(
+                word(properties, HISTORY).as_deref(),
+                delivery.routing_key.as_str(),
+            ),
             message: read(kind, delivery.routing_key.as_str(), &delivery.data),
             bytes: delivery.data.len(),
             delivery: Some(delivery.acker),
@@ -74,6 +83,7 @@ impl Received {
             position: Position { offset, anchor },
             id: id.map(ToOwned::to_owned),
             at: stored.number(AT).map(Timestamp),
+            history: history(stored.word(HISTORY), stored.key()?),
             message: read(kind.unwrap_or_default(), stored.key()?, stored.body()),
             bytes: stored.body().len(),
             delivery: None,
@@ -88,10 +98,21 @@ impl Received {
             position: Position { offset, anchor },
             id: None,
             at: None,
+            history: None,
             message: Some(message),
             bytes: 0,
             delivery: None,
         }
+    }
+
+    /// Returns the marker with its offset, if the message is one.
+    pub(super) fn start_marker(&self) -> Option<StartMarker> {
+        let Some(StreamMessage::Start(marker)) = &self.message else {
+            return None;
+        };
+        let mut marker = marker.clone();
+        marker.history.start = self.position.offset;
+        Some(marker)
     }
 
     /// Returns the message's timestamp, or the current time if it has none.
@@ -237,6 +258,11 @@ impl Reader {
             None => self.ended = Some(Detached::Cancelled),
         }
     }
+}
+
+/// Judgehosts can set any header, but only with the routing key of verdicts.
+fn history(header: Option<&str>, key: &str) -> Option<Uuid> {
+    header.filter(|_| key != VERDICTS)?.parse().ok()
 }
 
 fn read(kind: &str, key: &str, body: &[u8]) -> Option<StreamMessage> {

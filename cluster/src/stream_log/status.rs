@@ -26,7 +26,7 @@ pub struct ReplicaStatus {
     pub has_broker: bool,
     /// Whether it reads the stream, and has found nothing missing there.
     pub is_attached: bool,
-    /// Whether it has data that it still has to republish.
+    /// Whether it may have changes that it has yet to hand over.
     pub is_repairing: bool,
     /// Its position in the stream.
     pub offset: Option<u64>,
@@ -61,8 +61,12 @@ impl StreamLog {
             name: shared.name.clone(),
             has_broker: shared.has_broker(),
             is_attached,
-            is_repairing: shared.store.is_ahead()?,
-            offset: shared.store.position()?.map(|it| it.offset),
+            is_repairing: self.is_handing_over(),
+            offset: shared
+                .store
+                .position()?
+                .map(|it| it.offset)
+                .filter(|_| !self.lacks_history()),
             seq: self.last_seq(),
             records: shared.store.records_digest()?,
         })

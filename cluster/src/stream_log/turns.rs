@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use store::{Store, StoreError};
 
 use super::Route;
-use crate::messages::{Envelope, JobNote, StreamMessage};
+use crate::messages::{JobNote, StreamMessage};
 use crate::rules::deferral::{Claim, Deferral, Room};
 use crate::topology::JobQueue;
 
@@ -66,6 +66,8 @@ impl Turns {
             }
             StreamMessage::Released(_)
             | StreamMessage::Results(_)
+            | StreamMessage::Start(_)
+            | StreamMessage::Skip(_)
             | StreamMessage::Commit(_)
             | StreamMessage::CommitPart(_)
             | StreamMessage::Artifact(_)
@@ -91,14 +93,6 @@ impl Turns {
     /// Returns whether a submission is still deferred.
     pub(crate) fn holds(&self, id: SubmissionId) -> bool {
         self.core.lock().holds(id)
-    }
-
-    /// Restores the job metadata of a deferred submission to its envelope.
-    pub(crate) fn remember(&self, envelope: &mut Envelope) {
-        if let Some(note) = self.core.lock().note(envelope.id()) {
-            envelope.take_note(note.clone());
-            envelope.deferred = true;
-        }
     }
 
     /// Counts the waiting submissions for each job queue.

@@ -154,7 +154,9 @@ impl Transfer {
         shared.gateways.first().await;
         supervision::blocking(move || {
             let wanted = Wanted::Artifact(hash);
-            shared.ask(wanted, |gateway| shared.artifact(gateway, hash))
+            shared.ask(shared.gateways.in_order(), wanted, |gateway| {
+                shared.artifact(gateway, hash)
+            })
         })
         .await
         .unwrap_or(Err(TransferError::Ended))
@@ -166,14 +168,16 @@ impl Transfer {
         self.shared.cache.has(hash)
     }
 
-    /// Writes a gateway's snapshot to the file `to`, atomically and durably.
+    /// Writes the snapshot of one of these gateways to the file `to`, atomically and durably.
     ///
     /// # Errors
     /// [`TransferError`].
-    pub async fn snapshot(&self, to: &Path) -> Result<(), TransferError> {
+    pub async fn snapshot(&self, gateways: Vec<String>, to: &Path) -> Result<(), TransferError> {
         let (shared, to) = (Arc::clone(&self.shared), to.to_owned());
         supervision::blocking(move || {
-            shared.ask(Wanted::Snapshot, |gateway| shared.snapshot(gateway, &to))
+            shared.ask(gateways, Wanted::Snapshot, |gateway| {
+                shared.snapshot(gateway, &to)
+            })
         })
         .await
         .unwrap_or(Err(TransferError::Ended))
@@ -225,10 +229,10 @@ impl Shared {
     /// Tries the gateways one after another.
     fn ask<T>(
         &self,
+        gateways: Vec<String>,
         wanted: Wanted,
         mut ask: impl FnMut(&str) -> Result<T, Failure>,
     ) -> Result<T, TransferError> {
-        let gateways = self.gateways.in_order();
         if gateways.is_empty() {
             return Err(TransferError::NoGateway(wanted));
         }

@@ -90,7 +90,7 @@ enum Step {
     Amended(u8),
     /// The process restarts.
     Reopen,
-    /// The stream has regressed, and is read again from the start.
+    /// The first entries are read again, as after the start of a history.
     ReadAgain,
 }
 
@@ -147,9 +147,9 @@ impl Pair {
                 );
             }
             Step::ReadAgain => {
-                self.store.forget_position().await.expect("it forgets");
-                for (offset, step) in self.stream.clone().into_iter().enumerate() {
-                    self.entry(offset as u64, step).await;
+                for step in self.stream.clone().into_iter().take(40) {
+                    self.entry(self.stream.len() as u64, step).await;
+                    self.stream.push(step);
                 }
             }
             entry => {
@@ -192,7 +192,7 @@ impl Pair {
             deferral: None,
             aside: None,
             restored: false,
-            decides: false,
+            key_free_at: None,
             position: Position {
                 offset,
                 anchor: format!("m{offset}"),

@@ -1,7 +1,8 @@
 //! A deterministic simulation of the cluster in one process: gateways, judgehosts, clients and a
 //! modelled broker, with seeded faults. Every step is checked against the rules in
 //! docs/operate/cluster.md (`check.rs`, `rest.rs`). Decisions are made by the same code as in real
-//! processes.
+//! processes. The choice of a history is only modelled here, and `stream_log/simulation.rs` runs
+//! its real code.
 //!
 //! `GAVEL_SIMULATION_SEED=n` replays one seed, and `GAVEL_SIMULATION_SEEDS=n` runs `n` seeds.
 
@@ -10,7 +11,7 @@ mod attaching;
 mod broker;
 mod check;
 mod client;
-mod commits;
+
 mod core;
 mod faults;
 mod gateway;
@@ -161,11 +162,11 @@ mod sensitivity {
     }
 
     /// Documents a known limitation. A power cut can remove a verdict from the stream after some
-    /// clients saw it, and the repair can restore it behind another verdict for the same judgement.
+    /// clients saw it, and a handover can restore it behind another verdict for the same judgement.
     /// A replica that had read neither then takes the other one. This requires two runs of one
     /// judgement with different verdicts, or two contents with one id, and only consensus among the
-    /// gateways could resolve it. Real replicas then adopt the first verdict in the repaired
-    /// stream, whereas the modelled ones keep their own.
+    /// gateways could resolve it. The verdict of the history counts then, and the other is
+    /// reported.
     ///
     /// The test reports how often this happens under constant power cuts. If it no longer happens,
     /// make it a rule.

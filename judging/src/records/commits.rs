@@ -1,10 +1,6 @@
-//! Commits, and the rule by which every replica accepts or rejects them.
+//! Commits: the changes of one command, which take effect whole or not at all.
 //!
 //! A commit is accepted if its aggregates have the expected revisions at its place in the log.
-//!
-//! A log can lose its end. A replica then reads it again, and a commit that the replica has applied
-//! is *unconfirmed* until it appears there. Decisions disregard unconfirmed commits, so the replica
-//! decides exactly like one that never had them.
 //!
 //! **Invariant**: no clock is read. Ids are never reused, so a commit is applied at most once.
 
@@ -36,7 +32,7 @@ pub struct Commit {
     /// The changes of judgements.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub amendments: Vec<Amendment>,
-    /// Whether it was accepted before, and is published again because the log had lost it.
+    /// Whether a replica accepted it before, and hands it over to a history that lacks it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
 }
@@ -57,49 +53,10 @@ pub struct Condition {
 pub struct Receipt {
     /// The id of the commit.
     pub id: CommitId,
-    /// The revisions that it replaced. What it only read is not checked again after a repair.
+    /// The revisions that it replaced. What it only read is not checked again in a handover.
     pub conditions: Vec<Condition>,
-    /// Whether the current log is known to have it.
+    /// Always true. Gateways of 0.3.0 need the field in a snapshot.
     pub is_confirmed: bool,
-}
-
-/// The state of a replica, as far as decisions depend on it.
-pub trait Ledger {
-    /// A failure to read the state.
-    type Error;
-
-    /// Returns the revision of an aggregate, including unconfirmed commits.
-    ///
-    /// # Errors
-    /// If the state cannot be read.
-    fn revision(&self, aggregate: &Aggregate) -> Result<Option<CommitId>, Self::Error>;
-
-    /// Returns the receipt of a recently applied commit.
-    ///
-    /// # Errors
-    /// If the state cannot be read.
-    fn receipt(&self, id: CommitId) -> Result<Option<Receipt>, Self::Error>;
-
-    /// Returns the unconfirmed commits, oldest first.
-    ///
-    /// # Errors
-    /// If the state cannot be read.
-    fn unconfirmed(&self) -> Result<Vec<Receipt>, Self::Error>;
-}
-
-/// What a replica does with a commit.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
-    /// It applies the commit.
-    Apply {
-        /// The unconfirmed commits that replaced the same revision, and those that followed them.
-        /// They are undone first, in this order.
-        undo: Vec<CommitId>,
-    },
-    /// It has applied the commit before, and notes that the log has it.
-    Confirm,
-    /// It changes nothing.
-    Reject,
 }
 
 impl Commit {
@@ -107,39 +64,6 @@ impl Commit {
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.writes.iter().map(RecordSet::bytes).sum()
-    }
-
-    /// Decides this commit, which is the next entry of the log.
-    ///
-    /// # Errors
-    /// If the ledger fails.
-    pub fn decide<L: Ledger>(&self, ledger: &L) -> Result<Decision, L::Error> {
-        let known = ledger.receipt(self.id)?;
-        if known
-            .as_ref()
-            .is_some_and(|it| it.is_confirmed || self.restored)
-        {
-            return Ok(Decision::Confirm);
-        }
-        for condition in &self.conditions {
-            if confirmed_revision(ledger, &condition.aggregate)? != condition.revision {
-                return Ok(Decision::Reject);
-            }
-        }
-        if known.is_some() {
-            return Ok(Decision::Confirm);
-        }
-        let mut undo = Vec::new();
-        for earlier in ledger.unconfirmed()? {
-            let fails = |it: &Condition| {
-                self.conditions.contains(it) || it.revision.is_some_and(|id| undo.contains(&id))
-            };
-            if earlier.conditions.iter().any(fails) {
-                undo.push(earlier.id);
-            }
-        }
-        undo.reverse();
-        Ok(Decision::Apply { undo })
     }
 
     /// Returns the receipt of this commit, once it is accepted.
@@ -152,22 +76,4 @@ impl Commit {
             is_confirmed: true,
         }
     }
-}
-
-/// Returns the revision that an aggregate would have without the unconfirmed commits.
-fn confirmed_revision<L: Ledger>(
-    ledger: &L,
-    aggregate: &Aggregate,
-) -> Result<Option<CommitId>, L::Error> {
-    let mut revision = ledger.revision(aggregate)?;
-    while let Some(id) = revision
-        && let Some(receipt) = ledger.receipt(id)?.filter(|it| !it.is_confirmed)
-    {
-        let own = receipt
-            .conditions
-            .iter()
-            .find(|it| it.aggregate == *aggregate);
-        revision = own.and_then(|it| it.revision);
-    }
-    Ok(revision)
 }

@@ -11,7 +11,7 @@ use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
     AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_NAMES, FUNCTION_SHAPES,
-    Members, RECORD_BUCKETS, SCORING_2, TESTCASE_SELECTION,
+    Members, SCORING_2, TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::messages::RELAYED_WAKES;
@@ -76,6 +76,7 @@ pub(crate) fn gateway_announcer(
     builds: Arc<BuildQueue>,
 ) -> Announcer {
     let (name, url) = (gateway.link.name.clone(), Arc::clone(&gateway.url));
+    let log = gateway.log.clone();
     let (leading, inventory) = (gateway.leading.clone(), problems.inventory().ok());
     Box::new(move |draining| Announcement {
         // A draining gateway withholds its URL so that it receives no more requests.
@@ -84,14 +85,13 @@ pub(crate) fn gateway_announcer(
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
-            .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &RECORD_BUCKETS])
-            .chain([&SCORING_2])
+            .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &SCORING_2])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),
         waiting_builds: builds.waiting(),
         waiting_trials: builds.trials.waiting(),
-        repairing: store.is_ahead().unwrap_or(false),
+        repairing: log.is_handing_over(),
         leads: leading.is_leader(store.clock().monotonic_ms()),
         draining,
         ..empty_announcement(Role::Gateway, &name)

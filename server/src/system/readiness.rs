@@ -63,6 +63,7 @@ impl Readiness {
         status.erasure_round = Some(self.programs.round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
+            status.agreement = Some(gateway.log.agreement());
             status.keep_programs = self.programs.max_age().map(String::from);
             status.lag_ms = gateway
                 .log
@@ -138,10 +139,10 @@ impl Readiness {
 }
 
 pub(super) fn why_behind(gateway: &Gateway) -> Option<String> {
-    if gateway.log.lacks_history() {
-        return Some("this gateway lacks older events and is waiting for a snapshot".to_owned());
-    }
-    gateway.barrier.state().err().map(|it| it.to_string())
+    gateway
+        .log
+        .why_no_history()
+        .or_else(|| gateway.barrier.state().err().map(|it| it.to_string()))
 }
 
 /// Says why the pools of this machine can judge nothing, if that is so.

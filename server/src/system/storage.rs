@@ -163,8 +163,17 @@ impl SubsystemBuilder<'_> {
         if self.is_temporary {
             settings.reserve_bytes = 0;
         }
-        Store::open(settings, self.supervision, Arc::clone(self.clock))
-            .context("failed to open the store")
+        let store = Store::open(settings, self.supervision, Arc::clone(self.clock))
+            .context("failed to open the store")?;
+        let state = store.replica_state().context("failed to read the store")?;
+        if !is_replica && state.position.is_some() && !state.is_changed {
+            tracing::warn!(
+                "this was a gateway's data directory: it gets no more changes from its cluster, \
+                 and hands its own over if it becomes a gateway again"
+            );
+            drop(store.leave_history());
+        }
+        Ok(store)
     }
 
     /// Creates the service layer.

@@ -346,6 +346,8 @@ impl System {
             })?;
         }
         let history = HistorySource {
+            members: Some(Arc::clone(&link.members)),
+            announce: Arc::clone(&link.speak),
             peers,
             accept_missing: config.cluster.accept_missing_history,
         };

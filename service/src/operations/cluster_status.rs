@@ -7,6 +7,8 @@ use cluster::gateway::Announcement;
 use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways};
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
+use cluster::stream_log::Agreement;
+use judging::ids::Timestamp;
 use judging::records::REVISION;
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records};
@@ -98,6 +100,7 @@ impl Service {
         }
         status.check_members();
         status.check_secrets();
+        status.check_agreement();
         for mismatch in self.toolchain_mismatches() {
             status.warn(mismatch.to_string());
         }
@@ -133,6 +136,10 @@ fn state(says: &Announcement, silent_ms: u64, drained: bool, is_hosting: bool) -
 impl MemberView {
     fn id(&self) -> MemberName {
         MemberName::new(self.says.role, &self.says.name)
+    }
+
+    fn agreement(&self) -> Option<&Agreement> {
+        self.says.status.as_ref()?.agreement.as_ref()
     }
 
     /// Returns the reason why the member cannot work, other than a drain or a shutdown.
@@ -182,6 +189,39 @@ impl ClusterStatus {
             if self.with_role(role).map(|it| it.drained).min() == Some(true) {
                 self.warn(format!("every {} is drained, so {effect}", role.name()));
             }
+        }
+    }
+
+    /// Returns the last time at which every live gateway had agreed with the others.
+    pub fn agreed_at(&self) -> Option<Timestamp> {
+        self.with_role(Role::Gateway)
+            .map(|it| it.agreement()?.agreed_at)
+            .min()?
+    }
+
+    fn check_agreement(&mut self) {
+        let has_history = self
+            .members
+            .iter()
+            .filter_map(MemberView::agreement)
+            .any(|it| it.standing.history.is_some());
+        for member in self
+            .members
+            .iter()
+            .filter(|it| it.says.role == Role::Gateway)
+        {
+            let warning = match member.agreement() {
+                Some(it) if it.stores_set_aside > 0 => {
+                    "the cluster did not take all of its old data; read \
+                     store.aside-*/not-handed-over.txt in its data directory, repeat what you need, \
+                     and delete that store"
+                }
+                None if has_history => {
+                    "it is too old to be compared with the others; upgrade or stop it"
+                }
+                _ => continue,
+            };
+            self.warnings.push(format!("{}: {warning}", member.id()));
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::sessions::Topic;
-use cluster::cursor::MARGIN;
+
 use futures_util::StreamExt;
 use judging::ids::{SubmissionId, TenantId};
 use serde::Serialize;
@@ -149,27 +149,27 @@ impl Service {
     }
 }
 
-/// Finds a position in this gateway's log, which can have other numbers after a repair or a
-/// restore. If the logs differ and the verdict is unknown, it repeats verdicts and skips none.
+/// Returns the sequence number after which to continue. A position from before a restore, or from a
+/// part of the history that was lost, starts the list again, so that no verdict is skipped.
 fn locate(store: &Store, (seq, hash): &Position) -> Result<u64, StoreError> {
-    let there = store
-        .verdicts_after(seq.saturating_sub(1), 1)?
-        .pop()
-        .filter(|it| it.seq == *seq);
-    if *seq == 0 || there.is_some_and(|it| hash.is_empty() || hash_of(&it) == *hash) {
-        return Ok(*seq);
-    }
-    let newest = store.log().last_seq();
-    let from = newest.min(*seq).saturating_sub(MARGIN);
-    let near = store.verdicts_after(from, CHUNK * MAX_CHUNKS)?;
-    Ok(match near.iter().find(|it| hash_of(it) == *hash) {
-        Some(found) => found.seq,
-        // Retention or an erasure has deleted it.
-        None if there.is_none() && *seq <= newest => *seq,
-        None => from,
-    })
+    let is_known = match store
+        .log()
+        .read(seq.saturating_sub(1), 1)
+        .map_err(|it| StoreError::Broken(it.to_string()))?
+        .first()
+    {
+        Some(event) if event.seq == *seq => {
+            let there = store.verdicts_after(seq - 1, 1)?.pop();
+            there.is_some_and(|it| it.seq == *seq && hash_of(&it).starts_with(hash))
+        }
+        // Retention or an erasure may have deleted it.
+        _ => *seq <= store.log().last_seq() && !store.is_foreign_number(*seq)?,
+    };
+    Ok(if is_known { *seq } else { 0 })
 }
 
+/// Identifies an event by its judgement and its time. Cursors of 0.3.0 have only the first part.
 fn hash_of(verdict: &LoggedVerdict) -> String {
-    blake3::hash(verdict.judgement.to_string().as_bytes()).to_hex()[..12].to_owned()
+    let judgement = blake3::hash(verdict.judgement.to_string().as_bytes()).to_hex();
+    format!("{}{:x}", &judgement[..12], verdict.at.0)
 }

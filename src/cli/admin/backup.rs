@@ -169,7 +169,7 @@ impl Restore {
         }
         anstream::eprintln!(
             "warning: keys that were revoked and passwords that were changed after the backup work \
-             again, and webhooks may be sent again"
+             again, users that were erased after it are back, and webhooks may be sent again"
         );
         Ok(ExitCode::SUCCESS)
     }

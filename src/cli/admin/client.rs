@@ -122,7 +122,8 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     let supervision = supervision(config, &Arc::default());
     let store = Store::open(StoreConfig::new(data), &supervision, SystemClock::shared());
     let store = store.context("failed to open the store")?;
-    if store.position()?.is_some() {
+    let state = store.replica_state()?;
+    if state.position.is_some() && !state.is_changed {
         store.close();
         anyhow::bail!(GATEWAY);
     }

@@ -19,7 +19,7 @@ impl Store {
     /// files it removed.
     pub async fn sweep_artifacts(&self) -> Result<usize, LogError> {
         let artifacts = &self.shared.artifacts;
-        artifacts.protect_for_damaged_database();
+        artifacts.protect_for_other_databases();
         if !artifacts.may_remove() {
             return Ok(0);
         }

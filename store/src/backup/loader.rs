@@ -4,13 +4,18 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use judging::ids::Timestamp;
+
 use crate::StoreError;
 use crate::database::Database;
 use crate::database::checkpoint::{Checkpoint, Commit};
 use crate::database::redo;
-use crate::database::tables::Writes;
+use crate::database::tables::{Table, Writes};
 use crate::index::arrivals;
 use crate::recovery::damage;
+use crate::replica::history::RestoredRecord;
+use crate::schema::codec::encode;
+use crate::schema::keys;
 
 const CACHE_BYTES: u64 = 16 << 20;
 /// Rows are collected up to this size and then written and synced together.
@@ -60,6 +65,17 @@ impl Loader {
         redo::decode_rows(rows, |key, value| {
             self.put(key.to_vec(), value.map(<[u8]>::to_vec))
         })
+    }
+
+    /// Notes that the rows come from a backup to which the operator goes back now.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the note cannot be written.
+    pub fn mark_restored(&mut self, now: Timestamp) -> Result<(), StoreError> {
+        self.put(
+            Table::Meta.key(keys::RESTORED),
+            Some(encode(&RestoredRecord(now.0))?),
+        )
     }
 
     /// Writes or removes a row.

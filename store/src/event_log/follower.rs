@@ -11,7 +11,7 @@ use super::EventLog;
 /// A batch of consecutive events.
 #[derive(Clone, Debug)]
 pub struct EventBatch {
-    /// The events; never empty.
+    /// The events. There are none if the numbers up to `through` were deleted or skipped.
     pub events: Vec<Arc<Sequenced>>,
     /// The sequence number up to which the log has been read.
     pub through: u64,
@@ -64,10 +64,10 @@ impl Reader {
                 return None;
             }
         };
-        // An empty result means that the unread events have been deleted.
+
         self.seq = events.last().map_or(newest, |last| last.seq);
         let through = self.seq;
-        (!events.is_empty()).then_some(EventBatch { events, through })
+        Some(EventBatch { events, through })
     }
 }
 

@@ -1,5 +1,5 @@
-//! The table of a replica's most recent commits. A repair republishes or undoes them from here. A
-//! single server has no such table, because its log cannot lose a commit.
+//! The table of a replica's most recent commits. A handover publishes them from here. A server
+//! that was never a gateway has no such table.
 //!
 //! Entries form a ring. Each has a head and a body, both in JSON and split into small rows.
 
@@ -16,7 +16,7 @@ use crate::schema::codec::{Record, decode_among};
 use crate::writer::fold::{Batch, rows};
 
 /// The size of the ring. A power cut costs a stream about half a minute. Older commits are
-/// repaired record by record.
+/// handed over record by record.
 const CAPACITY: u64 = 1024;
 /// The key of the number of commits so far.
 const COUNT: &[u8] = b"count";
@@ -32,9 +32,11 @@ pub(crate) struct Head {
 
 /// One write of a commit.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Change {
-    pub(crate) before: Option<RecordSet>,
-    pub(crate) after: RecordSet,
+pub struct Change {
+    /// The record that it replaced.
+    pub before: Option<RecordSet>,
+    /// The record that it wrote.
+    pub after: RecordSet,
 }
 
 /// `commits/<key><number>`: a piece of JSON.
@@ -55,10 +57,7 @@ impl Batch<'_> {
         self.put_json(COUNT, &(count + 1))?;
         self.put_json(&slot_key(count), &head.receipt.id)?;
         self.put_json(&body_key(head.receipt.id), &body)?;
-        self.put_commit_head(head)
-    }
 
-    pub(crate) fn put_commit_head(&mut self, head: &Head) -> Result<(), StoreError> {
         self.put_json(&head_key(head.receipt.id), head)
     }
 

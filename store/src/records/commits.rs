@@ -12,8 +12,8 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
 use judging::ids::Timestamp;
-use judging::records::commits::{CommitId, Decision, Ledger, Receipt};
-use judging::records::{AUDIT, Aggregate, Commit, PACKAGE, REVISION, RecordSet};
+use judging::records::commits::{CommitId, Receipt};
+use judging::records::{Aggregate, Commit, REVISION, RecordSet};
 
 use crate::database::tables::Table;
 use crate::event_log::LogError;
@@ -33,18 +33,21 @@ impl Batch<'_> {
         offset: Option<u64>,
         new: &mut Vec<Arc<Sequenced>>,
     ) -> Result<bool, StoreError> {
-        match commit.decide(self)? {
-            Decision::Reject => return Ok(false),
-            Decision::Confirm => return self.confirm(commit.id, offset).map(|()| true),
-            Decision::Apply { undo } => undo.into_iter().try_for_each(|id| self.undo(id))?,
+        if self.commit_head(commit.id)?.is_some() {
+            return Ok(true);
         }
+        for condition in &commit.conditions {
+            if self.revision(&condition.aggregate)? != condition.revision {
+                return Ok(false);
+            }
+        }
+        // A server that has left a cluster may have to hand its commits over later.
+        let offset = offset.or(self.has(Table::Meta, keys::CHANGED)?.then_some(0));
+        self.digest.add(commit.id.0.as_bytes());
         self.has_commit = true;
         let receipt = commit.receipt();
         for amendment in commit.amendments {
-            let event = Event::Amended(Box::new(amendment));
-            if !self.concerns_erased(&event)? {
-                new.extend(self.apply(event)?);
-            }
+            new.extend(self.apply_logged(Event::Amended(Box::new(amendment)))?);
         }
         let mut body = Vec::new();
         for set in commit.writes {
@@ -70,90 +73,15 @@ impl Batch<'_> {
         Ok(true)
     }
 
-    /// Prepares to read the log again from the offset `first`. Retention has dropped the commits
-    /// before it, and all others are unconfirmed.
-    pub(crate) fn reread_commits_from(&mut self, first: u64) -> Result<(), StoreError> {
-        for mut head in self.commit_heads()? {
-            head.receipt.is_confirmed = head.offset < first;
-            self.put_commit_head(&head)?;
-        }
-        Ok(())
-    }
-
-    /// Applies a single record from the log. If it is a revision, another replica has restored the
-    /// records of that commit without the commit itself.
-    pub(crate) fn logged_record(
-        &mut self,
-        set: RecordSet,
-        offset: u64,
-    ) -> Result<bool, StoreError> {
-        if set.kind == REVISION
-            && let Ok(id) = serde_json::from_str(&set.value)
-        {
-            self.confirm(id, Some(offset))?;
-        }
-        record_sets::fold(self, set)
-    }
-
     pub(crate) fn purge_commits(&mut self, before: Timestamp) -> Result<(), StoreError> {
         let heads = self.commit_heads()?.into_iter();
-        let mut old = heads.take_while(|it| it.receipt.is_confirmed && it.at < before);
+        let mut old = heads.take_while(|it| it.at < before);
         old.try_for_each(|head| self.forget_commit(head.receipt.id))
     }
-
-    fn confirm(&mut self, id: CommitId, offset: Option<u64>) -> Result<(), StoreError> {
-        let Some(mut head) = self.commit_head(id)?.filter(|it| !it.receipt.is_confirmed) else {
-            return Ok(());
-        };
-        head.receipt.is_confirmed = true;
-        head.offset = offset.unwrap_or(head.offset);
-        self.put_commit_head(&head)
-    }
-
-    fn undo(&mut self, id: CommitId) -> Result<(), StoreError> {
-        let (mut aggregates, mut audit) = (Vec::new(), Vec::new());
-        for Change { before, after } in self.commit_body(id)?.unwrap_or_default() {
-            if record_sets::remove_if(self, &after.kind, &after.key, |it| *it == after)?
-                && let Some(before) = before
-            {
-                record_sets::fold(self, before)?;
-            }
-            match &*after.kind {
-                REVISION => aggregates.push(after.key),
-                PACKAGE => self.note_undone(&after)?,
-                AUDIT => audit.push(after.value),
-                _ => {}
-            }
-        }
-        tracing::error!(
-            ?aggregates,
-            ?audit,
-            "a change was undone: the stream lost it, and a conflicting change came first"
-        );
-        metrics::counter!("gavel_commits_undone_total").increment(1);
-        self.resets_readers = true;
-        self.forget_commit(id)
-    }
-}
-
-impl Ledger for Batch<'_> {
-    type Error = StoreError;
 
     fn revision(&self, aggregate: &Aggregate) -> Result<Option<CommitId>, StoreError> {
         let set = record_sets::current(self, REVISION, &aggregate.to_string())?;
         Ok(set.and_then(|it| serde_json::from_str(&it.value).ok()))
-    }
-
-    fn receipt(&self, id: CommitId) -> Result<Option<Receipt>, StoreError> {
-        Ok(self.commit_head(id)?.map(|it| it.receipt))
-    }
-
-    fn unconfirmed(&self) -> Result<Vec<Receipt>, StoreError> {
-        if !self.has(Table::Meta, keys::REPAIRING)? {
-            return Ok(Vec::new());
-        }
-        let receipts = self.commit_heads()?.into_iter().map(|it| it.receipt);
-        Ok(receipts.filter(|it| !it.is_confirmed).collect())
     }
 }
 
@@ -173,7 +101,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn has_commit(&self, id: CommitId) -> Result<bool, StoreError> {
-        self.read_ledger(|ledger| Ok(ledger.receipt(id)?.is_some()))
+        self.read_ledger(|ledger| Ok(ledger.commit_head(id)?.is_some()))
     }
 
     /// Returns the values of a package's record that this replica has undone. Copies of them may
@@ -185,33 +113,37 @@ impl Store {
         self.read_ledger(|ledger| ledger.undone_values(key))
     }
 
-    /// Returns the commits that a repair has not yet found in the log, oldest first.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn unconfirmed_commits(&self) -> Result<Vec<Receipt>, StoreError> {
-        self.read_ledger(|ledger| ledger.unconfirmed())
+    /// Notes values of package records for [`Store::undone_package_values`].
+    pub fn note_undone(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
+        self.change(Replication::Undone(sets))
     }
 
-    /// Returns a recent commit for a repair. Its amendments are repaired with the other events.
+    /// Returns the receipts of the recent commits, oldest first.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn restored_commit(&self, receipt: Receipt) -> Result<Commit, StoreError> {
-        let body = self.read_ledger(|ledger| ledger.commit_body(receipt.id))?;
-        Ok(Commit {
-            id: receipt.id,
-            conditions: receipt.conditions,
-            writes: body.into_iter().flatten().map(|it| it.after).collect(),
-            amendments: Vec::new(),
-            restored: true,
+    pub fn recent_commits(&self) -> Result<Vec<Receipt>, StoreError> {
+        let heads = self.read_ledger(|ledger| ledger.commit_heads())?;
+        Ok(heads.into_iter().map(|it| it.receipt).collect())
+    }
+
+    /// Returns a recent commit with its writes.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn recent_commit(
+        &self,
+        id: CommitId,
+    ) -> Result<Option<(Receipt, Vec<Change>)>, StoreError> {
+        self.read_ledger(|ledger| {
+            let receipt = ledger.commit_head(id)?.map(|it| it.receipt);
+            Ok(receipt.zip(ledger.commit_body(id)?))
         })
     }
 
-    /// Forgets how to undo the commits before this time, and thereby the values that they replaced.
+    /// Forgets the commits before this time, and thereby the values that they replaced.
     pub fn purge_commits(&self, before: Timestamp) -> BoxFuture<'static, Result<(), LogError>> {
-        let purged = self.replication(Replication::Purge(Purge::Commits(before)), 0, |_| {});
-        purged.map_ok(drop).boxed()
+        self.change(Replication::Purge(Purge::Commits(before)))
     }
 
     /// Returns a number that grows with the commits. When this returns, the journal and the
@@ -221,7 +153,7 @@ impl Store {
         *self.shared.commits.read()
     }
 
-    fn read_ledger<T>(
+    pub(crate) fn read_ledger<T>(
         &self,
         read: impl Fn(&Batch<'_>) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {

@@ -94,7 +94,7 @@ mod tests {
             deferral: None,
             aside: None,
             restored: false,
-            decides: false,
+            key_free_at: None,
         }
     }
 

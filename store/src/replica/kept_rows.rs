@@ -1,5 +1,5 @@
 //! Copies the results and tallies of deleted submissions between replicas. A replica computes them
-//! from the stream, but a recreated stream lacks the submissions.
+//! itself, so it lacks those of submissions that it never had.
 //!
 //! **Invariant**: a copied row never replaces a later one, and never undoes an erasure.
 
@@ -41,6 +41,20 @@ impl Store {
             }
             Ok(rows)
         })
+    }
+
+    /// Returns those rows of another replica that are ahead of this one's.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn missing_kept_rows(&self, rows: Vec<KeptRow>) -> Result<Vec<KeptRow>, StoreError> {
+        let mut missing = Vec::new();
+        for row in rows {
+            if self.read_ledger(|it| it.is_ahead(&row))? {
+                missing.push(row);
+            }
+        }
+        Ok(missing)
     }
 }
 

@@ -11,7 +11,7 @@ mod version_2;
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -24,8 +24,8 @@ use crate::database::Database;
 use crate::database::checkpoint::Checkpoint;
 use crate::error::in_full;
 use crate::event_log::LogError;
-use crate::writer::requests::{Request, Snapshot, SnapshotReply};
-use crate::{ExportSink, Loader, Position, Shared, Store, StoreError};
+use crate::writer::requests::{Request, SnapshotReply};
+use crate::{ExportSink, Loader, Shared, Store, StoreError};
 
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -58,15 +58,10 @@ impl Store {
         Ok(())
     }
 
-    /// Replaces this store's content with a snapshot. Local data is lost, so the snapshot is
-    /// rejected unless its log offset is greater than `beyond`.
-    pub fn import(
-        &self,
-        from: &Path,
-        beyond: Option<u64>,
-    ) -> BoxFuture<'static, Result<(), LogError>> {
-        let file = from.to_owned();
-        self.snapshot(Snapshot { file, beyond })
+    /// Replaces this store's content with a snapshot. The old content becomes one of the
+    /// [previous stores](Store::previous_stores).
+    pub fn import(&self, from: &Path) -> BoxFuture<'static, Result<(), LogError>> {
+        self.snapshot(from.to_owned())
     }
 
     /// Returns the data directory.
@@ -75,7 +70,7 @@ impl Store {
         &self.shared.config.dir
     }
 
-    fn snapshot(&self, snapshot: Snapshot) -> BoxFuture<'static, Result<(), LogError>> {
+    fn snapshot(&self, snapshot: PathBuf) -> BoxFuture<'static, Result<(), LogError>> {
         let (reply, answer) = oneshot::channel();
         let request = Request::Snapshot { snapshot, reply };
         if self.shared.intake.push(request, 0).is_err() {
@@ -97,9 +92,9 @@ fn at(path: &Path) -> impl Fn(io::Error) -> StoreError + '_ {
 
 /// Handles a snapshot request. An invalid snapshot fails the request but not the store. A large one
 /// takes minutes, so the heartbeat is ticked meanwhile.
-pub(crate) fn answer(shared: &Shared, snapshot: Snapshot, reply: SnapshotReply, beat: &Heartbeat) {
+pub(crate) fn answer(shared: &Shared, snapshot: &Path, reply: SnapshotReply, beat: &Heartbeat) {
     let done = std::thread::scope(|scope| {
-        let importing = scope.spawn(|| import(shared, &snapshot.file, snapshot.beyond));
+        let importing = scope.spawn(|| import(shared, snapshot));
         while !importing.is_finished() {
             beat.tick();
             std::thread::sleep(TICK_INTERVAL);
@@ -113,19 +108,18 @@ pub(crate) fn answer(shared: &Shared, snapshot: Snapshot, reply: SnapshotReply, 
     drop(reply.send(done));
 }
 
-fn import(shared: &Shared, from: &Path, beyond: Option<u64>) -> Result<(), StoreError> {
+fn import(shared: &Shared, from: &Path) -> Result<(), StoreError> {
     let dir = shared.config.dir.join("store");
-    let (next, old) = (dir.with_extension("next"), dir.with_extension("old"));
+    let next = dir.with_extension("next");
     Loader::discard(&next)?;
-    Loader::discard(&old)?;
-    let reached = fill(shared, from, &next).map(|at| at.map(|at| at.offset));
-    if !reached.as_ref().is_ok_and(|reached| *reached > beyond) {
+    if let Err(error) = fill(shared, from, &next) {
         Loader::discard(&next)?;
-        return Err(reached.err().unwrap_or(StoreError::Behind));
+        return Err(error);
     }
     let mut slot = shared.database.write();
     drop(slot.take());
-    fs::rename(&dir, &old).map_err(at(&dir))?;
+    super::previous::retire(&shared.config.dir).map_err(at(&dir))?;
+    shared.artifacts.protect_for_other_databases();
     fs::rename(&next, &dir).map_err(at(&next))?;
     fs::rename(Checkpoint::path(&next), Checkpoint::path(&dir)).map_err(at(&next))?;
     let opened = Database::open(&dir, shared.config.cache_bytes)?;
@@ -137,14 +131,12 @@ fn import(shared: &Shared, from: &Path, beyond: Option<u64>) -> Result<(), Store
     crate::writer::wakeups::reach(shared, newest);
     crate::writer::wakeups::wake(shared);
     tracing::warn!(newest, "replaced this store with a peer's snapshot");
-    // A failure only wastes disk space.
-    let _ = fs::remove_dir_all(&old);
+
     Ok(())
 }
 
-/// Loads a snapshot into a new database and stores its artifacts. Returns the snapshot's log
-/// position.
-fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<Option<Position>, StoreError> {
+/// Loads a snapshot into a new database and stores its artifacts.
+fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<(), StoreError> {
     let mut input = BufReader::new(File::open(from).map_err(at(from))?);
     let read = match &read_array(&mut input)? {
         version_1::MAGIC => version_1::read,
@@ -157,8 +149,7 @@ fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<Option<Position>, S
         Part::Rows(rows) => loader.add_exported(&rows),
         Part::Artifact(hash, content) => shared.artifacts.write(std::iter::once((&hash, &content))),
     })?;
-    loader.finish()?;
-    crate::replica::position::position(&Database::open(next, shared.config.cache_bytes)?)
+    loader.finish()
 }
 
 #[cfg(test)]
@@ -191,7 +182,7 @@ mod tests {
             deferral: None,
             aside: None,
             restored: false,
-            decides: false,
+            key_free_at: None,
         }
     }
 
@@ -243,7 +234,7 @@ mod tests {
         });
         let file = here.path().join("snapshot");
         fs::write(&file, &out.written).unwrap();
-        peer.import(&file, None).await.unwrap();
+        peer.import(&file).await.unwrap();
         let reached = peer.position().unwrap().unwrap().offset;
         assert!(1 < reached && reached < out.commits, "{reached}");
         for number in 1..=out.commits {
@@ -274,11 +265,12 @@ mod tests {
             .expect("it appends");
         let mut grown = peer.log().watch();
         grown.mark_unchanged();
-        peer.import(&file, Some(8)).await.expect("it imports");
-        assert!(
-            peer.import(&file, Some(9)).await.is_err(),
-            "no further than itself"
-        );
+        peer.import(&file).await.expect("it imports");
+        let previous = peer
+            .open_previous(&peer.previous_stores().unwrap()[0])
+            .unwrap();
+        assert!(previous.has_submission(id(7)).unwrap());
+        assert!(!peer.shared.artifacts.may_remove());
         assert!(peer.artifact(early).unwrap().is_some());
         assert!(grown.has_changed().expect("it is open"));
         assert_eq!(peer.position().unwrap(), store.position().unwrap());
@@ -321,7 +313,7 @@ mod tests {
             &changed,
         ] {
             fs::write(&file, broken).unwrap();
-            assert!(store.import(&file, None).await.is_err());
+            assert!(store.import(&file).await.is_err());
         }
         assert!(store.submission(id(1)).unwrap().is_some());
         store

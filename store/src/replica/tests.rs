@@ -1,5 +1,6 @@
 //! Tests of a store that replicates an external log.
 
+use judging::amendments::{Action, Amendment};
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 use supervision::clock::ManualClock;
@@ -8,7 +9,7 @@ use supervision::{Faults, Supervision};
 use super::*;
 use crate::event_log::EventLog;
 use crate::samples::{accepted, first, id, judged};
-use crate::{State, StoreConfig};
+use crate::{History, Origin, State, StoreConfig};
 
 fn open(dir: &std::path::Path) -> Store {
     let tree = Supervision::new(Faults::off(), |_| {});
@@ -25,7 +26,7 @@ fn entry(offset: u64, events: Vec<Event>) -> Replicated {
         deferral: None,
         aside: None,
         restored: false,
-        decides: false,
+        key_free_at: None,
     }
 }
 
@@ -55,17 +56,55 @@ async fn entries_are_folded_once_and_the_position_survives() {
     assert!(store.has_verdict(first(1)).expect("it reads"));
     assert!(!store.has_submission(id(2)).expect("it reads"));
     assert_eq!(store.log().last_seq(), 2);
-    assert!(!store.is_ahead().expect("it reads"));
-    store.forget_position().await.expect("it forgets");
-    assert_eq!(store.position().expect("it reads"), None);
-    // The unfinished repair is remembered if the replica restarts while rereading the log.
-    let again = vec![entry(0, vec![accepted(1)])];
-    store.replicate(again).await.expect("it folds");
+
+    let before = store.replica_state().unwrap();
+    store.leave_history().await.unwrap();
     store.close();
-    let store = open(dir.path());
-    assert!(store.is_ahead().expect("it reads"));
-    store.repaired().await.expect("it takes note");
-    assert!(!store.is_ahead().expect("it reads"));
+    assert!(!before.is_changed && open(dir.path()).replica_state().unwrap().is_changed);
+}
+
+#[tokio::test]
+async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
+    let with_key = |n| {
+        let mut one = crate::samples::submission(n, "user");
+        one.idempotency_key = Some("once".to_owned());
+        Event::SubmissionAccepted(Box::new(one))
+    };
+    let ignore = Event::Amended(Box::new(Amendment {
+        id: "1".to_owned(),
+        submission: id(1),
+        action: Action::Ignore,
+        at: Timestamp(5),
+        by: "jury".into(),
+        reason: None,
+    }));
+    let mut results = Vec::new();
+    for purged in [0, 1] {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, origin) = (open(dir.path()), Origin::Log { compared_after: 0 });
+        store
+            .start_history(History::default(), origin, entry(0, Vec::new()).position)
+            .await
+            .unwrap();
+        let whole = vec![with_key(1), judged(1, Verdict::Ac)];
+        store
+            .replicate(vec![entry(1, whole.clone())])
+            .await
+            .unwrap();
+        assert_eq!(
+            store.delete_before(Timestamp(i64::MAX), purged).await,
+            purged
+        );
+        let reuse = Replicated {
+            key_free_at: Some(2),
+            ..entry(4, vec![with_key(2)])
+        };
+        let later = vec![entry(2, whole), entry(3, vec![ignore.clone()]), reuse];
+        results.push(store.replicate(later).await.unwrap()[2]);
+        assert_eq!(store.has_submission(id(1)).unwrap(), purged == 0);
+    }
+    assert_eq!((results[0].seq, results[0].applied), (4, true));
+    assert_eq!(results[0], results[1]);
 }
 
 #[tokio::test]
@@ -97,12 +136,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
     let folded = store.replicate(vec![restored]).await.expect("it folds");
     assert!(folded[0].applied);
     assert_eq!([1, 2, 3].map(repeats), [false; 3]);
-    // Duplicates recorded for one log do not carry over to the next.
-    let repeated = vec![entry(4, with_key(4))];
-    store.replicate(repeated).await.expect("it folds");
-    assert!(repeats(4));
-    store.forget_position().await.expect("it forgets");
-    assert!(!repeats(4));
+
     let known = store
         .known(&crate::samples::submission(1, "user").tenant, "once")
         .expect("it reads")
@@ -128,10 +162,10 @@ async fn content_outlives_a_restart_until_what_names_it_comes() {
 async fn a_store_that_was_filled_alone_is_ahead_of_any_log() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    assert!(!store.is_ahead().expect("it reads"));
+    assert!(!store.replica_state().unwrap().is_changed);
     let appended = store.log().append(vec![accepted(1)]).await;
     appended.expect("it appends");
-    assert!(store.is_ahead().expect("it reads"));
+    assert!(store.replica_state().unwrap().is_changed);
 }
 
 #[tokio::test]
@@ -141,13 +175,7 @@ async fn a_verdict_brings_its_submission_along() {
     let both = vec![accepted(1), judged(1, Verdict::Wa)];
     let entries = vec![entry(3, both)];
     let folded = store.replicate(entries).await.expect("it folds");
-    assert_eq!(
-        folded,
-        [Folded {
-            seq: 2,
-            applied: true
-        }]
-    );
+    assert_eq!((folded[0].seq, folded[0].applied), (2, true));
     // A late acceptance changes nothing.
     let late = entry(4, vec![accepted(1)]);
     assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);

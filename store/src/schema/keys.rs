@@ -8,8 +8,16 @@ use crate::database::tables::Table;
 
 pub(crate) const APPLIED: &[u8] = b"applied";
 pub(crate) const POSITION: &[u8] = b"position";
-/// `meta/repairing`: the log that this store follows may lack some of the store's data.
-pub(crate) const REPAIRING: &[u8] = b"repairing";
+/// `meta/repairing`: this replica was changed outside its log. Version 0.3.0 sets it in a repair.
+pub(crate) const CHANGED: &[u8] = b"repairing";
+/// `meta/history`: the history that this replica follows.
+pub(crate) const HISTORY: &[u8] = b"history";
+/// `meta/digest`: the digest of that history up to the position.
+pub(crate) const DIGEST: &[u8] = b"digest";
+/// `meta/restored`: when this store was restored, until it follows a log again.
+pub(crate) const RESTORED: &[u8] = b"restored";
+/// `meta/skipped`: the ranges of sequence numbers that handovers have skipped.
+pub(crate) const SKIPPED: &[u8] = b"skipped";
 
 /// `meta/understood`: the reader version that read the log up to the position.
 pub(crate) const UNDERSTOOD: &[u8] = b"understood";

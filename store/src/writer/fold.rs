@@ -2,9 +2,9 @@
 //! reads see its own writes.
 //!
 //! **Invariants**: an accepted submission is inserted only if it is absent. The first `Judged`
-//! event of a submission and generation wins, unless a repaired log has another one first. Progress
-//! of a judgement that is not pending is ignored. Ignored events are counted and get no sequence
-//! number. Log order decides, never a clock.
+//! event of a submission and generation wins. Progress of a judgement that is not pending is
+//! ignored. Ignored events are counted and get no sequence number. Log order decides, never a
+//! clock.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -19,14 +19,15 @@ use crate::StoreError;
 use crate::database::Database;
 use crate::database::tables::{Table, Writes};
 use crate::index::changes::IndexChanges;
+use crate::replica::history::Digest;
 use crate::schema::codec::{Record, decode, decode_among, encode};
 use crate::schema::convert::{
     PutBody, compile_to, judgement_to, priority_code, run_entry_to, run_to, submission_to,
 };
 use crate::schema::keys;
 use crate::schema::layouts::{
-    AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, JudgementRecord,
-    PendingRecord, QueuedEntry, SubmissionRecord,
+    AppliedRecord, Body, EventBody, EventEntry, EventRecord, IdempotencyRecord, PendingRecord,
+    QueuedEntry, SubmissionRecord,
 };
 
 /// Total inline content per record. Values are kept near 4 kB because sled can hang on large ones.
@@ -48,13 +49,17 @@ pub(crate) struct Batch<'a> {
     /// Whether to accept a submission whose idempotency key was already used; see
     /// [`crate::Replicated::restored`].
     pub(crate) restoring: bool,
-    /// Whether a verdict replaces an existing one; see [`crate::Replicated::decides`].
-    pub(crate) deciding: bool,
+    /// See [`crate::Replicated::key_free_at`].
+    pub(crate) key_free_at: Option<u64>,
+    /// Whether the entries belong to a [`crate::History`], whose replicas number events alike.
+    pub(crate) has_history: bool,
+    /// The digest of that history so far.
+    pub(crate) digest: Digest,
     /// Whether the batch changes a record.
     pub(crate) changes_records: bool,
     /// Whether the batch applies a commit.
     pub(crate) has_commit: bool,
-    /// Whether readers must load everything again: results were merged, or a commit was undone.
+    /// Whether readers must load everything again: results were merged, or a handover has ended.
     pub(crate) resets_readers: bool,
     /// The changed records that the journal remembers.
     pub(crate) journaled: Vec<crate::RecordKey>,
@@ -106,7 +111,9 @@ impl<'a> Batch<'a> {
             seq,
             now,
             restoring: false,
-            deciding: false,
+            key_free_at: None,
+            has_history: false,
+            digest: Digest::default(),
             changes_records: false,
             has_commit: false,
             resets_readers: false,
@@ -238,7 +245,7 @@ impl<'a> Batch<'a> {
             .as_ref()
             .map(|key| keys::idempotency(&submission.tenant, key));
         if let Some(used) = &once
-            && self.has(Table::Idempotency, used)?
+            && self.is_key_taken(used)?
         {
             if !self.restoring {
                 self.put_repetition(&key);
@@ -331,13 +338,10 @@ impl<'a> Batch<'a> {
         let key = keys::judgement(judgement);
         let begun = self.has(Table::Pending, &key)?;
         if self.has(Table::Judgements, &key)? {
-            if !self.deciding || self.is_stored(report, &key)? {
-                metrics::counter!("gavel_duplicate_verdicts_total").increment(1);
-                return Ok(Some(Ignored::JudgedBefore));
-            }
-            tracing::warn!(%judgement, "the log has a different verdict than this replica; using the log's");
-            self.delete_judgements(&key)?;
-        } else if !begun && self.take_queued(judgement)?.is_none() {
+            metrics::counter!("gavel_duplicate_verdicts_total").increment(1);
+            return Ok(Some(Ignored::JudgedBefore));
+        }
+        if !begun && self.take_queued(judgement)?.is_none() {
             return Ok(Some(Ignored::NotPending));
         }
         self.advance()?;
@@ -359,13 +363,12 @@ impl<'a> Batch<'a> {
         Ok(None)
     }
 
-    /// Whether the verdict stored at this key comes from the same judging attempt as `report`.
-    fn is_stored(&self, report: &VerdictReport, key: &[u8]) -> Result<bool, StoreError> {
-        let stored = self.value(Table::Judgements, key)?;
-        // An unreadable verdict is replaced.
-        let stored = stored.and_then(|value| decode_among::<JudgementRecord>("judgements", &value));
-        let times = (report.started_at.0, report.ended_at.0);
-        Ok(stored.is_some_and(|stored| (stored.body.started_at, stored.body.ended_at) == times))
+    fn is_key_taken(&self, key: &[u8]) -> Result<bool, StoreError> {
+        let Some(row) = self.value(Table::Idempotency, key)? else {
+            return Ok(false);
+        };
+        let first = decode_among::<IdempotencyRecord>("idempotency", &row);
+        Ok(first.is_none_or(|it| Some(it.seq) > self.key_free_at))
     }
 
     fn event(

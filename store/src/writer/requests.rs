@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 
 use crate::artifacts::Found;
 use crate::error::LogError;
+use crate::replica::history::{Digest, History, Origin};
 use crate::retention::tally::Tally;
 use crate::schema::expiry_keys::Target;
 
@@ -30,7 +31,7 @@ pub(crate) enum Request {
     },
     /// Import a snapshot.
     Snapshot {
-        snapshot: Snapshot,
+        snapshot: PathBuf,
         reply: SnapshotReply,
     },
     /// Apply these steps in order. Replies with the number of deleted submissions.
@@ -73,7 +74,7 @@ impl Request {
 }
 
 /// A read position: the offset and id of the last entry read.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// The offset in the log. Offsets are strictly increasing but may have gaps.
     pub offset: u64,
@@ -99,9 +100,9 @@ pub struct Replicated {
     /// first submission in the log wins and later ones are discarded. After the log has lost its
     /// tail, the order is unknown and both may have been acknowledged.
     pub restored: bool,
-    /// Whether the verdict replaces one that this replica already has. This happens when the log
-    /// lost the original and this is its first verdict since.
-    pub decides: bool,
+    /// A sequence number at which the accepting gateway found the submission's idempotency key
+    /// unused. An earlier use has expired, even if this replica has not deleted it yet.
+    pub key_free_at: Option<u64>,
 }
 
 /// Data in a log entry that gets no sequence number.
@@ -116,27 +117,32 @@ pub enum Aside {
     Note(SubmissionId, Vec<u8>),
     /// What another replica has kept of deleted submissions.
     Results(Vec<KeptRow>),
+    /// Another replica has used the sequence numbers up to this one for other events.
+    Skip(u64),
 }
 
 /// The result of applying an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Folded {
     /// The newest sequence number after the entry.
     pub seq: u64,
     /// Whether its last event changed anything. A duplicate does not. For a commit, whether it is
     /// in effect.
     pub applied: bool,
+    /// The digest after the entry, unless the store is already past it.
+    pub digest: Option<Digest>,
 }
 
 /// A replication request to the store thread.
 pub(crate) enum Replication {
     /// Apply these entries in order.
     Fold(Vec<Replicated>),
-    /// Reset the position to read the log from the start, and record that the log needs repair. The
-    /// state is kept, and known events will be skipped.
-    Forget,
-    /// The log again contains everything that this store has.
-    Repaired,
+    /// Follow this history after this position.
+    Start(Box<(History, Origin, Position)>),
+    /// The store is about to be changed outside its log.
+    Leave,
+    /// Remember that these writes were undone.
+    Undone(Vec<RecordSet>),
     /// Apply these records without changing the position.
     Records(Vec<RecordSet>),
     /// Decide a commit without changing the position.
@@ -159,9 +165,10 @@ impl Replication {
                 });
                 records.sum()
             }
-            Self::Records(sets) => sets.len(),
+            Self::Records(sets) | Self::Undone(sets) => sets.len(),
+
             Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
-            Self::Forget | Self::Repaired | Self::Understood | Self::Purge(_) => 1,
+            Self::Start(_) | Self::Leave | Self::Understood | Self::Purge(_) => 1,
         }
     }
 }
@@ -215,13 +222,6 @@ pub struct Deletion {
     pub outcome: Option<Outcome>,
     /// Its share of the user's progress.
     pub attempt: Option<Tally>,
-}
-
-/// A request to replace the store with a snapshot.
-pub(crate) struct Snapshot {
-    pub(crate) file: PathBuf,
-    /// The snapshot must be ahead of this log offset.
-    pub(crate) beyond: Option<u64>,
 }
 
 /// The reply channel of a snapshot request.

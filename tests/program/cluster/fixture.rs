@@ -29,7 +29,7 @@ use broker::Broker;
 use client::Acknowledged;
 use load::Submitted;
 use member::{Directory, Member, Start};
-use replica::{Numbers, Replica};
+use replica::Replica;
 use wire::AmqpClient;
 
 /// One test at a time.
@@ -169,24 +169,14 @@ impl Fixture {
     /// Waits until every gateway shows the expected verdict for each submission, then compares the
     /// gateways' replicas. Returns the common state.
     pub(crate) fn all_agree(&self, gateways: &[&Member], taken: &[Acknowledged]) -> Replica {
-        agree(gateways, taken, Numbers::Same)
+        agree(gateways, taken)
     }
 
     /// Asserts the invariant after any fault: every acknowledged submission has its expected
     /// verdict at every gateway.
     pub(crate) fn nothing_lost(&self, gateways: &[&Member], submitted: &Submitted) -> Replica {
         whole(submitted);
-        agree(gateways, &submitted.acknowledged, Numbers::Same)
-    }
-
-    /// Asserts the same after the stream was lost, when the order of events may differ.
-    pub(crate) fn nothing_lost_but_order(
-        &self,
-        gateways: &[&Member],
-        submitted: &Submitted,
-    ) -> Replica {
-        whole(submitted);
-        agree(gateways, &submitted.acknowledged, Numbers::Any)
+        agree(gateways, &submitted.acknowledged)
     }
 }
 
@@ -206,7 +196,7 @@ impl Drop for Fixture {
     }
 }
 
-fn agree(gateways: &[&Member], taken: &[Acknowledged], numbers: Numbers) -> Replica {
+fn agree(gateways: &[&Member], taken: &[Acknowledged]) -> Replica {
     for one in taken {
         for gateway in gateways {
             let verdict = verdict(gateway, &one.id, WAIT_TIMEOUT);
@@ -224,7 +214,7 @@ fn agree(gateways: &[&Member], taken: &[Acknowledged], numbers: Numbers) -> Repl
         let pending = pending.filter(|one| one["status"] != "done").count();
         let differences: Vec<String> = replicas
             .windows(2)
-            .flat_map(|pair| pair[0].differences(&pair[1], numbers))
+            .flat_map(|pair| pair[0].differences(&pair[1]))
             .collect();
         if pending == 0 && differences.is_empty() {
             let replica = replicas.into_iter().next().unwrap();

@@ -276,7 +276,7 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
         deferral: None,
         aside: None,
         restored: true,
-        decides: true,
+        key_free_at: None,
     };
     store.replicate(vec![entry]).await.unwrap();
     assert_eq!(

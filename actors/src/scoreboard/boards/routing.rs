@@ -136,7 +136,8 @@ impl Boards {
         let (count, keys) = self.store.journal_since(state.decided);
         state.decided = count;
         let Some(keys) = keys else {
-            return state.queue_all(Reread::KeptResults);
+            // A snapshot may have replaced the submissions too.
+            return state.queue_all(Reread::Everything);
         };
         for (kind, key) in keys {
             let reread = match kind {

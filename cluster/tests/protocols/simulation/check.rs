@@ -43,7 +43,7 @@ pub(crate) struct Counts {
     pub(crate) passed: u64,
     pub(crate) dead: u64,
     pub(crate) resends: u64,
-    pub(crate) repairs: u64,
+    pub(crate) histories: u64,
     pub(crate) snapshots: u64,
     pub(crate) duplicates: u64,
     pub(crate) records: u64,
@@ -154,7 +154,7 @@ impl Counts {
         self.passed += other.passed;
         self.dead += other.dead;
         self.resends += other.resends;
-        self.repairs += other.repairs;
+        self.histories += other.histories;
         self.snapshots += other.snapshots;
         self.duplicates += other.duplicates;
         self.records += other.records;

@@ -111,6 +111,8 @@ pub(crate) struct Core {
     pub(crate) keeps_counts: bool,
     pub(crate) check: Check,
     pub(crate) events: u64,
+    /// The history that the last marker has started.
+    pub(crate) history: u32,
     traced: bool,
     heap: BinaryHeap<Reverse<Scheduled>>,
     order: u64,
@@ -135,6 +137,7 @@ impl Core {
             keeps_counts: seed % 8 == 7,
             check: Check::default(),
             events: 0,
+            history: 0,
             traced: std::env::var_os("GAVEL_SIMULATION_TRACE").is_some(),
             heap: BinaryHeap::new(),
             order: 0,

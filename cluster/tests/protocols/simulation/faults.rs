@@ -66,7 +66,7 @@ pub(crate) fn plan(core: &mut Core) {
         };
         core.at(at, Event::Fault(fault));
         if matches!(fault, Fault::PowerCut) && core.random.permille(400) {
-            // Often also kill a gateway during the repair.
+            // Often also kill a gateway during the handover.
             let soon = at + core.random.between(1500, 8000);
             core.at(soon, Event::Fault(Fault::KillGateway));
         }
@@ -127,6 +127,10 @@ impl World {
                     .iter()
                     .any(|it| it.replica.stream_events.contains_key(id))
             }) && self.records_are_kept(Some(gateway))
+                && spared[0].replica.previous.is_empty()
+                && others
+                    .iter()
+                    .any(|it| it.replica.history == self.core.history)
         } else {
             let reached = |it: &&crate::simulation::gateway::Gateway| it.replica.position.clone();
             !self.expired

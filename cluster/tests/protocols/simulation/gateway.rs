@@ -1,7 +1,7 @@
 //! A simulated gateway. It accepts submissions, folds the stream, sweeps, repairs, handles dead
 //! letters and serves watchers. Its decisions come from `cluster::rules`.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use crate::model::{Folded, State};
 use actors::pool::PoolKind;
@@ -11,10 +11,9 @@ use cluster::rules::journal::Journal;
 use cluster::rules::leadership::{Leadership, TICK_EVERY};
 use cluster::rules::passing::Resting;
 use cluster::rules::presence::{Presence, Role};
-use cluster::rules::repair::Repair;
+
 use cluster::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
 use judging::ids::JudgementId;
-use judging::records::RecordSet;
 
 use crate::simulation::asks::Asks;
 use crate::simulation::broker::{BrokerMessage, Entry, Op, Queue, Route};
@@ -37,8 +36,8 @@ pub(crate) enum GatewayTimer {
         consumer: u64,
         entries: Vec<Entry>,
     },
-    /// Request a snapshot from a peer.
-    Snapshot,
+    /// Look for a history.
+    Join,
 }
 
 /// A publish that is not confirmed within this time has an unknown outcome.
@@ -54,14 +53,8 @@ pub(crate) enum Reading {
         last: Option<u64>,
     },
     Yes,
-    /// Looking up the stream's first offset.
-    Confirming {
-        last: Option<u64>,
-    },
-    /// Waiting for a peer's snapshot.
-    Snapshot {
-        last: Option<u64>,
-    },
+    /// The stream does not continue the replica.
+    Joining,
 }
 
 /// The purpose of a publish.
@@ -84,15 +77,7 @@ pub(crate) struct Gateway {
     pub(crate) replica: Replica,
     pub(crate) reading: Reading,
     pub(crate) consumer: u64,
-    /// The stream starts after this replica's position, so it needs a peer's snapshot.
-    pub(crate) gap: bool,
-    pub(crate) repair: Option<Repair<EventId>>,
-    /// The repair of records, which runs alongside `repair`.
-    pub(crate) repair_of_records: Repair<RecordSet>,
-    /// The events that the running repair has read from the stream.
-    pub(crate) shown: BTreeSet<EventId>,
-    /// Amendments that this replica has and that came before their verdicts in the stream.
-    pub(crate) early: Vec<EventId>,
+
     pub(crate) asks: Asks,
     pub(crate) watchers: Watchers,
     pub(crate) publishing: BTreeMap<u64, (Millis, Purpose)>,
@@ -128,11 +113,7 @@ impl Gateway {
             replica,
             reading: Reading::No,
             consumer: 0,
-            gap: false,
-            repair: None,
-            repair_of_records: Repair::new(Vec::new(), None),
-            shown: BTreeSet::new(),
-            early: Vec::new(),
+
             asks: Asks::default(),
             watchers: Watchers::default(),
             publishing: BTreeMap::new(),
@@ -165,12 +146,12 @@ impl Gateway {
         Who::Gateway(self.index)
     }
 
-    /// Returns whether the gateway is attached, caught up as far as it knows, and not repairing.
+    /// Returns whether the gateway is attached, caught up as far as it knows, and has handed over.
     pub(crate) fn is_settled(&self) -> bool {
         self.alive
             && self.session.is_some()
             && self.reading == Reading::Yes
-            && self.repair.is_none()
+            && self.replica.previous.is_empty()
     }
 
     pub(crate) fn is_idle(&self) -> bool {
@@ -188,7 +169,7 @@ impl Gateway {
     pub(crate) fn disconnected(&mut self, core: &mut Core) {
         self.session = None;
         self.reading = Reading::No;
-        self.repair = None;
+
         self.consumer += 1;
         self.publishing.clear();
         self.resting.clear();
@@ -239,7 +220,7 @@ impl Gateway {
 
     pub(crate) fn timer(&mut self, timer: GatewayTimer, core: &mut Core) {
         match timer {
-            GatewayTimer::Connect | GatewayTimer::Snapshot => {}
+            GatewayTimer::Connect | GatewayTimer::Join => {}
             GatewayTimer::Tick => {
                 if let Some(session) = self.session {
                     core.ask(self.who(), session, Op::Tick);
@@ -308,13 +289,8 @@ impl Gateway {
             return;
         }
         for entry in entries {
-            self.repair_of_records.passed(entry.offset);
             if let Body::Record(set) = &entry.message.body {
                 self.fold_record(entry, set, core);
-                self.repair_of_records.seen(set, entry.offset);
-                self.repair
-                    .iter_mut()
-                    .for_each(|it| it.passed(entry.offset));
             }
             let Some(stream_event) = entry.message.stream_event() else {
                 continue;
@@ -326,9 +302,8 @@ impl Gateway {
                 self.replica.fold(entry, stream_event.clone(), core)
             };
             self.folded(id, &stream_event, folded, core);
-            self.repair_has_read(&stream_event, entry.offset);
         }
-        self.repaired();
+
         self.watchers.show(self.index, &self.replica, core);
         if let Some(session) = self.session {
             core.ask(self.who(), session, Op::Credit(consumer));
@@ -406,7 +381,7 @@ impl Gateway {
                 self.publish(Route::Repair, body, None, core);
             }
         }
-        self.repair_due(core);
+        self.hand_over(core);
         self.write_record(core);
         self.look_after(core);
         if let Some(session) = self.session {
@@ -439,13 +414,6 @@ impl Gateway {
                 Sweep::GiveUp(_) => {}
             }
         }
-    }
-
-    pub(crate) fn publish_missing(&mut self, id: EventId, core: &mut Core) {
-        let Some(stream_event) = self.replica.stream_events.get(&id).cloned() else {
-            return;
-        };
-        self.publish(Route::Repair, Body::StreamEvent(stream_event), None, core);
     }
 
     /// Rebuilds the sweeper after a peer's snapshot was imported.

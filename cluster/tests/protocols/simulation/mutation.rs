@@ -37,28 +37,27 @@ pub(crate) enum Mutation {
     NoAnchorCheck,
     /// The anchor identifies the event instead of the publish.
     AnchorNamesEvent,
-    /// A regressed stream is read again but not repaired.
-    NoRepair,
-    /// A restart forgets that a repair is in progress.
-    RepairForgotten,
-    /// A repair ends after publishing, without waiting to read the events back.
-    RepairEndsEarly,
+    /// A handover leaves events out.
+    EventsNotHandedOver,
+    /// A restart forgets that a handover is in progress.
+    HandoverForgotten,
+    /// A handover ends after publishing, without waiting to read the events back.
+    HandoverUnverified,
     /// A watcher resumes from its sequence number, even if this gateway numbers events differently.
     SinceIsBelieved,
     /// A new gateway treats a stream that retention has truncated as complete.
     GapUnnoticed,
-    /// A hole in a recreated stream is attributed to retention.
-    GapIsBelieved,
+
     /// A record write that reappears in the stream undoes later writes.
     RepeatedWriteCounts,
-    /// A repair leaves records out.
-    RecordsNotRepaired,
+    /// A handover leaves records out.
+    RecordsNotHandedOver,
     /// An amendment that is published twice counts twice.
     AmendmentsRepeat,
 }
 
 /// All mutations.
-pub(crate) const ALL: [Mutation; 26] = [
+pub(crate) const ALL: [Mutation; 25] = [
     Mutation::AckBeforeConfirm,
     Mutation::AckOnAnyChannel,
     Mutation::LastVerdictWins,
@@ -76,13 +75,12 @@ pub(crate) const ALL: [Mutation; 26] = [
     Mutation::EchoBeforeDurable,
     Mutation::NoAnchorCheck,
     Mutation::AnchorNamesEvent,
-    Mutation::NoRepair,
-    Mutation::RepairForgotten,
-    Mutation::RepairEndsEarly,
+    Mutation::EventsNotHandedOver,
+    Mutation::HandoverForgotten,
+    Mutation::HandoverUnverified,
     Mutation::SinceIsBelieved,
     Mutation::GapUnnoticed,
-    Mutation::GapIsBelieved,
     Mutation::RepeatedWriteCounts,
-    Mutation::RecordsNotRepaired,
+    Mutation::RecordsNotHandedOver,
     Mutation::AmendmentsRepeat,
 ];

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use cluster::rules::repair::Repair;
 use cluster::rules::replica::Position;
 use judging::ids::Timestamp;
 use judging::records::RecordSet;
@@ -75,13 +74,6 @@ impl Gateway {
             core.check.counts.records += 1;
         }
         self.leaves_journal(&name(set), core);
-    }
-
-    /// Starts republishing the records that the stream lacks.
-    pub(crate) fn begin_repair_of_records(&mut self, last: Option<u64>, core: &Core) {
-        let own = self.replica.records.values().cloned();
-        let own = own.filter(|_| !core.broken(Mutation::RecordsNotRepaired));
-        self.repair_of_records = Repair::new(own.collect(), last);
     }
 }
 

@@ -10,7 +10,7 @@ use crate::simulation::broker::Entry as StreamEntry;
 use crate::simulation::core::Core;
 use crate::simulation::mutation::Mutation;
 use crate::simulation::records::Records;
-use crate::simulation::stream_events::{EventId, StreamEvent, Verdict, acceptance};
+use crate::simulation::stream_events::{Body, EventId, StreamEvent, Verdict, acceptance};
 
 /// Everything on disk.
 #[derive(Clone, Debug, Default)]
@@ -21,8 +21,9 @@ pub(crate) struct Replica {
     pub(crate) stream_events: HashMap<EventId, StreamEvent>,
     pub(crate) records: Records,
     pub(crate) position: Option<Position>,
-    /// Whether a repair is in progress.
-    pub(crate) repairing: bool,
+    pub(crate) history: u32,
+    /// What replaced replicas had, until this one is known to have it.
+    pub(crate) previous: Vec<Body>,
 }
 
 impl Replica {

@@ -10,9 +10,9 @@ impl World {
     /// Describes something that has not settled yet, if anything.
     pub(crate) fn unrest(&self) -> Option<String> {
         if let Some(gateway) = self.gateways.iter().find(|it| !it.is_settled()) {
-            let repairing = gateway.repair.is_some();
+            let left = gateway.replica.previous.len();
             return Some(format!(
-                "gateway {} is {:?}, repairing: {repairing}",
+                "gateway {} is {:?}, with {left} to hand over",
                 gateway.index, gateway.reading
             ));
         }
@@ -53,7 +53,7 @@ impl World {
             }
         }
         let stream_events: BTreeSet<EventId> = first.stream_events.keys().copied().collect();
-        // After a repair, replicas number events differently, and only the verdict is guaranteed to
+        // A power cut can renumber events, and only the verdict is guaranteed to
         // be delivered.
         let shown = if self.core.profile.power_cuts {
             first.verdicts().into_values().map(|(_, id)| id).collect()

@@ -6,7 +6,7 @@ use crate::simulation::broker::Broker;
 use crate::simulation::client::{Client, ClientTask, Request, Response};
 use crate::simulation::core::{Core, Event, Profile, Who};
 use crate::simulation::faults::{Fault, QUIET_AT, plan};
-use crate::simulation::gateway::{Gateway, GatewayTimer, Reading};
+use crate::simulation::gateway::{Gateway, GatewayTimer};
 use crate::simulation::judgehost::{HostTimer, Judgehost};
 use crate::simulation::mutation::Mutation;
 use crate::simulation::replica::Replica;
@@ -22,7 +22,7 @@ pub(crate) struct World {
     pub(crate) gateways: Vec<Gateway>,
     pub(crate) hosts: Vec<Judgehost>,
     pub(crate) clients: Vec<Client>,
-    /// Whether retention has deleted entries, so that the stream alone cannot rebuild a replica.
+    /// Whether a new replica needs a snapshot, because of retention or a new history.
     pub(crate) expired: bool,
     pub(crate) over: bool,
 }
@@ -205,26 +205,9 @@ impl World {
                 let session = self.broker.open(who);
                 gateway.connected(session, &mut self.core);
             }
-            GatewayTimer::Snapshot => {
-                let peer = self.peer_of(index);
-                self.gateways[index].snapshot(peer, &mut self.core);
-            }
+            GatewayTimer::Join => self.join(index),
             timer => gateway.timer(timer, &mut self.core),
         }
-    }
-
-    /// Returns the replica of the live peer that has read furthest, if it is ahead of this one.
-    fn peer_of(&self, index: usize) -> Option<Replica> {
-        let own = &self.gateways[index];
-        let frozen = |peer: &Gateway| self.core.is_frozen(peer.who()).is_some();
-        let peers = self.gateways.iter().filter(|peer| {
-            let waits = matches!(peer.reading, Reading::Snapshot { .. });
-            peer.index != index && peer.alive && !frozen(peer) && !waits
-        });
-        let reached = |of: &Gateway| of.replica.position.as_ref().map(|at| at.offset);
-        let furthest = peers.max_by_key(|peer| reached(peer))?;
-        let helps = reached(furthest) > reached(own);
-        helps.then(|| furthest.replica.clone())
     }
 
     fn host_timer(&mut self, index: usize, life: u32, timer: HostTimer) {
@@ -301,7 +284,10 @@ impl World {
         match who {
             Who::Gateway(index) => {
                 let old = &mut self.gateways[index];
-                let replica = std::mem::take(&mut old.replica);
+                let mut replica = std::mem::take(&mut old.replica);
+                replica
+                    .previous
+                    .retain(|_| !self.core.broken(Mutation::HandoverForgotten));
                 *old = Gateway::new(index, old.life, replica, now);
                 old.start(&mut self.core);
             }

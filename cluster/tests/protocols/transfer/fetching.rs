@@ -299,14 +299,13 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
     let fixture = Fixture::new(&bad.iter().collect::<Vec<_>>());
     let transfer = fixture.open();
     let to = fixture.dir.path().join("snapshot");
-    let error = transfer.snapshot(&to).await.unwrap_err();
+    let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
+    let error = transfer.snapshot(urls.clone(), &to).await.unwrap_err();
     assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 3));
     assert_eq!(names(fixture.dir.path()), ["cache"]);
     let good = Gateway::of(wire::snapshot(), with_hash(&content));
-    let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
     urls.push(good.url.clone());
-    fixture.gateways.send_replace(urls);
-    transfer.snapshot(&to).await.unwrap();
+    transfer.snapshot(urls, &to).await.unwrap();
     assert!(fs::read(&to).unwrap() == content);
     assert_eq!(names(fixture.dir.path()), ["cache", "snapshot"]);
     assert_eq!(good.asked(), 1);

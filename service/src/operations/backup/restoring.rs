@@ -100,6 +100,7 @@ fn unpack(
         return Err(refused(path, NO_STORE));
     }
     progress.report("Opening the restored store", 0, None);
+    loader.mark_restored(supervision::clock::wall_now())?;
     Ok(loader.finish()?)
 }
 

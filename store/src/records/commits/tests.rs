@@ -51,7 +51,7 @@ async fn read(store: &Store, first: u64, commits: &[Commit]) -> Vec<bool> {
         deferral: None,
         aside: Some(Aside::Commit(commit.clone())),
         restored: false,
-        decides: false,
+        key_free_at: None,
     });
     let folded = store.replicate(entries.collect()).await.unwrap();
     folded.iter().map(|it| it.applied).collect()
@@ -115,43 +115,6 @@ async fn a_write_of_an_older_gateway_does_not_replace_a_commit() {
     };
     store.keep_records(vec![later]).await.unwrap();
     assert_eq!(store.record(CONTEST, "a").unwrap(), Some(committed));
-}
-
-#[tokio::test]
-async fn lost_commits_are_restored_unless_a_conflicting_one_came_first() {
-    let [(_one, ahead), (_other, behind)] = [temporary(), temporary()];
-    let log = [
-        commit(1, "a", None),
-        commit(5, "a", Some(1)),
-        commit(6, "a", Some(5)),
-        commit(7, "b", None),
-        commit(8, "b", None),
-    ];
-    assert_eq!(read(&ahead, 0, &log).await, [true, true, true, true, false]);
-    // The log loses all but its first entry, and a gateway with a slow clock commits.
-    let mut log = vec![log[0].clone(), commit(2, "a", Some(1))];
-    ahead.forget_position().await.unwrap();
-    assert_eq!(read(&ahead, 0, &log).await, [true, true]);
-    let lost = ahead.unconfirmed_commits().unwrap().into_iter();
-    log.extend(lost.map(|it| ahead.restored_commit(it).unwrap()));
-    assert_eq!(read(&ahead, 2, &log[2..]).await, [true]);
-    assert_eq!(read(&behind, 0, &log).await, [true; 3]);
-    assert_eq!(ahead.unconfirmed_commits().unwrap(), []);
-    assert_eq!(ahead.records(None).unwrap(), behind.records(None).unwrap());
-    assert_eq!(
-        ahead.records_digest().unwrap(),
-        behind.records_digest().unwrap()
-    );
-}
-
-#[tokio::test]
-async fn a_rejected_commit_stays_rejected_after_retention_has_dropped_its_rival() {
-    let (_dir, store) = temporary();
-    let log = [commit(1, "a", None), commit(2, "a", None)];
-    assert_eq!(read(&store, 0, &log).await, [true, false]);
-    store.forget_position().await.unwrap();
-    assert_eq!(read(&store, 1, &log[1..]).await, [false]);
-    assert_eq!(store.unconfirmed_commits().unwrap(), []);
 }
 
 #[tokio::test]

@@ -33,5 +33,5 @@ fn a_backup_of_one_gateway_restores_a_cluster_on_an_empty_broker() {
     submitted
         .acknowledged
         .push(fixture.submit(&Program::right("new")));
-    fixture.nothing_lost_but_order(&[&restored, &empty], &submitted);
+    fixture.nothing_lost(&[&restored, &empty], &submitted);
 }

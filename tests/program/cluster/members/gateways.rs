@@ -29,7 +29,7 @@ fn row_18_a_killed_gateway_resumes_where_it_was() {
     }
     fixture.nothing_lost(&[&first, &second], &load.stop());
     assert_eq!(first.metric("gavel_stream_repaired_total"), 0.0);
-    assert!(!first.log().contains("repairing it"));
+    assert!(!first.log().contains("not the one this replica knows"));
 }
 
 #[test]

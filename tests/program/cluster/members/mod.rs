@@ -3,6 +3,7 @@
 mod access;
 mod access_races;
 mod admission;
+mod agreement;
 mod backups;
 mod cancelling;
 mod contest_races;
@@ -19,6 +20,7 @@ mod gateways;
 mod imports;
 mod judgehosts;
 mod languages;
+mod layouts;
 mod leaders;
 mod looks;
 mod object_storage;

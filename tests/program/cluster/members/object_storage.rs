@@ -41,7 +41,7 @@ fn assert_has_source(gateway: &Member, id: &str) {
 }
 
 #[test]
-fn a_repair_republishes_evicted_sources_and_an_outage_stops_no_judging() {
+fn a_new_stream_keeps_evicted_sources_and_an_outage_stops_no_judging() {
     let (fixture, mut s3) = (Fixture::new(), Seaweed::start());
     let (mut first, _host) = (gateway(&fixture, &s3, "g1"), fixture.judgehost("j1"));
     let taken = submit_long(&fixture, "early", 3);
@@ -50,7 +50,7 @@ fn a_repair_republishes_evicted_sources_and_an_outage_stops_no_judging() {
     first.kill();
     fixture.wire().delete_queue(&fixture.topology.events());
     first.start_again();
-    first.logs("the stream has everything again", WAIT_TIMEOUT);
+    first.logs("has the cluster's history again", WAIT_TIMEOUT);
     let second = fixture.gateway("g2");
     for one in &taken {
         assert_eq!(verdict(&second, &one.id, WAIT_TIMEOUT), "AC");

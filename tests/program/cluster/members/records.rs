@@ -15,7 +15,7 @@ use crate::common::waiting::within;
 
 /// The digest of no records.
 const NONE: &str = "0000000000000000";
-/// The number of records that two gateways have in common when they reconcile the others.
+/// The number of records that two gateways have in common when one hands over the others.
 const SHARED: u64 = 60;
 
 pub(super) fn digest(gateway: &Member) -> Value {
@@ -95,17 +95,17 @@ fn row_30_records_survive_a_lost_stream() {
 
     fixture.wire().delete_queue(&fixture.topology.events());
     for gateway in [&first, &second] {
-        gateway.logs("the stream has everything again", WAIT_TIMEOUT);
+        gateway.logs("has the cluster's history again", WAIT_TIMEOUT);
         gateway.ready();
     }
     write_concurrently(&fixture, &[&first, &second], "after");
     agree(&[&first, &second], "after", 7);
     let all = versions(&first, "after");
-    drop((first, second));
     let alone = fixture.gateway("g3");
+    agree(&[&alone, &first], "after", 7);
+    drop((first, second));
     assert_eq!(versions(&alone, "after"), all);
     assert_eq!(versions(&alone, "before").len(), 7);
-    assert_eq!(alone.metric("gavel_records_unknown_total"), 1.0);
 }
 
 #[test]
@@ -129,11 +129,12 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     drop((second, third));
     let lonely = without_history(&fixture, "g4");
     assert!(versions(&lonely, "early").is_empty());
-    // Both gateways read these from the stream. Their hours put each into a bucket of its own.
+    // Both gateways read these from the stream.
     for hour in 1..=SHARED {
         future_record(&fixture, "ev.record", &hour.to_string(), hour * 3_600_000);
     }
     first.start_again();
+    first.ready();
     agree(&[&lonely, &first], "early", 7);
     let republished = first.metric("gavel_records_republished_total");
     assert!((1.0..SHARED as f64).contains(&republished), "{republished}");

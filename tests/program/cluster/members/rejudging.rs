@@ -178,7 +178,7 @@ fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
     all_show(&jury, &[&first, &second], &ids, &expected);
 
     fixture.wire().delete_queue(&fixture.topology.events());
-    first.logs("the stream has everything again", WAIT_TIMEOUT);
+    first.logs("has the cluster's history again", WAIT_TIMEOUT);
     let third = fixture.gateway("g3");
     once(200, || jury.who.get(third.url(), &path));
     all_show(&jury, &[&first, &second, &third], &ids, &expected);

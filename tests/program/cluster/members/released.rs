@@ -1,5 +1,6 @@
 //! Compatibility with released versions, which `deploy/test upgrade` builds.
 
+mod histories;
 mod previous;
 
 use serde_json::json;

@@ -52,8 +52,7 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
     second.becomes_ready(WAIT_TIMEOUT);
 }
 
-/// After a repair, gateways may number events differently. The last sequence number at one may not
-/// exist at another.
+/// After a restore, a client's last sequence number may not exist any more.
 #[test]
 fn a_watcher_that_comes_with_a_number_from_elsewhere_gets_its_verdict() {
     let fixture = Fixture::new();

@@ -11,7 +11,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{ask, get};
 use crate::common::waiting::within;
 
-fn create(at: &Member, id: &str) {
+pub(super) fn create(at: &Member, id: &str) {
     let body =
         json!({"id": id, "name": "Old", "startTime": "2047-01-09T09:00:00Z", "duration": "5h"});
     let response = ask(at.url(), "POST /api/v1/contests", &[], &body);
@@ -24,7 +24,7 @@ fn edit(at: &Member, id: &str, body: &Value) {
 }
 
 /// Returns the name of a contest, or the code of the error.
-fn name(at: &Member, id: &str) -> Value {
+pub(super) fn name(at: &Member, id: &str) -> Value {
     let response = get(at.url(), &format!("/api/v1/contests/{id}"));
     response.json()[if response.status == 200 {
         "name"
@@ -34,7 +34,7 @@ fn name(at: &Member, id: &str) -> Value {
     .clone()
 }
 
-fn relayed(fixture: &Fixture, mut start: Start) -> (Member, Relay) {
+pub(super) fn relayed(fixture: &Fixture, mut start: Start) -> (Member, Relay) {
     let relay = Relay::before(&mut start);
     let member = fixture.start(start);
     member.ready();
@@ -123,6 +123,11 @@ fn a_lost_commit_is_restored_or_else_undone_whole_and_reported() {
     }
     assert_eq!(first.metric("gavel_commits_undone_total"), 1.0);
     assert!(first.log().contains("a change was undone"));
+    within("the status names the report", WAIT_TIMEOUT, || {
+        system(&second)["cluster"]["warnings"]
+            .to_string()
+            .contains("not-handed-over.txt")
+    });
 }
 
 #[test]

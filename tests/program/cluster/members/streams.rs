@@ -1,14 +1,11 @@
 //! The event stream is truncated or deleted.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
-
-use serde_json::Value;
+use std::time::Duration;
 
 use crate::cluster::fixture::client::{self, Acknowledged, Program};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::replica::Replica;
+
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::waiting::within;
@@ -208,32 +205,11 @@ fn reads_in_chunks(fixture: &Fixture) {
     }
 }
 
-/// Asserts that gateways agree on submissions and verdicts after the stream was recreated. Sequence
-/// numbers may differ.
-fn agree(gateways: &[&Member], taken: &[Acknowledged]) -> BTreeMap<String, Value> {
-    for one in taken {
-        for gateway in gateways {
-            let found = verdict(gateway, &one.id, WAIT_TIMEOUT);
-            assert_eq!(found, one.verdict, "{} at {}", one.id, gateway.start.name);
-        }
-    }
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    loop {
-        let read = |gateway: &&Member| Replica::read(gateway.url()).submissions;
-        let mut all: Vec<_> = gateways.iter().map(read).collect();
-        if all.windows(2).all(|pair| pair[0] == pair[1]) {
-            return all.remove(0);
-        }
-        assert!(Instant::now() < deadline, "replicas differ: {all:#?}");
-        std::thread::sleep(Duration::from_millis(250));
-    }
-}
-
 #[test]
 fn row_21_a_recreated_stream_gets_everything_back() {
     let _row = row(
         21,
-        "the stream is deleted under the gateways, and while they are down: repaired, nothing changes",
+        "the stream is deleted under the gateways, and while they are down: nothing changes",
     );
     let fixture = Fixture::new();
     let (mut first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
@@ -243,13 +219,13 @@ fn row_21_a_recreated_stream_gets_everything_back() {
     load.take(10);
     wire.delete_queue(&fixture.topology.events());
     load.take(10);
-    first.logs("the stream has everything again", WAIT_TIMEOUT);
-    second.logs("the stream has everything again", WAIT_TIMEOUT);
+    first.logs("has the cluster's history again", WAIT_TIMEOUT);
+    second.logs("has the cluster's history again", WAIT_TIMEOUT);
     let submitted = load.stop();
     assert_eq!(submitted.given_up, 0);
     let mut taken = submitted.acknowledged;
     eprintln!("longest gap {:?}", submitted.longest_gap);
-    let before = agree(&[&first, &second], &taken);
+    let before = fixture.all_agree(&[&first, &second], &taken).submissions;
 
     first.kill();
     second.kill();
@@ -259,14 +235,18 @@ fn row_21_a_recreated_stream_gets_everything_back() {
     first.ready();
     second.ready();
     taken.extend((0..3).map(|at| fixture.submit(&Program::right(&format!("after {at}")))));
-    let after = agree(&[&first, &second], &taken);
+    let after = fixture.all_agree(&[&first, &second], &taken).submissions;
     for (id, whole) in &before {
         assert_eq!(Some(whole), after.get(id), "nothing that was known changes");
     }
 
-    // The stream has everything, so any gateway can rebuild its replica from it alone.
     let third = fixture.gateway("g3");
-    assert_eq!(agree(&[&first, &second, &third], &taken), after);
+    assert_eq!(
+        fixture
+            .all_agree(&[&first, &second, &third], &taken)
+            .submissions,
+        after
+    );
     assert_eq!(third.metric("gavel_stream_repaired_total"), 0.0);
 }
 
@@ -311,7 +291,7 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
         second.ready();
         taken.extend([known_to_first, known_to_second]);
         let host = early.unwrap_or_else(|| fixture.judgehost("late"));
-        agree(&[&first, &second], &taken);
+        fixture.all_agree(&[&first, &second], &taken);
         drop(host);
         for gateway in [&first, &second] {
             let again = submit(gateway);
@@ -319,14 +299,20 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
         }
     }
     let third = fixture.gateway("g3");
-    assert_eq!(agree(&[&first, &second, &third], &taken).len(), taken.len());
+    assert_eq!(
+        fixture
+            .all_agree(&[&first, &second, &third], &taken)
+            .submissions
+            .len(),
+        taken.len()
+    );
 }
 
 #[test]
-fn row_21_a_repair_survives_the_death_of_its_gateway() {
+fn row_21_a_new_history_survives_the_death_of_its_gateway() {
     let _row = row(
         21,
-        "the only gateway is killed while it repairs a stream made anew: it repairs on",
+        "the only gateway is killed while it starts a history in a new stream: it goes on",
     );
     let fixture = Fixture::new();
     let mut only = fixture.gateway("g1");
@@ -334,7 +320,7 @@ fn row_21_a_repair_survives_the_death_of_its_gateway() {
     let mut taken: Vec<Acknowledged> = (0..40)
         .map(|at| fixture.submit(&Program::right(&format!("old {at}"))))
         .collect();
-    let before = agree(&[&only], &taken);
+    let before = fixture.all_agree(&[&only], &taken).submissions;
     drop(host);
     for _ in 0..3 {
         only.kill();
@@ -345,9 +331,12 @@ fn row_21_a_repair_survives_the_death_of_its_gateway() {
         only.start_again();
         only.ready();
         let fresh = fixture.gateway("g2");
-        assert_eq!(agree(&[&only, &fresh], &taken), before);
+        assert_eq!(
+            fixture.all_agree(&[&only, &fresh], &taken).submissions,
+            before
+        );
     }
     let _host = fixture.judgehost("j2");
     taken.push(fixture.submit(&Program::right("after")));
-    agree(&[&only], &taken);
+    fixture.all_agree(&[&only], &taken);
 }

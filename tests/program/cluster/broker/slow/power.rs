@@ -177,7 +177,7 @@ fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
         unchanged(&seen, &Replica::read(all.gateways[0].url()));
     }
     let gateways: Vec<&Member> = all.gateways.iter().collect();
-    let agreed = fixture.nothing_lost_but_order(&gateways, &load.stop());
+    let agreed = fixture.nothing_lost(&gateways, &load.stop());
     let count = |name| {
         gateways
             .iter()

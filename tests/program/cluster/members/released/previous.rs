@@ -140,6 +140,8 @@ fn old_gateway_overwrites_nothing(away: &mut Member, all: [&Operator; 3]) {
     };
     is_unchanged(at_first);
     is_unchanged(at_last);
+    // It has skipped the start of the history.
+    away.may_differ = true;
     upgrade(away);
     all.into_iter().for_each(is_unchanged);
 }

@@ -1,0 +1,140 @@
+//! Tests of the encoding of messages.
+
+use std::time::Duration;
+
+use judging::ids::{JudgementId, LanguageId, TenantId, UserId};
+use judging::submissions::{Priority, SourceFile, Submission};
+use judging::verdicts::Verdict;
+use uuid::Uuid;
+
+use super::*;
+
+fn submission(contents: &[&[u8]]) -> Submission {
+    let files = contents.iter().enumerate();
+    let files = files.map(|(n, content)| SourceFile {
+        name: format!("{n}.c"),
+        content: content.to_vec(),
+    });
+    Submission {
+        id: SubmissionId(Uuid::from_u128(7)),
+        problem: ProblemId::from("hello"),
+        language: LanguageId::from("c"),
+        entry_point: None,
+        files: files.collect(),
+        tenant: TenantId::from("tenant"),
+        user: UserId::from("user"),
+        contest: None,
+        team: None,
+        priority: Priority::Normal,
+        received_at: Timestamp(5),
+        idempotency_key: Some("once".to_owned()),
+        extras: Default::default(),
+    }
+}
+
+fn check(message: &StreamMessage) {
+    let read = StreamMessage::read(message.kind(), &message.body()).expect("it reads");
+    assert_eq!(&read, message);
+    assert_eq!(read.id(), message.id());
+    let properties = message.properties(Timestamp(1_234_567));
+    assert_eq!(number(&properties, AT), Some(1_234_567));
+}
+
+#[test]
+fn large_files_are_left_behind_and_found_again() {
+    let large = vec![b'x'; INLINE_BYTES + 1];
+    let original = submission(&[b"int main(){}", &large, b"\xff\xfe"]);
+    let (envelope, behind) = Envelope::pack(original.clone());
+    assert_eq!(behind, std::slice::from_ref(&large));
+    let hash = ContentHash::of(&large);
+    assert_eq!(envelope.elsewhere().collect::<Vec<_>>(), [hash]);
+    let message = StreamMessage::Accepted(Box::new(envelope.clone()));
+    assert!(message.body().len() < 2_000);
+    check(&message);
+    let unpacked = envelope.unpack(|_| Ok::<_, ()>(large.clone()));
+    assert_eq!(unpacked, Ok(original));
+    assert_eq!(envelope.unpack(|_| Err("gone")), Err("gone"));
+}
+
+#[test]
+fn the_content_is_what_a_repetition_repeats() {
+    let pack = |submission: &Submission| Envelope::pack(submission.clone()).0;
+    let same = |one: &Submission, other: &Submission| {
+        let (one, other) = (pack(one), pack(other));
+        assert_eq!(one.repeats(&other), one.content() == other.content());
+        one.repeats(&other)
+    };
+    let large = vec![b'x'; INLINE_BYTES + 1];
+    let original = submission(&[b"a", &large]);
+    let mut again = original.clone();
+    again.received_at = Timestamp(99);
+    again.id = SubmissionId(Uuid::from_u128(8));
+    assert!(same(&original, &again));
+    let mut other = original.clone();
+    other.files[1].content[7] = b'y';
+    assert!(!same(&original, &other));
+    let mut other = original.clone();
+    other.entry_point = Some(String::new());
+    assert!(!same(&original, &other));
+}
+
+#[test]
+fn a_verdict_carries_its_submission() {
+    let (of, _) = Envelope::pack(submission(&[b"x"]));
+    let judgement = JudgementId {
+        submission: of.id(),
+        generation: 1,
+    };
+    let report = VerdictReport {
+        judgement,
+        verdict: Verdict::Je,
+        score: Some(0.1),
+        compile: None,
+        runs: Vec::new(),
+        testcase_count: 3,
+        time_limit: Duration::from_millis(1500),
+        memory_limit_bytes: 1,
+        message: String::new(),
+        staff_message: None,
+        provenance: None,
+        started_at: Timestamp(1),
+        ended_at: Timestamp(2),
+    };
+    let message = StreamMessage::Judged(Box::new(Judged { report, of }));
+    assert!(message.may_come_under("ev.judged"));
+    check(&message);
+    check(&StreamMessage::Artifact(vec![0, 255, 10]));
+    check(&StreamMessage::Released(vec![judgement.submission]));
+}
+
+/// Judgehosts may use the verdict key, and could publish any message type with it.
+#[test]
+fn under_the_key_of_verdicts_only_verdicts_are_believed() {
+    let (of, _) = Envelope::pack(submission(&[b"x"]));
+    for message in [
+        StreamMessage::Released(vec![of.id()]),
+        StreamMessage::Artifact(vec![1]),
+        StreamMessage::Skip(7),
+        StreamMessage::Start(StartMarker {
+            history: store::History::default(),
+            decided_at: 0,
+            base: crate::rules::history::Base::Stream { compared_after: 0 },
+        }),
+        StreamMessage::Accepted(Box::new(of)),
+    ] {
+        assert!(!message.may_come_under("ev.judged"), "{message:?}");
+        assert!(message.may_come_under("job.container.high"), "{message:?}");
+    }
+}
+
+#[test]
+fn what_makes_no_sense_is_said() {
+    assert!(matches!(
+        StreamMessage::read("x", b""),
+        Err(UnreadableMessage::Type(_))
+    ));
+    for kind in [ACCEPTED, JUDGED, PROGRESS] {
+        let read = StreamMessage::read(kind, b"{}");
+        assert!(matches!(read, Err(UnreadableMessage::Body(_))), "{kind}");
+    }
+}

@@ -1,0 +1,292 @@
+//! Decides how a replica that cannot continue the stream gets a history again.
+//!
+//! **Invariants**: of two markers whose writers did not see each other's, the first one counts. A
+//! replica writes one only if no live gateway is ahead of it, and the stream shows no sign of data
+//! that only absent gateways have.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use judging::ids::Timestamp;
+use serde::{Deserialize, Serialize};
+use store::{Digest, History, Position, ReplicaState};
+use uuid::Uuid;
+
+use super::agreement::Checkpoint;
+
+/// The number of earlier histories that a marker names.
+const MAX_EARLIER: usize = 32;
+
+/// The message that starts a history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StartMarker {
+    /// The new history. Readers fill in its `start`.
+    pub history: History,
+    /// The last offset that its writer had seen.
+    pub decided_at: u64,
+    /// What the stream continues.
+    pub base: Base,
+}
+
+/// What a history starts from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum Base {
+    /// The stream before the marker, in a new or an upgraded cluster.
+    Stream {
+        /// See [`store::Origin::Log`].
+        compared_after: u64,
+    },
+    /// The store of the marker's writer.
+    Snapshot {
+        /// Its [`ReplicaState::snapshot`].
+        digest: Digest,
+        /// The messages after this one are applied to it. It is before the marker, so that nothing
+        /// is lost that was published meanwhile.
+        after: Position,
+    },
+}
+
+impl StartMarker {
+    /// Whether this marker replaces the history that the stream has at its place.
+    #[must_use]
+    pub fn replaces(&self, current: Option<&History>) -> bool {
+        current.is_none_or(|it| it.start <= self.decided_at)
+    }
+}
+
+/// What a gateway is doing about the history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Phase {
+    /// It cannot continue the stream, and could start a history.
+    Candidate,
+    /// It needs the snapshot of another gateway.
+    Waiting,
+    /// It has read the stream to its end, and has nothing to hand over.
+    Serving,
+    /// It is connecting, catching up or handing over.
+    #[default]
+    #[serde(other)]
+    Attaching,
+}
+
+/// What a gateway announces about its replica.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Standing {
+    /// What it is doing.
+    pub phase: Phase,
+    /// The history that it follows, or followed last.
+    pub history: Option<History>,
+    /// The last message that it has read, with its digest there.
+    pub checkpoint: Option<Checkpoint>,
+    /// How far its store was when it last attached, or `None` if it was empty.
+    pub rank: Option<Rank>,
+}
+
+/// Orders stores by how much a history would lose without them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Rank {
+    restored_at: Option<Timestamp>,
+    generation: u64,
+    seq: u64,
+    inputs: u64,
+}
+
+impl Rank {
+    /// Returns `None` for an empty store.
+    #[must_use]
+    pub fn of(state: &ReplicaState) -> Option<Self> {
+        (!state.is_empty).then(|| Self {
+            restored_at: state.restored_at,
+            generation: state.history.as_ref().map_or(0, |it| it.generation),
+            seq: state.seq,
+            inputs: state.snapshot.inputs,
+        })
+    }
+}
+
+/// Another live gateway.
+#[derive(Clone, Debug, Default)]
+pub struct Peer {
+    /// Its name.
+    pub name: String,
+    /// The URL of its cluster listener.
+    pub url: Option<String>,
+    /// The id of its process, which sorts by the time of the start.
+    pub instance: Uuid,
+    /// Its last sequence number.
+    pub seq: u64,
+    /// Whether its version knows no histories. Only the phase of `standing` is set then.
+    pub is_older: bool,
+    /// What it has announced.
+    pub standing: Standing,
+}
+
+/// What a replica has found in the part of the stream that it has not applied.
+#[derive(Clone, Debug, Default)]
+pub struct Survey {
+    /// The first offset of the stream.
+    pub first: u64,
+    /// Its last offset, which is found after the peers' announcements were read.
+    pub end: u64,
+    /// Whether the stream has the replica's position.
+    pub has_position: bool,
+    /// The first message that was surveyed.
+    pub after: Option<Position>,
+    /// The offset of the last one.
+    pub reached: Option<u64>,
+    /// The markers that count.
+    pub markers: Vec<StartMarker>,
+    /// The histories with a snapshot that markers or other messages have named.
+    pub named: BTreeSet<Uuid>,
+}
+
+/// The next step of a replica that cannot continue the stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Plan {
+    /// Its store is the snapshot of this marker.
+    Adopt(StartMarker),
+    /// It takes the snapshot of one of these gateways.
+    Fetch(Vec<String>),
+    /// It writes a marker.
+    Start,
+    /// It waits for this gateway, which is ahead or may be about to serve.
+    Defer(String),
+    /// It must read more of the stream first.
+    Read,
+    /// Only an absent gateway has what the stream continues.
+    Blocked,
+}
+
+impl Survey {
+    /// Notes the next message.
+    pub fn note(&mut self, own: &ReplicaState, position: &Position, marker: Option<StartMarker>) {
+        self.after.get_or_insert_with(|| position.clone());
+        self.reached = Some(position.offset);
+        let current = self.markers.last().map(|it| &it.history);
+        let current = current.or(own.history.as_ref().filter(|_| self.has_position));
+        if let Some(marker) = marker.filter(|it| it.replaces(current)) {
+            self.named
+                .extend((marker.history.generation > 0).then_some(marker.history.id));
+            self.markers.push(marker);
+        }
+    }
+
+    /// Whether retention has dropped messages that the replica has not read.
+    #[must_use]
+    pub fn has_gap(&self, own: &ReplicaState) -> bool {
+        own.position.as_ref().map_or(0, |it| it.offset) < self.first
+    }
+
+    /// Whether the replica probably has acknowledged changes that the stream's history lacks.
+    #[must_use]
+    pub fn may_lack(&self, own: &ReplicaState) -> bool {
+        let id = own.history.as_ref().map(|it| &it.id);
+        let is_ahead = |it: &StartMarker| {
+            id.is_some()
+                && it.history.earlier.first() == id
+                && matches!(it.base, Base::Snapshot { digest, .. } if digest.inputs >= own.snapshot.inputs)
+        };
+        own.is_changed || !(own.is_empty || self.has_gap(own) || self.markers.iter().any(is_ahead))
+    }
+
+    /// Decides for the gateway `name`.
+    #[must_use]
+    pub fn plan(&self, name: &str, own: &ReplicaState, peers: &[Peer]) -> Plan {
+        let is_own = |it: &&StartMarker| matches!(&it.base, Base::Snapshot { digest, after } if *digest == own.snapshot && after.offset >= self.first);
+        if let Some(marker) = self.markers.iter().rfind(is_own) {
+            return Plan::Adopt(marker.clone());
+        }
+        let peers = Vec::from_iter(peers.iter().filter(|it| !self.is_new_cluster(own, it)));
+        let serving = peers.iter().filter(|it| self.is_serving(it));
+        let serving = Vec::from_iter(serving.map(|it| it.name.clone()));
+        if !serving.is_empty() {
+            return Plan::Fetch(serving);
+        }
+        let is_held = |id: &Uuid| {
+            knows(own.history.as_ref(), id)
+                || peers
+                    .iter()
+                    .any(|it| knows(it.standing.history.as_ref(), id))
+        };
+        let is_blocked = own.is_empty || self.has_gap(own) || !self.named.iter().all(is_held);
+        let goes_first = |it: &&&Peer| match it.standing.phase {
+            Phase::Serving | Phase::Attaching => true,
+            Phase::Candidate => {
+                (it.standing.rank, Reverse(&*it.name)) > (Rank::of(own), Reverse(name))
+            }
+            Phase::Waiting => false,
+        };
+        match peers.iter().find(goes_first) {
+            _ if self.reached < Some(self.end) => Plan::Read,
+            _ if is_blocked => Plan::Blocked,
+            Some(peer) => Plan::Defer(peer.name.clone()),
+            None => Plan::Start,
+        }
+    }
+
+    /// Returns the marker by which the stream continues the replica's store.
+    #[must_use]
+    pub fn marker(&self, own: &ReplicaState) -> Option<StartMarker> {
+        let replaced = || {
+            own.history
+                .iter()
+                .chain(self.markers.iter().map(|it| &it.history))
+        };
+        let mut earlier = Vec::from_iter(replaced().map(|it| it.id));
+        earlier.extend(
+            self.named
+                .iter()
+                .chain(replaced().flat_map(|it| &it.earlier)),
+        );
+        let mut seen = BTreeSet::new();
+        earlier.retain(|it| seen.len() < MAX_EARLIER && seen.insert(*it));
+        Some(StartMarker {
+            history: History {
+                id: Uuid::new_v4(),
+                earlier,
+                generation: 1 + replaced().map(|it| it.generation).max().unwrap_or(0),
+                restored_at: own.restored_at,
+                start: 0,
+            },
+            decided_at: self.reached?,
+            base: Base::Snapshot {
+                digest: own.snapshot,
+                after: self.after.clone()?,
+            },
+        })
+    }
+
+    /// An announcement may be older than the loss of the stream, or than its last marker.
+    fn is_serving(&self, peer: &Peer) -> bool {
+        let since = self.markers.last().map_or(0, |it| it.history.start);
+        let is_here = |it: Checkpoint| (since..=self.end).contains(&it.offset);
+        peer.standing.phase == Phase::Serving
+            && (peer.is_older || peer.standing.checkpoint.is_some_and(is_here))
+    }
+
+    /// Whether a peer has nothing but this stream, and less than the replica. That happens if an
+    /// empty gateway starts first. It must not cost the replica its sequence numbers.
+    fn is_new_cluster(&self, own: &ReplicaState, peer: &Peer) -> bool {
+        let is_unrelated = match &peer.standing.history {
+            Some(it) => it.generation == 0 && !knows(own.history.as_ref(), &it.id),
+            None => own.history.is_some() || own.position.is_none() || peer.seq == 0,
+        };
+        let is_placed = peer.standing.phase == Phase::Serving || peer.standing.rank.is_none();
+        is_unrelated
+            && is_placed
+            && !peer.is_older
+            && !own.is_empty
+            && !self.has_position
+            && self.first == 0
+            && own.seq >= peer.seq
+    }
+}
+
+fn knows(history: Option<&History>, id: &Uuid) -> bool {
+    history.is_some_and(|it| it.id == *id || it.earlier.contains(id))
+}

@@ -1,0 +1,107 @@
+//! Compares this replica with those of the other gateways, and starts the first history of a new
+//! or upgraded cluster. Digests travel in announcements, so they add nothing to the stream.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use store::event_log::EventLog;
+use store::{History, Store, StoreError, Target};
+use uuid::Uuid;
+
+use super::Shared;
+use super::detached::Detached;
+use super::joining::HistorySource;
+use crate::gateway::roster::all_read_histories;
+use crate::messages::StreamMessage;
+use crate::rules::agreement::Comparison;
+use crate::rules::history::{Base, Peer, Phase, StartMarker};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The number of events that the first digest has one by one. Writes wait while they are read.
+const MAX_COMPARED: u64 = 20_000;
+
+/// Runs forever.
+pub(super) async fn run(shared: &Shared, source: &HistorySource) {
+    let (mut awaited, began) = (HashMap::new(), shared.clock.now());
+    loop {
+        if tokio::time::timeout(INTERVAL, shared.standing.changed.notified())
+            .await
+            .is_ok()
+        {
+            source.announce.notify_one();
+        }
+        if let Err(error) = check(shared, source, &mut awaited).await {
+            tracing::debug!(%error, "failed to compare the gateways; will retry");
+        }
+        let own = shared.agreement();
+        metrics::gauge!("gavel_stores_set_aside").set(own.stores_set_aside as f64);
+        if own.standing.history.is_some() {
+            let age = shared.clock.now().0 - own.agreed_at.unwrap_or(began).0;
+            metrics::gauge!("gavel_agreement_age_seconds").set(age as f64 / 1000.0);
+        }
+    }
+}
+
+/// `awaited` has the announcements whose messages this replica had not reached at the last check.
+async fn check(
+    shared: &Shared,
+    source: &HistorySource,
+    awaited: &mut HashMap<Uuid, Peer>,
+) -> Result<(), Detached> {
+    let aside = super::handover::blocking(&shared.store, Store::stores_set_aside).await?;
+    shared.standing.state.lock().announced.stores_set_aside = aside.len();
+    let (own, mut earlier) = (shared.agreement().standing, std::mem::take(awaited));
+    let Some(members) = source
+        .members
+        .as_ref()
+        .filter(|_| own.phase == Phase::Serving)
+    else {
+        return Ok(());
+    };
+    let (peers, instance) = (source.live_peers(&shared.name), members.instance());
+    let offset = |it: &Peer| it.standing.checkpoint.map(|it| it.offset);
+    let mut all_agree = members.are_known() && own.history.is_some();
+    for peer in peers
+        .iter()
+        .filter(|it| !it.is_older && it.standing.phase == Phase::Serving)
+    {
+        let older = earlier
+            .remove(&peer.instance)
+            .filter(|it| offset(it) <= offset(peer));
+        let peer = older.unwrap_or_else(|| peer.clone());
+        all_agree &= shared.compare(instance, &peer) == Comparison::Same;
+        if offset(&peer) > own.checkpoint.map(|it| it.offset) {
+            awaited.insert(peer.instance, peer);
+        }
+    }
+    if all_agree {
+        shared.standing.state.lock().announced.agreed_at = Some(shared.clock.now());
+    }
+    let has_none = own.history.is_none() && peers.iter().all(|it| it.standing.history.is_none());
+    if has_none && members.are_known() && all_read_histories(&shared.store, members) {
+        shared
+            .publish_to_stream(&first_marker(&shared.store)?)
+            .await?;
+    }
+    Ok(())
+}
+
+/// Returns the marker that starts a history from the stream itself. It replaces no other.
+pub(super) fn first_marker(store: &Store) -> Result<StreamMessage, StoreError> {
+    let newest = store.log().last_seq();
+    // Other gateways may have purged somewhat more by the time that they read the marker.
+    let purged = match store.expiry_cursor(Target::Submissions)? {
+        0 => 0,
+        cursor => cursor.midpoint(newest),
+    };
+    Ok(StreamMessage::Start(StartMarker {
+        history: History {
+            id: Uuid::new_v4(),
+            ..History::default()
+        },
+        decided_at: 0,
+        base: Base::Stream {
+            compared_after: purged.max(newest.saturating_sub(MAX_COMPARED)),
+        },
+    }))
+}

@@ -1,0 +1,121 @@
+//! Hands over revocations, the records that no recent commit has written, and kept results.
+
+use actors::janitor::RecordScan;
+use judging::erasures::Erasure;
+use judging::records::{
+    ACCOUNT, CLUSTER, DELIVERY, DISABLED, ERASURE, KEY, NAME, PASSWORD, PRODUCER, REVISION, RIGHTS,
+    RecordSet, SESSION,
+};
+use store::StoreError;
+
+use super::{Detached, Pass, blocking};
+use crate::cursor::Cursor;
+use crate::messages::StreamMessage;
+
+/// The number of results in one message.
+const CHUNK: usize = 256;
+
+impl Pass<'_> {
+    /// Returns the history's version of a record.
+    pub(super) fn current(&self, set: &RecordSet) -> Result<Option<RecordSet>, StoreError> {
+        self.new.record(&set.kind, &set.key)
+    }
+
+    pub(super) async fn records(&mut self) -> Result<(), Detached> {
+        let mut scan = RecordScan::new(self.old, None);
+        while let Some((chunk, rest)) = scan.advance().await? {
+            scan = rest;
+            let mut parcels = Vec::new();
+            for own in chunk.needed {
+                let current = self.current(&own)?;
+                if let Some(set) = self.merge(own, current.as_ref()) {
+                    parcels.push(self.parcel(StreamMessage::Record(set)));
+                }
+            }
+            metrics::counter!("gavel_records_republished_total").increment(parcels.len() as u64);
+            self.send(parcels).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the write to publish, if any.
+    fn merge(&mut self, own: RecordSet, current: Option<&RecordSet>) -> Option<RecordSet> {
+        // A cursor counts in the numbers of the old store.
+        let is_cursor = own.kind == DELIVERY && serde_json::from_str::<Cursor>(&own.value).is_ok();
+        if is_cursor || current.is_some_and(|it| it.value == own.value) {
+            return None;
+        }
+        if let (ERASURE, Some(current)) = (&*own.kind, current) {
+            return widen_erasure(&own, current);
+        }
+        let (is_later, has_changed) = (
+            own.replaces(current),
+            current.is_some_and(|it| self.is_after_parting(it)),
+        );
+        // Other rights may be wider ones.
+        if is_later && revokes(&own) && !(own.kind == RIGHTS && has_changed) {
+            return Some(own);
+        }
+        if self
+            .of_commits
+            .contains(&(own.kind.clone(), own.key.clone()))
+        {
+            return None;
+        }
+        // Only a write after the parting is known to have seen an earlier deletion.
+        let revives = current.is_some_and(|it| it.value.is_empty())
+            && (has_changed || !self.is_after_parting(&own));
+        let is_bookkeeping = !own.is_committed() || [REVISION, CLUSTER].contains(&&*own.kind);
+        if is_later && self.may_send && !revives && (is_bookkeeping || !has_changed) {
+            return Some(own);
+        }
+        if !is_bookkeeping && (is_later || self.is_after_parting(&own) && self.state.is_changed) {
+            self.kept.add(format!("record {} {:?}", own.kind, own.key));
+            self.kept.note_record(own);
+        }
+        None
+    }
+
+    /// Hands over what remains of the submissions that the old store has deleted.
+    pub(super) async fn results(&mut self) -> Result<(), Detached> {
+        let mut after = None;
+        while self.may_send {
+            let rows = blocking(self.old, move |it| it.kept_rows(after.as_ref(), CHUNK)).await?;
+            after = rows.last().cloned();
+            if rows.is_empty() {
+                break;
+            }
+            let missing = self.new.missing_kept_rows(rows)?;
+            if !missing.is_empty() {
+                self.send(vec![self.parcel(StreamMessage::Results(missing))])
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a write takes access or data away.
+pub(super) fn revokes(set: &RecordSet) -> bool {
+    match &*set.kind {
+        KEY | SESSION | ACCOUNT | PRODUCER => set.value.is_empty(),
+        ERASURE | DISABLED | PASSWORD | RIGHTS => !set.value.is_empty(),
+        // The next account with the name must not inherit from the removed one.
+        NAME => set.key.starts_with("user/"),
+        _ => false,
+    }
+}
+
+/// Returns the erasure that covers both, unless the current one does.
+fn widen_erasure(own: &RecordSet, current: &RecordSet) -> Option<RecordSet> {
+    let [erased, known] = [own, current].map(|it| serde_json::from_str::<Erasure>(&it.value).ok());
+    let both = Erasure::new(&(erased?.from..erased?.until), erased?.at, known);
+    let value = serde_json::to_string(&both)
+        .ok()
+        .filter(|_| Some(both) != known)?;
+    Some(RecordSet {
+        value,
+        revision: own.revision.max(current.revision) + 1,
+        ..own.clone()
+    })
+}

@@ -1,0 +1,337 @@
+//! Gets a history for a replica that cannot continue the stream, as [`crate::rules::history`]
+//! decides. This one path serves a trimmed, truncated or recreated stream, a restored store, the
+//! store of a single server, and a replica that differs.
+//!
+//! **Invariant**: a replica does not read past a gap unless the operator accepts the loss.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use std::time::{Duration, Instant};
+
+use lapin::Connection;
+use store::{Origin, ReplicaState};
+use tokio::sync::Notify;
+use tokio::time::sleep;
+
+use super::Shared;
+use super::attach::{first_offset, in_time, last_offset, read_since, resume};
+use super::detached::Detached;
+use super::handover::blocking;
+use super::reader::{Reader, Received};
+use crate::gateway::Members;
+use crate::messages::StreamMessage;
+use crate::rules::history::{Base, Peer, Phase, Plan, StartMarker, Survey};
+use crate::rules::presence::Role;
+use crate::transfer::Transfer;
+
+/// The shortest and the longest delay between two decisions.
+const DELAYS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
+/// How long the stream is surveyed before the peers are considered again.
+const READING: Duration = Duration::from_secs(2);
+/// How long absent gateways get to start before `cluster.accept_missing_history` applies. It is
+/// also the interval at which the reason for waiting is logged.
+const ROUND: Duration = Duration::from_secs(30);
+/// How long a live gateway gets to attach to the stream.
+const ATTACH_WAIT: Duration = Duration::from_secs(120);
+/// An announcement of this age says nothing any more.
+const OUTDATED: Duration = Duration::from_secs(6);
+
+/// How a replica reaches the other gateways.
+#[derive(Clone, Default)]
+pub struct HistorySource {
+    /// Their announcements.
+    pub members: Option<Arc<Members>>,
+    /// Has this gateway announce itself at once.
+    pub announce: Arc<Notify>,
+    /// Fetches a snapshot from another gateway.
+    pub peers: Option<Transfer>,
+    /// Whether to continue without the missing events if no peer provides a snapshot.
+    pub accept_missing: bool,
+}
+
+impl HistorySource {
+    /// Returns the live gateways other than `own`.
+    pub(super) fn live_peers(&self, own: &str) -> Vec<Peer> {
+        let (Some(members), mut peers) = (&self.members, Vec::new()) else {
+            return Vec::new();
+        };
+        let is_recent = |ms| Duration::from_millis(ms) < OUTDATED;
+        members.each(|member| {
+            if member.role != Role::Gateway || member.name == own || !is_recent(member.silent_ms) {
+                return;
+            }
+            let (says, status) = (member.state, member.state.status.as_ref());
+            let standing = status
+                .and_then(|it| it.agreement.clone())
+                .map(|it| it.standing);
+            let mut peer = Peer {
+                name: says.name.clone(),
+                url: says.url.clone(),
+                instance: status.map(|it| it.instance).unwrap_or_default(),
+                seq: says.seq.unwrap_or(0),
+                is_older: standing.is_none(),
+                standing: standing.unwrap_or_default(),
+            };
+            if peer.is_older && !says.repairing {
+                peer.standing.phase = match status.is_none_or(|it| it.lag_ms.is_some_and(is_recent))
+                {
+                    true => Phase::Serving,
+                    false => Phase::Waiting,
+                };
+            }
+            peers.push(peer);
+        });
+        peers
+    }
+
+    /// Returns the peers that count for a replica that has been waiting for this long.
+    fn peers_after(&self, own: &str, waited: Duration) -> Vec<Peer> {
+        let mut peers = self.live_peers(own);
+        // An older gateway is slow to announce that it has begun to refill the stream.
+        for peer in peers
+            .iter_mut()
+            .filter(|it| it.is_older && waited < OUTDATED)
+        {
+            peer.standing.phase = Phase::Attaching;
+        }
+        peers.retain(|it| {
+            it.is_older || it.standing.phase != Phase::Attaching || waited < ATTACH_WAIT
+        });
+        peers
+    }
+}
+
+/// Keeps an empty gateway from starting a cluster of its own beside one that has data.
+pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySource) {
+    if !shared.load_standing().is_ok_and(|it| it.is_empty) || source.members.is_none() {
+        return;
+    }
+    let began = Instant::now();
+    while began.elapsed() < ROUND {
+        sleep(DELAYS.0).await;
+        let peers = source.live_peers(&shared.name);
+        if peers.iter().any(|it| it.standing.phase == Phase::Serving)
+            || began.elapsed() > 4 * DELAYS.0 && peers.iter().all(|it| it.standing.rank.is_none())
+        {
+            return;
+        }
+    }
+}
+
+/// Returns once the store has a position in the stream again.
+pub(super) async fn join(
+    shared: &Shared,
+    connection: &Connection,
+    source: &HistorySource,
+) -> Result<(), Detached> {
+    tracing::warn!("the stream is not the one this replica knows; looking for its history");
+    let own = shared.load_standing()?;
+    shared.lose_history("this gateway is looking for the stream's history".to_owned());
+    shared.set_phase(Phase::Attaching);
+
+    let (mut survey, mut reader) = in_time(begin_survey(shared, connection, &own)).await?;
+    let (mut waiting, mut plan, mut is_accepted) = (Waiting::new(), Plan::Read, false);
+    loop {
+        let are_known = source.members.as_ref().is_none_or(|it| it.are_known());
+        let peers = source.peers_after(&shared.name, waiting.since.elapsed());
+        let all_wait = peers.iter().all(|it| it.standing.phase == Phase::Waiting);
+        // Each search for the end adds a marker, and a gateway may wait for days.
+        if plan != Plan::Blocked || !all_wait {
+            survey.end = in_time(last_offset(shared, connection)).await?;
+        }
+        read_on(&mut survey, &mut reader, &own).await?;
+        shared.standing.state.lock().has_more = survey.may_lack(&own);
+        plan = survey.plan(&shared.name, &own, &peers);
+        if plan == Plan::Blocked
+            && source.accept_missing
+            && all_wait
+            && waiting.since.elapsed() >= ROUND
+        {
+            (plan, is_accepted) = (Plan::Start, true);
+        }
+        shared.set_phase(phase_of(&plan));
+        let reason = match &plan {
+            Plan::Adopt(marker) => {
+                if is_accepted {
+                    tracing::error!(
+                        "no gateway provided a snapshot: older submissions are unknown here"
+                    );
+                    metrics::counter!("gavel_stream_gaps_total").increment(1);
+                }
+                return adopt(shared, marker.clone()).await;
+            }
+            Plan::Fetch(names) => match fetch(shared, source, names).await {
+                Ok(()) => return Ok(()),
+                Err(error) => format!("it is waiting for a snapshot: {error}"),
+            },
+            Plan::Start if are_known => {
+                let marker = StreamMessage::Start(survey.marker(&own).ok_or(Detached::Silent)?);
+                let published = shared.publish_to_stream(&marker).await;
+                published.map_err(|error| Detached::Publish(error.to_string()))?;
+                continue;
+            }
+            Plan::Read => continue,
+            Plan::Start => "it is listening for other gateways".to_owned(),
+            Plan::Defer(name) => format!("it is waiting for gateway {name}"),
+            Plan::Blocked => "it is waiting for a snapshot: start a gateway that has the older \
+                              events, or set cluster.accept_missing_history"
+                .to_owned(),
+        };
+        waiting
+            .pause(
+                shared,
+                format!("the stream does not continue this gateway's data, and {reason}"),
+            )
+            .await;
+    }
+}
+
+/// Returns the phase that a gateway with this plan announces.
+pub(super) fn phase_of(plan: &Plan) -> Phase {
+    match plan {
+        Plan::Start | Plan::Defer(_) => Phase::Candidate,
+        Plan::Blocked | Plan::Fetch(_) => Phase::Waiting,
+        Plan::Adopt(_) | Plan::Read => Phase::Attaching,
+    }
+}
+
+/// Takes the snapshot of a gateway from which this one differs. If that gateway stops serving, this
+/// one goes on with its own data, so that a difference never leaves the cluster without a gateway.
+pub(super) async fn yield_to(shared: &Shared, source: &HistorySource, peer: &str) {
+    tracing::error!(
+        peer,
+        "this gateway differs from another one, and takes its snapshot"
+    );
+    metrics::counter!("gavel_gateway_differences_total").increment(1);
+    let reason = format!("this gateway differs from gateway {peer}, and needs its snapshot");
+    shared.lose_history(reason.clone());
+    shared.set_phase(Phase::Waiting);
+    let (mut waiting, names) = (Waiting::new(), [peer.to_owned()]);
+    let serves = |it: &Peer| it.name == peer && it.standing.phase == Phase::Serving;
+    while source.live_peers(&shared.name).iter().any(serves)
+        && let Err(error) = fetch(shared, source, &names).await
+    {
+        waiting.pause(shared, format!("{reason}: {error}")).await;
+    }
+}
+
+/// Slows the attempts down, and reports why they fail.
+struct Waiting {
+    since: Instant,
+    next_log: Duration,
+}
+
+impl Waiting {
+    fn new() -> Self {
+        Self {
+            since: Instant::now(),
+            next_log: OUTDATED,
+        }
+    }
+
+    async fn pause(&mut self, shared: &Shared, reason: String) {
+        let waited = self.since.elapsed();
+        if waited >= self.next_log {
+            tracing::error!("{reason}");
+            self.next_log = waited + ROUND;
+        }
+        shared.lose_history(reason);
+        sleep((waited / 10).clamp(DELAYS.0, DELAYS.1)).await;
+    }
+}
+
+async fn begin_survey(
+    shared: &Shared,
+    connection: &Connection,
+    own: &ReplicaState,
+) -> Result<(Survey, Reader), Detached> {
+    let end = last_offset(shared, connection).await?;
+    let resumed = resume(shared, connection, own, end).await?;
+    let survey = Survey {
+        first: first_offset(shared, connection).await?,
+        has_position: resumed.is_some() && own.position.is_some(),
+        ..Survey::default()
+    };
+    match resumed {
+        Some(reader) => Ok((survey, reader)),
+        None => Ok((survey, read_since(shared, connection, own.read_at).await?)),
+    }
+}
+
+async fn read_on(
+    survey: &mut Survey,
+    reader: &mut Reader,
+    own: &ReplicaState,
+) -> Result<(), Detached> {
+    let (began, before) = (Instant::now(), survey.reached);
+    loop {
+        let group = reader.group().await?;
+        group.iter().for_each(|it| note(survey, own, it));
+        if !group.is_empty() {
+            reader.done_with(group).await?;
+        }
+        if survey.reached >= Some(survey.end)
+            || began.elapsed() > READING && survey.reached > before
+        {
+            return reader.acknowledge().await;
+        }
+        if began.elapsed() > 5 * READING {
+            return Err(Detached::Silent);
+        }
+    }
+}
+
+pub(super) fn note(survey: &mut Survey, own: &ReplicaState, received: &Received) {
+    survey.named.extend(received.history);
+    survey.note(own, &received.position, received.start_marker());
+}
+
+/// Starts the history whose snapshot this store is.
+pub(super) async fn adopt(shared: &Shared, marker: StartMarker) -> Result<(), Detached> {
+    let Base::Snapshot { digest, after } = marker.base else {
+        return Err(Detached::OtherHistory);
+    };
+    shared
+        .start_history(marker.history, Origin::Snapshot(digest), after)
+        .await
+}
+
+/// Replaces the store with the snapshot of one of these gateways.
+async fn fetch(shared: &Shared, source: &HistorySource, names: &[String]) -> Result<(), String> {
+    let transfer = source
+        .peers
+        .as_ref()
+        .ok_or("cluster.secret_file is not set")?;
+    let peers = source.live_peers(&shared.name).into_iter();
+    let urls = Vec::from_iter(
+        peers
+            .filter(|it| names.contains(&it.name))
+            .filter_map(|it| it.url),
+    );
+    if urls.is_empty() {
+        return Err(format!("{} announces no cluster.listen", names.join(", ")));
+    }
+    let file = shared.store.directory().join("snapshot.fetched");
+    // Remove leftovers of an earlier attempt.
+    let _ = std::fs::remove_file(&file);
+    transfer
+        .snapshot(urls, &file)
+        .await
+        .map_err(|error| error.to_string())?;
+    let imported = import(shared, &file).await;
+    let _ = std::fs::remove_file(&file);
+    imported.map_err(|error| error.to_string())
+}
+
+pub(super) async fn import(shared: &Shared, file: &Path) -> Result<(), Detached> {
+    shared.store.import(file).await?;
+    tracing::info!("a peer's snapshot was taken over");
+    let is_blank = shared.standing.state.lock().is_blank.replace(false);
+    if is_blank == Some(true)
+        && let Some(newest) = shared.store.previous_stores()?.pop()
+    {
+        blocking(&shared.store, move |it| it.discard_previous(&newest)).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,172 @@
+//! The steps of docs/operate/layout.md: growing, shrinking, enlarging the stream and restoring.
+
+use serde_json::{Value, json};
+
+use super::agreement::compare_equal;
+use super::staleness::{create, name};
+use crate::cluster::fixture::client::Program;
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::http::{get, post};
+use crate::common::people::{Caller, admin};
+use crate::common::receiver::{OK, Receiver};
+use crate::common::waiting::within;
+
+/// Starts a gateway, or with the role `serve` a single server on the same directory.
+pub(super) fn start(fixture: &Fixture, role: &'static str, name: &str) -> Member {
+    let mut start = fixture.member(role, name);
+    if role == "serve" {
+        start.arguments = without_cluster(&start.arguments);
+    }
+    let member = fixture.start(start.set("webhooks.allow=127.0.0.1"));
+    member.ready();
+    member
+}
+
+pub(super) fn without_cluster(arguments: &[String]) -> Vec<String> {
+    let own = arguments
+        .chunks(2)
+        .filter(|it| it[0] != "--amqp" && it[0] != "--set");
+    own.flatten().cloned().collect()
+}
+
+fn stop(mut member: Member) {
+    assert!(member.terminate(WAIT_TIMEOUT).success());
+}
+
+/// A webhook and a reader of the list of verdicts.
+struct Consumers {
+    receiver: Receiver,
+    secret: String,
+    cursor: String,
+    count: usize,
+}
+
+impl Consumers {
+    /// Submits, and expects that each consumer gets this verdict and no other.
+    fn get_one_more(&mut self, fixture: &Fixture, at: &Member) {
+        let id = fixture.submit(&Program::right(&self.count.to_string())).id;
+        assert_eq!(verdict(at, &id, WAIT_TIMEOUT), "AC");
+        let page = get(at.url(), &format!("/api/v1/verdicts{}", self.cursor)).json();
+        assert_eq!(page["verdicts"][0]["id"], id, "{page}");
+        self.cursor = format!("?cursor={}", page["resumeCursor"].as_str().unwrap());
+        let call = self.receiver.heard(OK, self.count + 1).remove(self.count);
+        assert_eq!(call.body["data"]["id"], id);
+        assert!(call.is_signed_with(&self.secret));
+        self.count += 1;
+        // The cursor of the webhooks is stored once a second.
+        std::thread::sleep(std::time::Duration::from_secs(3));
+    }
+}
+
+#[test]
+fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrinks() {
+    let fixture = Fixture::new();
+    let (alone, receiver) = (start(&fixture, "serve", "g1"), Receiver::with(OK));
+    let webhook = post(
+        alone.url(),
+        "/api/v1/webhooks",
+        &json!({"url": receiver.url()}),
+        &[],
+    )
+    .json();
+    let secret = webhook["secret"].as_str().unwrap().to_owned();
+    let mut consumers = Consumers {
+        receiver,
+        secret,
+        cursor: String::new(),
+        count: 0,
+    };
+    create(&alone, "cup");
+    consumers.get_one_more(&fixture, &alone);
+    stop(alone);
+
+    // The empty gateway starts first by mistake.
+    let [second, first] = ["g2", "g1"].map(|it| start(&fixture, "gateway", it));
+    let host = fixture.judgehost("j1");
+    consumers.get_one_more(&fixture, &second);
+    fixture.wire().delete_queue(&fixture.topology.events());
+    consumers.get_one_more(&fixture, &first);
+    compare_equal(&second, 2);
+    assert_eq!(
+        second.metric("gavel_stores_set_aside"),
+        0.0,
+        "{}",
+        second.log()
+    );
+
+    [host, first, second].into_iter().for_each(stop);
+    let alone = start(&fixture, "serve", "g2");
+    assert_eq!(name(&alone, "cup"), "Old");
+    consumers.get_one_more(&fixture, &alone);
+}
+
+#[test]
+fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
+    let fixture = Fixture::new();
+    let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
+    compare_equal(&first, 2);
+    [first, second].into_iter().for_each(stop);
+    let alone = start(&fixture, "serve", "g1");
+    assert!(alone.log().contains("this was a gateway's data directory"));
+    create(&alone, "alone");
+    let mut taken = vec![fixture.submit(&Program::wrong(&"x".repeat(40_000)))];
+    verdict(&alone, &taken[0].id, WAIT_TIMEOUT);
+    let cursor = get(alone.url(), "/api/v1/verdicts").json()["resumeCursor"].take();
+    stop(alone);
+
+    let (second, _host) = (fixture.gateway("g2"), fixture.judgehost("j1"));
+    create(&second, "cluster");
+    taken.push(fixture.submit(&Program::right("cluster")));
+    verdict(&second, &taken[1].id, WAIT_TIMEOUT);
+    let first = fixture.gateway("g1");
+    fixture.all_agree(&[&first, &second], &taken);
+    assert_eq!(
+        [name(&second, "alone"), name(&first, "cluster")],
+        ["Old"; 2],
+        "{}",
+        first.log()
+    );
+    let later = get(
+        first.url(),
+        &format!("/api/v1/verdicts?cursor={}", cursor.as_str().unwrap()),
+    );
+    assert!(later.text.contains(&taken[1].id), "{later:?}");
+}
+
+#[test]
+fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
+    let fixture = Fixture::new();
+    let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
+    let (data, file) = (first.start.data.clone(), fixture.dir.join("backup.tar"));
+    admin(&data, "init");
+    let [kept, revoked] = [(); 2].map(|()| admin(&data, "key add --role operator"));
+    admin(&data, &format!("backup {}", file.display()));
+    let (operator, line) = (
+        Caller::of(&kept),
+        format!(
+            "DELETE /api/v1/admin/keys/{}",
+            revoked["id"].as_str().unwrap()
+        ),
+    );
+    assert!(operator.send(second.url(), &line, &Value::Null).status < 300);
+    let later = admin(&second.start.data, "key add --role operator");
+    [first, second].into_iter().for_each(stop);
+
+    std::fs::remove_dir_all(&data).unwrap();
+    fixture.wire().delete_queue(&fixture.topology.events());
+    admin(&data, &format!("restore {}", file.display()));
+    let first = fixture.gateway("g1");
+    assert_eq!(Caller::of(&revoked).role(first.url()), "operator");
+    let second = fixture.gateway("g2");
+    for gateway in [&first, &second] {
+        let roles = [&kept, &revoked, &later].map(|it| Caller::of(it).role(gateway.url()));
+        assert_eq!(roles, ["operator", "unauthorized", "unauthorized"]);
+    }
+    within("the status names the old store", WAIT_TIMEOUT, || {
+        operator
+            .get(first.url(), "system")
+            .text
+            .contains("store.aside")
+    });
+}
