@@ -47,7 +47,9 @@
     <button class="primary" aria-disabled={making.busy}>Create app</button>
   </form>
   {#if models.length}<small>{generators.find((one) => one.name === profile)?.description}</small>
-    <label class="check"><input type="checkbox" bind:checked={regenerate} /> Generate again if this prompt was used before</label>
+    <label class="check">
+      <input type="checkbox" bind:checked={regenerate} /> Generate again if this prompt was used before
+    </label>
   {:else}<p class="note warn">
       Only the offline template is configured: your words are placed on a fixed page, and no code is written. The
       operator can connect a language model with <code>apps.model_url</code>.
