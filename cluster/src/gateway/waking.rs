@@ -21,6 +21,8 @@ use crate::topology::{JobQueue, Topology, WakeQueue, depth};
 const TURN: Duration = Duration::from_millis(100);
 /// Interval between polls of all queues, and between looks at the contests.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A slow poll is reported in parts. Otherwise all judgehosts would begin to poll a slow broker.
+const MAX_SILENCE: Duration = Duration::from_millis(1300);
 /// How often an unchanged list of packages is repeated, for new judgehosts.
 const PACKAGES_INTERVAL: Duration = Duration::from_secs(5);
 /// With fewer judgehosts, waking all of them costs no more than relaying.
@@ -31,6 +33,9 @@ struct Relay<'a> {
     channel: Channel,
     wakes: WakeQueue,
     waking: Waking,
+    /// The last known depths by the name of the queue, and when they were last sent.
+    depths: BTreeMap<String, u32>,
+    reported_at: Instant,
     /// The number of each queue's jobs in the current turn, and the last of them.
     fresh: HashMap<JobQueue, (u32, Wake)>,
 }
@@ -59,6 +64,8 @@ async fn lead(gateway: &Housekeeping) -> Result<(), lapin::Error> {
         channel: connection.create_channel().await?,
         wakes: WakeQueue::open(&shared.topology, &connection, "leader").await?,
         waking: Waking::default(),
+        depths: BTreeMap::new(),
+        reported_at: Instant::now(),
         fresh: HashMap::new(),
     };
     let mut next_poll = Instant::now();
@@ -101,22 +108,32 @@ impl Relay<'_> {
 
     async fn poll(&mut self) -> Result<(), lapin::Error> {
         let gateway = self.gateway;
-        let (topology, mut depths) = (&gateway.log.shared.topology, BTreeMap::new());
-        let mut hosts = 0;
-        gateway.members.each(|member| {
-            hosts += usize::from(member.state.reads.iter().any(|it| it == RELAYED_WAKES));
-        });
+        let topology = &gateway.log.shared.topology;
         for pool in KINDS {
             for queue in JobQueue::all(pool) {
-                depths.insert(queue.name(topology), self.overdue(queue).await?);
+                let count = self.overdue(queue).await?;
+                self.depths.insert(queue.name(topology), count);
+                if self.reported_at.elapsed() >= MAX_SILENCE {
+                    self.report().await?;
+                }
             }
             let name = topology.quarantine(pool.name());
-            depths.insert(name.clone(), self.depth(&name).await?);
+            let count = self.depth(&name).await?;
+            self.depths.insert(name, count);
         }
-        depths.retain(|_, count| *count > 0);
-        let relays = hosts >= RELAY_FROM;
+        self.report().await
+    }
+
+    async fn report(&mut self) -> Result<(), lapin::Error> {
+        let mut hosts = 0;
+        self.gateway.members.each(|member| {
+            hosts += usize::from(member.state.reads.iter().any(|it| it == RELAYED_WAKES));
+        });
+        self.depths.retain(|_, count| *count > 0);
+        let (depths, relays) = (self.depths.clone(), hosts >= RELAY_FROM);
         self.wakes.hear_jobs(&KINDS, relays).await?;
         self.send(TO_ALL, &Notice::Queues { depths, relays });
+        self.reported_at = Instant::now();
         Ok(())
     }
 

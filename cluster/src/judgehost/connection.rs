@@ -18,7 +18,7 @@ use crate::topology::{JobQueue, WakeQueue, depth, is_refused};
 /// Interval between polls of the queue depths.
 const POLL_INTERVAL: Duration = Duration::from_millis(1000);
 /// How long the leader's queue depths replace this host's polls.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a host without the package lets other hosts pull first. This is longer than a pull
 /// takes, and negligible compared to fetching a package.
 const HESITATION: Duration = Duration::from_millis(25);

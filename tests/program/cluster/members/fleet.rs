@@ -37,7 +37,7 @@ fn the_leader_polls_and_wakes_for_the_judgehosts_but_no_job_depends_on_it() {
         if polls() != last.0 {
             last = (polls(), Instant::now());
         }
-        last.1.elapsed() > Duration::from_secs(3)
+        last.1.elapsed() > Duration::from_secs(4)
     });
     within("a job wakes one judgehost", WAIT_TIMEOUT, || {
         wakes_for_a_job(&gateway) == [1, 0]
