@@ -152,7 +152,7 @@ async fn a_judgehosts_secret_opens_no_snapshot() {
     let (problems, store) = (fixture.state.problems.clone(), fixture.state.store.clone());
     let state = ClusterState::new(own.clone(), problems, store);
     fixture.state = web::Data::new(state);
-    let server = start(listener(), fixture.state.clone(), 1024).unwrap();
+    let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
     let to = fixture.dir.path().join("fetched");
     let judgehost = fixture.transfer(server.address, secret(SECRET));
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
@@ -181,7 +181,7 @@ async fn a_judgehost_fetches_what_it_needs() {
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
     let log = fixture.state.store.log();
     log.append(vec![accepted]).await.unwrap();
-    let server = start(listener(), fixture.state.clone(), 1024).unwrap();
+    let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
     let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     let limits = fixture.state.problems.limits();

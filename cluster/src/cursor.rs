@@ -80,8 +80,10 @@ impl Cursor {
         let log = store.log();
         let is_other = match log.read(seq - 1, 1)?.first().filter(|it| it.seq == seq) {
             Some(it) => it.event.submission() != id || self.last_at.is_some_and(|at| at != it.at),
+            // The events of a submission are deleted together with it.
             None => store
                 .is_foreign_number(seq)
+                .and_then(|is_foreign| Ok(is_foreign || store.has_submission(id)?))
                 .map_err(|it| LogError::Failed(it.to_string()))?,
         };
         if !is_other && seq <= log.last_seq() {

@@ -25,13 +25,12 @@ mod markers;
 mod meaning;
 mod outage;
 mod reader;
+mod rereading;
 #[cfg(test)]
 mod simulation;
 mod standing;
-
-mod rereading;
-
 mod status;
+mod stored;
 #[cfg(test)]
 mod tests;
 mod turns;
@@ -422,65 +421,6 @@ impl Shared {
     /// Returns a receiver that changes when more events are on disk.
     pub(crate) fn store_grown(&self) -> watch::Receiver<u64> {
         self.store.log().watch()
-    }
-
-    /// Returns whether an event is on disk here, or was read and ignored. Returns `false` if the
-    /// store fails.
-    pub(crate) fn has(&self, message: &StreamMessage) -> bool {
-        match message {
-            StreamMessage::Accepted(envelope) if self.is_erased(envelope) => Ok(true),
-            StreamMessage::Judged(judged) if self.is_erased(&judged.of) => Ok(true),
-            // A submission that only repeated an idempotency key is never stored.
-            StreamMessage::Accepted(envelope) => self
-                .store
-                .has_submission(envelope.id())
-                .and_then(|has| Ok(has || self.store.is_repetition(envelope.id())?)),
-            StreamMessage::Judged(judged) => self
-                .store
-                .has_verdict(judged.report.judgement)
-                .and_then(|has| Ok(has || self.is_superseded(&judged.of)?)),
-            StreamMessage::Artifact(content) => {
-                let found = self.store.artifact(ContentHash::of(content));
-                found.map(|content| content.is_some())
-            }
-            StreamMessage::Released(submissions) => {
-                Ok(!submissions.iter().any(|id| self.turns.holds(*id)))
-            }
-            StreamMessage::Record(set) => {
-                let known = self.store.record(&set.kind, &set.key);
-                known.map(|known| !set.replaces(known.as_ref()))
-            }
-            StreamMessage::Amended(Amendments { amendments, .. }) => {
-                let first = amendments.first();
-                first.map_or(Ok(true), |it| Ok(self.store.was_applied(&it.id)?.is_some()))
-            }
-            // These never enter the journal.
-            StreamMessage::Commit(_)
-            | StreamMessage::CommitPart(_)
-            | StreamMessage::Progress(_)
-            | StreamMessage::Start(_)
-            | StreamMessage::Skip(_)
-            | StreamMessage::Results(_) => Ok(true),
-        }
-        .unwrap_or(false)
-    }
-
-    /// Whether an erasure has deleted a submission, or would keep it from being stored.
-    fn is_erased(&self, envelope: &Envelope) -> bool {
-        let head = envelope.head();
-        self.store
-            .is_erased(&head.tenant, &head.user, head.received_at)
-            .unwrap_or(false)
-            && matches!(self.store.has_submission(head.id), Ok(false))
-    }
-
-    /// Returns whether a verdict is ignored, because another submission was accepted first with the
-    /// same id or idempotency key.
-    fn is_superseded(&self, envelope: &Envelope) -> Result<bool, store::StoreError> {
-        if let Some(first) = Envelope::stored(&self.store, envelope.id())? {
-            return Ok(!first.repeats(envelope));
-        }
-        self.store.is_repetition(envelope.id())
     }
 
     /// See [`StreamLog::lag`].

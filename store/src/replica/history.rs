@@ -99,7 +99,7 @@ pub struct ReplicaState {
     pub seq: u64,
     /// Identifies its content. Stores that have the same one need no transfer.
     pub snapshot: Digest,
-    /// Whether it has neither events nor records.
+    /// Whether it has no events, no records and no history.
     pub is_empty: bool,
     /// Whether it was changed outside the log, as by a single server.
     pub is_changed: bool,
@@ -254,7 +254,8 @@ impl Store {
             let digest = read::<DigestRecord>(db, Table::Meta, keys::DIGEST)?;
             let restored = read::<RestoredRecord>(db, Table::Meta, keys::RESTORED)?;
             let seq = applied(db)?;
-            let is_empty = seq == 0 && db.get(Table::Meta, keys::RECORDS)?.is_none();
+            let is_empty =
+                history.is_none() && seq == 0 && db.get(Table::Meta, keys::RECORDS)?.is_none();
             let position = position(db)?;
             let is_changed =
                 !is_empty && (position.is_none() || db.get(Table::Meta, keys::CHANGED)?.is_some());

@@ -98,10 +98,10 @@ impl Pass<'_> {
         for Change { before, after } in changes {
             let (current, mut write) = (self.current(after)?, after.clone());
             if let Some(current) = current {
-                let is_known = before
-                    .iter()
-                    .chain([after])
-                    .any(|it| it.value == current.value);
+                // The same value from another commit is a conflict, as when both add one to a
+                // count.
+                let is_known = current == *after
+                    || before.as_ref().is_some_and(|it| it.value == current.value);
                 if after.kind != REVISION && !is_known && current.replaces(before.as_ref()) {
                     return Ok(None);
                 }

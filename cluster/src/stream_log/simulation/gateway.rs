@@ -134,6 +134,8 @@ impl Gateway {
         self.detach();
         if mode == Mode::Alone && self.store().position().unwrap().is_some() {
             drop(self.store().leave_history());
+        } else if mode == Mode::Gateway {
+            self.shared().load_standing().unwrap();
         }
     }
 

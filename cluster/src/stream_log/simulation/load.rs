@@ -10,7 +10,9 @@ use judging::erasures::{ERASURES, Erasure};
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::records::commits::{CommitId, Condition, REVISIONS};
-use judging::records::{AUDIT, Aggregate, CONTEST, Commit, KEY, RecordSet, RecordType, Write};
+use judging::records::{
+    AUDIT, Aggregate, CONTEST, Commit, DELIVERY, KEY, RecordSet, RecordType, Write,
+};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
@@ -28,6 +30,7 @@ const COUNTERS: RecordType<usize, 1> = RecordType::new(CONTEST, "counter/{name}"
 const TRACES: RecordType<bool, 2> = RecordType::new(CONTEST, "trace/{name}/{number}");
 const KEYS: RecordType<bool, 1> = RecordType::new(KEY, "{number}");
 const AUDITS: RecordType<CommitId, 1> = RecordType::new(AUDIT, "{commit}");
+const CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "");
 const NAMES: usize = 3;
 
 #[derive(Clone, Default)]
@@ -44,7 +47,7 @@ pub(super) struct Ledger {
     expired_before: i64,
     /// The reports of all stores that were set aside.
     reports: String,
-    cursor: Cursor,
+
     /// The verdicts that the consumer has read.
     consumed: BTreeSet<SubmissionId>,
 }
@@ -57,14 +60,19 @@ impl Ledger {
         later.iter().map(|it| it.id).collect()
     }
 
-    fn consume(&mut self, store: &Store, most: usize) {
-        self.cursor = self.cursor.clone().fit_to(store).unwrap();
-        for event in store.log().read(self.cursor.least(), most).unwrap() {
+    /// Reads on from the stored cursor, and returns the next one.
+    fn consume(&mut self, store: &Store, most: usize) -> Cursor {
+        let stored = Records::new(store, store.clone())
+            .get(&CURSOR.key([]))
+            .unwrap();
+        let mut cursor = stored.unwrap_or_default().fit_to(store).unwrap();
+        for event in store.log().read(cursor.least(), most).unwrap() {
             self.consumed
                 .extend(matches!(event.event, Event::Judged(_)).then(|| event.event.submission()));
-            self.cursor.note_read(&event);
-            self.cursor = self.cursor.advanced(event.seq, std::iter::empty());
+            cursor.note_read(&event);
+            cursor = cursor.advanced(event.seq, std::iter::empty());
         }
+        cursor
     }
 }
 
@@ -92,7 +100,7 @@ impl World {
                 self.commit(at, recent.map(|it| it.submission.clone()))
                     .await
             }
-            (7, _) => self.ledger.consume(&store, self.random.below(20)),
+            (7, _) => self.consume(at).await,
             (8, _) => {
                 self.ledger.expired_before = now.0 - 800;
                 store
@@ -122,6 +130,21 @@ impl World {
             }
         }
         true
+    }
+
+    async fn consume(&mut self, at: usize) {
+        let store = self.gateways[at].store().clone();
+        let write = CURSOR
+            .key([])
+            .write(&self.ledger.consume(&store, self.random.below(20)));
+        if self.gateways[at].mode == Mode::Alone {
+            Records::new(&store, store.clone())
+                .write_all(vec![write])
+                .await
+                .unwrap();
+        } else {
+            self.publish(at, StreamMessage::Record(stamp(&store, write)));
+        }
     }
 
     async fn append(&mut self, at: usize, event: Event, message: StreamMessage) {
@@ -306,20 +329,22 @@ impl World {
     }
 }
 
+fn stamp(store: &Store, Write { kind, key, value }: Write) -> RecordSet {
+    let current = store.record(kind, &key).unwrap();
+    RecordSet {
+        revision: RecordSet::revision_after(current.as_ref(), store.clock().now()),
+        kind: kind.to_owned(),
+        key,
+        value,
+    }
+}
+
 fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Commit {
     let (store, key) = (records.store(), REVISIONS.key([&aggregate]));
     let now = store.clock().now();
     let id = CommitId(Uuid::from_u128(now.0 as u128));
     writes.extend([key.write(&id), AUDITS.key([&id.0]).write(&id)]);
-    let stamp = |Write { kind, key, value }| {
-        RecordSet {
-            revision: RecordSet::revision_after(store.record(kind, &key).unwrap().as_ref(), now),
-            kind: kind.to_owned(),
-            key,
-            value,
-        }
-        .committed()
-    };
+
     Commit {
         id,
         conditions: vec![Condition {
@@ -327,7 +352,10 @@ fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Com
             aggregate,
             changes: true,
         }],
-        writes: writes.into_iter().map(stamp).collect(),
+        writes: writes
+            .into_iter()
+            .map(|it| stamp(store, it).committed())
+            .collect(),
         amendments: Vec::new(),
         restored: false,
     }
