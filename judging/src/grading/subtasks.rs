@@ -32,6 +32,8 @@ pub(super) struct SubtaskGrading {
     skipped: BTreeSet<usize>,
     cursor: usize,
     tallies: Vec<Tally>,
+    /// For each subtask, a testcase ahead of the cursor at which it closes at the latest.
+    closes_at: Vec<usize>,
     is_stopped: bool,
     /// The first rejected testcase that counts, or the one with a judge error.
     rejection: Option<(usize, Verdict)>,
@@ -48,6 +50,7 @@ impl SubtaskGrading {
             skipped: BTreeSet::new(),
             cursor: 0,
             tallies: vec![Tally::default(); scoring.subtasks.len()],
+            closes_at: vec![count; scoring.subtasks.len()],
             is_stopped: false,
             rejection: None,
             judge_all: false,
@@ -73,6 +76,9 @@ impl SubtaskGrading {
         self.recorded += 1;
         self.waiting.remove(&testcase);
         self.skipped.remove(&testcase);
+        if testcase > self.cursor && result.verdict != Verdict::Ac {
+            self.note_early_rejection(testcase, result);
+        }
         while let Some(&result) = self.results.get(self.cursor) {
             match (self.is_needed(self.cursor), result) {
                 (true, None) => return,
@@ -147,8 +153,23 @@ impl SubtaskGrading {
     /// Once this is false for a testcase, it stays false.
     fn is_needed(&self, testcase: usize) -> bool {
         let subtasks = &self.scoring.testcases[testcase].subtasks;
-        let is_open = |(subtask, _): &(usize, f64)| self.tallies[*subtask].is_open();
+        let is_open = |(subtask, _): &(usize, f64)| {
+            self.tallies[*subtask].is_open() && testcase <= self.closes_at[*subtask]
+        };
         !self.is_stopped && (subtasks.is_empty() || subtasks.iter().any(is_open))
+    }
+
+    /// Lets the later runs of a subtask stop while earlier ones go on.
+    fn note_early_rejection(&mut self, testcase: usize, result: TestcaseResult) {
+        let scoring = &*self.scoring;
+        let earned = Earned::of(scoring, testcase, result);
+        for &(subtask, points) in &scoring.testcases[testcase].subtasks {
+            let mut alone = Tally::default();
+            alone.add(scoring, &scoring.subtasks[subtask], points, &earned);
+            if !alone.is_open() {
+                self.closes_at[subtask] = self.closes_at[subtask].min(testcase);
+            }
+        }
     }
 
     /// Applies the result of the testcase at the cursor.

@@ -224,3 +224,18 @@ fn twenty_thousand_testcases_in_a_chain_of_subtasks_add_up_exactly() {
     }
     assert_eq!(grading.grade().unwrap().score, Some(95.045));
 }
+
+#[test]
+fn a_rejection_ends_the_later_runs_of_its_subtask_at_once() {
+    for (aggregation, goes_on) in [(Min, false), (PassFail, false), (Sum, true)] {
+        let subtask = Subtask {
+            points: 3.0,
+            aggregation,
+            testcases: (0..3).map(|it| (it, 1.0)).collect(),
+            ..Subtask::default()
+        };
+        let mut grading = SubtaskGrading::new(Arc::new(Scoring::new(vec![subtask], 3)));
+        grading.record(1, result(None));
+        assert_eq!([0, 2].map(|it| grading.still_needs(it)), [true, goes_on]);
+    }
+}
