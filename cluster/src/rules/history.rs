@@ -54,6 +54,17 @@ impl StartMarker {
     pub fn replaces(&self, current: Option<&History>) -> bool {
         current.is_none_or(|it| it.start <= self.decided_at)
     }
+
+    /// Whether a store has all that the snapshot took from a history, and changes of its own.
+    fn is_outgrown_by(&self, own: &ReplicaState) -> bool {
+        own.is_changed
+            && own.restored_at >= self.history.restored_at
+            && own
+                .history
+                .as_ref()
+                .is_none_or(|it| self.history.earlier.first() == Some(&it.id))
+            && matches!(self.base, Base::Snapshot { digest, .. } if digest.inputs <= own.snapshot.inputs)
+    }
 }
 
 /// What a gateway is doing about the history.
@@ -170,8 +181,10 @@ impl Survey {
         let current = self.markers.last().map(|it| &it.history);
         let current = current.or(own.history.as_ref().filter(|_| self.has_position));
         if let Some(marker) = marker.filter(|it| it.replaces(current)) {
-            self.named
-                .extend((marker.history.generation > 0).then_some(marker.history.id));
+            // A gateway may write a marker, stop before it follows it, and then work alone.
+            if marker.history.generation > 0 && !marker.is_outgrown_by(own) {
+                self.named.insert(marker.history.id);
+            }
             self.markers.push(marker);
         }
     }

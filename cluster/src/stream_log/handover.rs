@@ -76,6 +76,7 @@ pub(super) async fn run(shared: &Shared, outlet: &dyn Outlet) -> Result<(), Deta
 async fn hand_over(old: &Store, new: &Store, outlet: &dyn Outlet) -> Result<Kept, Detached> {
     let (state, mut passes) = (old.replica_state()?, 0);
     let is_abandoned = new.replica_state()?.restored_at > state.restored_at;
+    let is_rival = state.position.is_none() && records::have_conflict(old, new).await?;
     // Clients and the followers of this log have seen these numbers.
     if state.seq > new.log().last_seq() {
         outlet
@@ -90,6 +91,7 @@ async fn hand_over(old: &Store, new: &Store, outlet: &dyn Outlet) -> Result<Kept
             outlet,
             state: &state,
             may_send: !is_abandoned && passes <= PASSES,
+            is_rival,
             sent: 0,
             of_commits: HashSet::new(),
             kept: Kept {
@@ -165,6 +167,9 @@ struct Pass<'a> {
     outlet: &'a dyn Outlet,
     /// Whether anything other than revocations and erasures is published.
     may_send: bool,
+    /// Whether the old store never was a replica, and has other objects under the same names. It
+    /// lists no commits, so none of its committed records can be taken without the others.
+    is_rival: bool,
     sent: u64,
     /// The kinds and keys of the records that recent commits have written.
     of_commits: HashSet<(String, String)>,

@@ -211,6 +211,7 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
             .replace("{file}", "a.png")
             .replace("{hash}", &"0".repeat(64))
     };
+    let workspace = || at(job["results"][0]["id"].as_str().unwrap());
     let parts: Vec<&str> = route.split('/').skip(3).collect();
     let (line, body) = match parts[..] {
         _ if route.contains("/jobs") => (
@@ -218,11 +219,8 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
             json!({"repositoryUrl": ""}),
         ),
         ["workspaces"] => (at(""), json!({"profile": ""})),
-        ["workspaces", _, "change"] => (
-            at(job["results"][0]["id"].as_str().unwrap()),
-            json!({"prompt": "a"}),
-        ),
-        ["workspaces", ..] | ["{id}"] => (at(job["results"][0]["id"].as_str().unwrap()), json!({})),
+        ["workspaces", _, "change"] => (workspace(), json!({"prompt": "a"})),
+        ["workspaces", ..] | ["{id}"] => (workspace(), json!({})),
         [_, "batch"] => (format!("{route}?ids={run}"), json!({"items": [{}]})),
         ["runs", ..] => (at(run), json!({"language": "bash", "source": ""})),
         ["webhooks", ..] => (at("1"), json!({"url": ""})),
@@ -265,14 +263,8 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
         ),
         _ => (at(""), Value::Null),
     };
-    (
-        line,
-        if route.starts_with('P') {
-            body
-        } else {
-            Value::Null
-        },
-    )
+    let has_body = route.starts_with('P');
+    (line, if has_body { body } else { Value::Null })
 }
 
 /// Builds a request about the newest rejudging, which is empty, or about the cancelled submission.

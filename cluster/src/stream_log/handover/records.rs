@@ -6,7 +6,7 @@ use judging::records::{
     ACCOUNT, CLUSTER, DELIVERY, DISABLED, ERASURE, KEY, NAME, PASSWORD, PRODUCER, REVISION, RIGHTS,
     RecordSet, SESSION,
 };
-use store::StoreError;
+use store::{Store, StoreError};
 
 use super::{Detached, Pass, blocking};
 use crate::cursor::Cursor;
@@ -50,10 +50,12 @@ impl Pass<'_> {
         }
         let (is_later, has_changed) = (
             own.replaces(current),
-            current.is_some_and(|it| self.is_after_parting(it)),
+            self.is_rival || current.is_some_and(|it| self.is_after_parting(it)),
         );
-        // Other rights may be wider ones.
-        if is_later && revokes(&own) && !(own.kind == RIGHTS && has_changed) {
+        // Other rights may be wider ones, and a rival's account may be another person's.
+        let is_doubtful = own.kind == RIGHTS && has_changed
+            || self.is_rival && [PASSWORD, NAME].contains(&&*own.kind);
+        if is_later && revokes(&own) && !is_doubtful {
             return Some(own);
         }
         if self
@@ -65,11 +67,13 @@ impl Pass<'_> {
         // Only a write after the parting is known to have seen an earlier deletion.
         let revives = current.is_some_and(|it| it.value.is_empty())
             && (has_changed || !self.is_after_parting(&own));
-        let is_bookkeeping = !own.is_committed() || [REVISION, CLUSTER].contains(&&*own.kind);
+        let is_bookkeeping = is_bookkeeping(&own);
         if is_later && self.may_send && !revives && (is_bookkeeping || !has_changed) {
             return Some(own);
         }
-        if !is_bookkeeping && (is_later || self.is_after_parting(&own) && self.state.is_changed) {
+        if !is_bookkeeping
+            && (is_later || self.is_rival || self.is_after_parting(&own) && self.state.is_changed)
+        {
             self.kept.add(format!("record {} {:?}", own.kind, own.key));
             self.kept.note_record(own);
         }
@@ -93,6 +97,27 @@ impl Pass<'_> {
         }
         Ok(())
     }
+}
+
+fn is_bookkeeping(set: &RecordSet) -> bool {
+    !set.is_committed() || [REVISION, CLUSTER].contains(&&*set.kind)
+}
+
+/// Whether two stores have different writes of one committed record.
+pub(super) async fn have_conflict(old: &Store, new: &Store) -> Result<bool, Detached> {
+    let mut scan = RecordScan::new(old, None);
+    while let Some((chunk, rest)) = scan.advance().await? {
+        scan = rest;
+        for own in chunk.needed.iter().filter(|it| !is_bookkeeping(it)) {
+            if new
+                .record(&own.kind, &own.key)?
+                .is_some_and(|it| it != *own)
+            {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 /// Whether a write takes access or data away.

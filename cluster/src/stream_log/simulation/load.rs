@@ -281,7 +281,9 @@ impl World {
                 .map(|it| it.id),
         );
         let content = |it: &Store| {
-            let events = Vec::from_iter(kept.iter().map(|id| it.events_of(*id, 0, 99).unwrap()));
+            // A missed submission that its verdict brings along differs only in the event's time.
+            let events = kept.iter().flat_map(|id| it.events_of(*id, 0, 99).unwrap());
+            let events = Vec::from_iter(events.map(|it| (it.seq, it.event.clone())));
             (it.log().last_seq(), it.records(None).unwrap(), events)
         };
         for other in &self.gateways[1..] {
