@@ -9,7 +9,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use judging::amendments::Amendment;
 use judging::events::Event;
 use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, REQUEST, RecordSet, SCORING};
-use store::event_log::EventLog;
+use store::event_log::{EventLog, LogError};
 use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
@@ -52,7 +52,7 @@ impl RecordLog for StreamRecords {
             }
             let message = StreamMessage::Record(set);
             let published = self.log.shared.publish_event(&message, KEY).await;
-            published.map(drop).map_err(RecordError::Write)
+            published.map(drop).map_err(|it| self.explain(it))
         })
     }
 
@@ -72,7 +72,7 @@ impl RecordLog for StreamRecords {
                 .shared
                 .commit(commit)
                 .await
-                .map_err(RecordError::Write)
+                .map_err(|it| self.explain(it))
         })
     }
 
@@ -82,11 +82,7 @@ impl RecordLog for StreamRecords {
 
     fn takes_commits(&self, kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
         Box::pin(async move {
-            let is_blocked = matches!(
-                *self.log.shared.broker.state().borrow(),
-                BrokerState::Blocked { .. }
-            );
-            if is_blocked {
+            if self.is_blocked() {
                 return Err(RecordError::CutOff);
             }
             self.check_support(&kinds).await?;
@@ -98,7 +94,7 @@ impl RecordLog for StreamRecords {
     fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
         let events = amendments.into_iter().map(Box::new).map(Event::Amended);
         let appended = self.log.append(events.collect());
-        appended.map_ok(drop).map_err(RecordError::Write).boxed()
+        appended.map_ok(drop).map_err(|it| self.explain(it)).boxed()
     }
 
     fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
@@ -124,6 +120,21 @@ impl StreamRecords {
             }
         }
         Ok(())
+    }
+
+    fn is_blocked(&self) -> bool {
+        matches!(
+            *self.log.shared.broker.state().borrow(),
+            BrokerState::Blocked { .. }
+        )
+    }
+
+    /// Names the broker if its alarm has kept a write from being sent.
+    fn explain(&self, error: LogError) -> RecordError {
+        match error {
+            LogError::Busy if self.is_blocked() => RecordError::CutOff,
+            error => RecordError::Write(error),
+        }
     }
 
     fn is_anyone_repairing(&self) -> bool {
