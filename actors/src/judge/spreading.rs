@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, select_all};
 use sandboxes::crowding::Busy;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::environment::Environment;
 use super::errors::AttemptError;
@@ -23,6 +23,8 @@ const INTERVAL: Duration = Duration::from_millis(20);
 const QUICK_RUNS: usize = 8;
 /// How long a forked program stays on one slot. Each helper would have to start a parent too.
 const FORKED_ALONE: Duration = Duration::from_millis(100);
+/// The same while its runs are shorter than an interval. A few of them end before a parent starts.
+const SHORT_FORKS_ALONE: Duration = Duration::from_millis(500);
 
 /// Numbered runs that several slots can share.
 pub(super) trait SharedRuns {
@@ -79,13 +81,15 @@ impl<'a> Spreading<'a> {
         } else {
             INTERVAL
         });
+        let began = Instant::now();
         if alone > INTERVAL {
             sleep(alone - INTERVAL).await;
         }
         loop {
             let before = self.runs.ended();
             sleep(INTERVAL).await;
-            if self.runs.ended() - before < QUICK_RUNS {
+            let is_early = self.may_fork && began.elapsed() < SHORT_FORKS_ALONE;
+            if self.runs.ended() - before < if is_early { 1 } else { QUICK_RUNS } {
                 return;
             }
         }

@@ -3,7 +3,6 @@
 use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
 use sandboxes::resources::Cores;
-use tokio::time::Instant;
 
 use super::*;
 use crate::pool::Urgency;
