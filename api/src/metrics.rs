@@ -64,6 +64,9 @@ pub async fn metrics(
     if let Some(lag) = lag {
         metrics::gauge!("gavel_replica_lag_seconds").set(lag.as_secs_f64());
     }
+    // Only gateways set these. The shipped alerts expect them from a single server too.
+    metrics::gauge!("gavel_agreement_age_seconds").increment(0.0);
+    metrics::gauge!("gavel_stores_set_aside").increment(0.0);
     if let Some(store) = system.replica() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
         metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));
