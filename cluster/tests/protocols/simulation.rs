@@ -161,17 +161,10 @@ mod sensitivity {
         );
     }
 
-    /// Documents a known limitation. A power cut can remove a verdict from the stream after some
-    /// clients saw it, and a handover can restore it behind another verdict for the same judgement.
-    /// A replica that had read neither then takes the other one. This requires two runs of one
-    /// judgement with different verdicts, or two contents with one id, and only consensus among the
-    /// gateways could resolve it. The verdict of the history counts then, and the other is
-    /// reported.
-    ///
-    /// The test reports how often this happens under constant power cuts. If it no longer happens,
-    /// make it a rule.
+    /// A power cut can remove a verdict from the stream after some clients saw it, and another run
+    /// can give a different one. The new history continues a store that has the first.
     #[test]
-    fn a_power_cut_between_unlike_verdicts_is_beyond_the_rules() {
+    fn a_power_cut_between_unlike_verdicts_breaks_no_rule() {
         let profile = Profile {
             power_cuts: true,
             unlike: true,
@@ -183,7 +176,6 @@ mod sensitivity {
                 breaches.push((seed, why));
             }
         }
-        println!("{} of {seeds} seeds: {breaches:#?}", breaches.len());
-        assert!(!breaches.is_empty(), "no seed shows the limit any more");
+        assert!(breaches.is_empty(), "{breaches:#?}");
     }
 }

@@ -39,7 +39,7 @@ impl Gateway {
 
     /// Returns whether a delivery continues the replica. Starts recovery if it does not.
     pub(crate) fn recognised(&mut self, first: Option<&Entry>, core: &mut Core) -> bool {
-        let first = first.map(|entry| (entry.offset, entry.message.anchor(core)));
+        let first = first.map(|entry| (entry.offset, entry.message.anchor()));
         let seen = first
             .as_ref()
             .map(|(offset, anchor)| (*offset, anchor.as_str()));

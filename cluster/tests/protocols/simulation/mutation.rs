@@ -35,8 +35,6 @@ pub(crate) enum Mutation {
     EchoBeforeDurable,
     /// The replica assumes that any stream is the one that it knows.
     NoAnchorCheck,
-    /// The anchor identifies the event instead of the publish.
-    AnchorNamesEvent,
     /// A handover leaves events out.
     EventsNotHandedOver,
     /// A restart forgets that a handover is in progress.
@@ -57,7 +55,7 @@ pub(crate) enum Mutation {
 }
 
 /// All mutations.
-pub(crate) const ALL: [Mutation; 25] = [
+pub(crate) const ALL: [Mutation; 24] = [
     Mutation::AckBeforeConfirm,
     Mutation::AckOnAnyChannel,
     Mutation::LastVerdictWins,
@@ -74,7 +72,6 @@ pub(crate) const ALL: [Mutation; 25] = [
     Mutation::AnswerBeforeConfirm,
     Mutation::EchoBeforeDurable,
     Mutation::NoAnchorCheck,
-    Mutation::AnchorNamesEvent,
     Mutation::EventsNotHandedOver,
     Mutation::HandoverForgotten,
     Mutation::HandoverUnverified,

@@ -64,7 +64,7 @@ impl Gateway {
         if reached < Some(entry.offset) {
             self.replica.position = Some(Position {
                 offset: entry.offset,
-                anchor: entry.message.anchor(core),
+                anchor: entry.message.anchor(),
             });
             if core.broken(Mutation::RepeatedWriteCounts) {
                 self.replica.records.remove(&set.key);

@@ -35,7 +35,7 @@ impl Replica {
         core: &mut Core,
     ) -> (EventId, Folded) {
         let id = EventId::of(&stream_event);
-        let anchor = entry.message.anchor(core);
+        let anchor = entry.message.anchor();
         self.position = Some(Position {
             offset: entry.offset,
             anchor,

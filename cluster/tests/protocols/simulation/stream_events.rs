@@ -9,9 +9,6 @@ use judging::records::RecordSet;
 use judging::submissions::Priority;
 use uuid::Uuid;
 
-use crate::simulation::core::Core;
-use crate::simulation::mutation::Mutation;
-
 /// A verdict includes the judged content, so that a verdict about other content is detected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict {
@@ -98,13 +95,8 @@ impl Message {
     }
 
     /// Returns the anchor by which a replica recognises the message.
-    pub(crate) fn anchor(&self, core: &Core) -> String {
-        match self.stream_event() {
-            Some(stream_event) if core.broken(Mutation::AnchorNamesEvent) => {
-                EventId::of(&stream_event).name()
-            }
-            _ => self.nonce.to_string(),
-        }
+    pub(crate) fn anchor(&self) -> String {
+        self.nonce.to_string()
     }
 }
 

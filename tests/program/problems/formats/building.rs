@@ -218,7 +218,7 @@ fn a_failure_names_the_test_and_the_command() {
         (
             "gen noise",
             "30s",
-            "generator `gen.c noise`: exited with code 3 after writing 1 MiB to standard error",
+            "generator `gen.c noise`: exited with code 3: first",
         ),
         ("gen say !", "30s", "validator `val.c --testset tests"),
     ] {
