@@ -49,7 +49,9 @@ impl BoundAddress {
     /// # Errors
     /// If another socket started listening on the address first.
     pub(crate) fn listen(self) -> Result<TcpListener, Unavailable> {
-        match rustix::net::listen(&self.socket, BACKLOG) {
+        // Connections inherit the option, which the next server on this port needs of them.
+        let reusable = sockopt::set_socket_reuseaddr(&self.socket, true);
+        match reusable.and_then(|()| rustix::net::listen(&self.socket, BACKLOG)) {
             Ok(()) => Ok(self.socket),
             Err(error) => Err(Unavailable {
                 address: self.address,
@@ -67,8 +69,9 @@ fn bind(address: SocketAddr) -> io::Result<TcpListener> {
         AddressFamily::INET6
     };
     let socket = rustix::net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
-    // Allows binding while connections of a previous server still linger.
-    sockopt::set_socket_reuseaddr(&socket, true)?;
+    // Allows binding while connections of a previous server still linger. It also lets others take
+    // the port until this socket listens, so a port that the kernel picks goes without it.
+    sockopt::set_socket_reuseaddr(&socket, address.port() != 0)?;
     rustix::net::bind(&socket, &address)?;
     Ok(socket.into())
 }
@@ -82,9 +85,18 @@ mod tests {
     }
 
     #[test]
+    fn a_port_that_the_kernel_has_picked_is_reserved() {
+        let first = BoundAddress::bind(on(0), "--listen").unwrap();
+        assert!(BoundAddress::bind(first.socket.local_addr().unwrap(), "apps.listen").is_err());
+        first.listen().unwrap();
+    }
+
+    #[test]
     fn an_address_in_use_is_refused_before_and_after_it_was_bound() {
         let first = BoundAddress::bind(on(0), "--listen").unwrap();
         let address = first.socket.local_addr().unwrap();
+        // As for a configured port.
+        sockopt::set_socket_reuseaddr(&first.socket, true).unwrap();
         let second = BoundAddress::bind(address, "--listen").unwrap();
         let _first = first.listen().unwrap();
         let refusals = [
