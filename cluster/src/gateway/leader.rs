@@ -39,6 +39,16 @@ impl Leading {
     }
 }
 
+/// Resigns when it is dropped. The task is cancelled while the replica lacks its history, and
+/// another gateway then leads at once.
+struct Candidacy<'a>(&'a Leading);
+
+impl Drop for Candidacy<'_> {
+    fn drop(&mut self) {
+        self.0.core.lock().resign();
+    }
+}
+
 /// Whether this gateway may work for the whole cluster.
 pub(super) fn can_lead(shared: &Shared) -> bool {
     shared.lag().is_some_and(|lag| lag <= MAX_LAG)
@@ -60,7 +70,7 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
         if let Err(error) = ticking(shared, leading, &connection).await {
             tracing::debug!(%error, "lost the connection to the leader queue");
         }
-        leading.core.lock().resign();
+
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
         tokio::time::sleep(PAUSE).await;
     }
@@ -71,6 +81,7 @@ async fn ticking(
     leading: &Leading,
     connection: &Connection,
 ) -> Result<(), lapin::Error> {
+    let _candidacy = Candidacy(leading);
     let queue = shared.topology.leader();
     let (out, listening) = (
         connection.create_channel().await?,

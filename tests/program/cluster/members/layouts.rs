@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::agreement::compare_equal;
+use super::leaders::leads;
 use super::staleness::{create, name};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::member::Member;
@@ -83,6 +84,8 @@ fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrink
 
     // The empty gateway starts first by mistake.
     let [second, first] = ["g2", "g1"].map(|it| start(&fixture, "gateway", it));
+    second.ready();
+    assert!(!(leads(&first) && leads(&second)), "both gateways lead");
     let host = fixture.judgehost("j1");
     consumers.get_one_more(&fixture, &second);
     fixture.wire().delete_queue(&fixture.topology.events());

@@ -14,7 +14,7 @@ use crate::common::disk::Disk;
 use crate::common::http::{get, post};
 use crate::common::waiting::within;
 
-fn leads(gateway: &Member) -> bool {
+pub(super) fn leads(gateway: &Member) -> bool {
     system(gateway)["cluster"]["leads"] == true
 }
 
