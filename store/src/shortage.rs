@@ -56,6 +56,15 @@ impl Store {
             .then_some(Shortage::StalledDisk)
     }
 
+    /// Whether the disk explains that a write has timed out. A stall takes longer to be certain.
+    #[must_use]
+    pub fn waits_for_disk(&self) -> bool {
+        self.shared
+            .beat
+            .get()
+            .is_some_and(Heartbeat::waits_for_disk)
+    }
+
     /// Waits for a write on behalf of a client.
     ///
     /// # Errors

@@ -50,8 +50,8 @@ pub struct Heartbeat {
     ticks: Arc<AtomicU64>,
     over: Arc<AtomicBool>,
     read: Arc<Notify>,
-    /// Set by the watchdog, and cleared by the next tick.
-    stalled: watch::Sender<bool>,
+    /// The rounds since the last tick in which the watchdog found the thread waiting for a disk.
+    disk_rounds: watch::Sender<u32>,
     /// Set by fault injection.
     must_panic: Arc<AtomicBool>,
 }
@@ -60,7 +60,8 @@ impl Heartbeat {
     /// Signals that the thread is alive.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
-        self.stalled.send_if_modified(std::mem::take);
+        self.disk_rounds
+            .send_if_modified(|it| std::mem::take(it) > 0);
         assert!(
             !self.must_panic.swap(false, Ordering::Relaxed),
             "injected panic in a thread"
@@ -79,13 +80,23 @@ impl Heartbeat {
     /// Whether the thread has been waiting for a disk for several seconds.
     #[must_use]
     pub fn is_stalled(&self) -> bool {
-        *self.stalled.borrow()
+        *self.disk_rounds.borrow() >= STALL_ROUNDS
+    }
+
+    /// Whether the thread has missed a round because of a disk. A stall begins like this.
+    #[must_use]
+    pub fn waits_for_disk(&self) -> bool {
+        *self.disk_rounds.borrow() > 0
     }
 
     /// Resolves when [`Heartbeat::is_stalled`] is true.
     pub async fn stalled(&self) {
         // This cannot fail, because `self` has the sender.
-        let _ = self.stalled.subscribe().wait_for(|it| *it).await;
+        let _ = self
+            .disk_rounds
+            .subscribe()
+            .wait_for(|it| *it >= STALL_ROUNDS)
+            .await;
     }
 
     /// The number of ticks so far.
@@ -140,9 +151,9 @@ impl Beats {
         true
     }
 
-    fn mark_stalled(&self, name: &str) {
+    fn set_disk_rounds(&self, name: &str, rounds: u32) {
         for (_, beat) in self.all.lock().iter().filter(|it| it.0 == name) {
-            beat.stalled.send_replace(true);
+            beat.disk_rounds.send_replace(rounds);
         }
     }
 
@@ -246,9 +257,7 @@ impl Watch {
             if count.is_power_of_two() {
                 tracing::warn!(actor = %name, count, ?activity, "no sign of life");
             }
-            if misses.waiting_for_disk >= STALL_ROUNDS {
-                beats.mark_stalled(&name);
-            }
+            beats.set_disk_rounds(&name, misses.waiting_for_disk);
             if misses.asleep >= config.misses || misses.busy >= config.busy_misses {
                 let reason = format!("gave no sign of life {count} times in a row");
                 supervision.escalate(Escalation {

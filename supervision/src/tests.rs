@@ -438,6 +438,7 @@ async fn a_thread_that_waits_for_a_disk_is_stalled_and_never_dead() {
     let mut watch = root::Watch::new(|_| Activity::WaitingForDisk);
     for misses in 0..1000 {
         assert!(watch.round(&tree, ROOT).await);
+        assert_eq!(beat.waits_for_disk(), misses >= 1);
         assert_eq!(beat.is_stalled(), misses >= 2);
     }
     beat.stalled().await;

@@ -130,11 +130,11 @@ impl Reception {
         };
         let appended = tokio::time::timeout(max_wait, appended);
         // A stall does not open the circuit breaker, because the store knows when it is over.
-        let appended = self.store.unless_stalled(appended).await.map_err(|cause| {
+        let stalled = |cause| {
             let message = format!("{cause}; the submission may or may not have been stored");
             AdmissionError::temporary(Code::StoreTimeout, message, SHORTAGE_RETRY)
-        })?;
-        match appended {
+        };
+        match self.store.unless_stalled(appended).await.map_err(stalled)? {
             Ok(Err(LogError::TooLarge)) => {
                 self.gate.cancel(ticket, client);
                 Err(AdmissionError {
@@ -166,6 +166,7 @@ impl Reception {
                     Duration::from_secs(1),
                 ))
             }
+            Err(_) if self.store.waits_for_disk() => Err(stalled(store::Shortage::StalledDisk)),
             Err(_) => {
                 tracing::error!(submission = %ticket.submission, "timed out while storing a submission");
                 self.gate.report(Outcome::Failed);
