@@ -116,7 +116,14 @@ fn a_pause_holds_queued_jobs_and_they_get_the_corrected_problem() {
 #[test]
 fn a_deletion_and_a_simultaneous_submission_never_both_succeed() {
     let fixture = Fixture::new();
-    let gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
+    let gateways = ["g1", "g2"].map(|name| {
+        fixture.start(
+            fixture
+                .member("gateway", name)
+                .set("admission.user_bucket.burst=1000"),
+        )
+    });
+    gateways.iter().for_each(Member::ready);
     let urls = gateways.each_ref().map(|it| it.url());
     for round in 0..30_u8 {
         let id = format!("p{round}");
