@@ -45,6 +45,7 @@ pub use queries::bodies::Fetch;
 pub use queries::heads::{CurrentResult, Head};
 pub use queries::histories::{Generation, RunSummary, SubmissionHistory};
 pub use queries::users::Listed;
+pub use queries::verdict_cursor::VerdictCursor;
 pub use queries::verdict_log::LoggedVerdict;
 pub use queries::views::{
     ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,

@@ -13,6 +13,7 @@ pub(crate) mod reads;
 pub(crate) mod run_verdicts;
 pub(crate) mod team_history;
 pub(crate) mod users;
+pub(crate) mod verdict_cursor;
 pub(crate) mod verdict_log;
 pub(crate) mod views;
 

@@ -237,6 +237,15 @@ impl World {
     }
 }
 
+/// These have led to a lost update, endless waits, and a foreign server that overwrote records.
+#[tokio::test]
+async fn seeds_that_have_found_faults_pass() {
+    for seed in [14, 22, 63, 235] {
+        println!("seed {seed}");
+        World::new(seed).run().await;
+    }
+}
+
 #[tokio::test]
 async fn gateways_agree_and_lose_nothing_whatever_the_operator_does() {
     let number = |name| {

@@ -7,8 +7,8 @@ use actors::sessions::Topic;
 use futures_util::StreamExt;
 use judging::ids::{SubmissionId, TenantId};
 use serde::Serialize;
-use store::event_log::EventLog;
-use store::{LoggedVerdict, State, Store, StoreError};
+
+use store::{LoggedVerdict, State, Store, StoreError, VerdictCursor};
 use utoipa::ToSchema;
 
 use super::views::lists::{SubmissionLine, line_for};
@@ -20,9 +20,6 @@ const USUAL_PAGE: usize = 100;
 /// The verdicts that are read at once, and the number of such reads for a page.
 const CHUNK: usize = 256;
 const MAX_CHUNKS: usize = 80;
-
-/// The sequence number of a verdict, and a hash of its id unless the caller cannot see it.
-type Position = (u64, String);
 
 /// Verdicts and their changes, oldest first.
 #[derive(Serialize, ToSchema)]
@@ -71,7 +68,7 @@ impl Service {
         if caller.rights.role < Role::Service {
             return Err(caller.may_not("read the verdicts of other users"));
         }
-        let pager = page.open::<Position>("verdicts")?.or_size(USUAL_PAGE);
+        let pager = page.open::<VerdictCursor>("verdicts")?.or_size(USUAL_PAGE);
         let (service, caller) = (Arc::clone(self), caller.clone());
         self.blocking(move |store| service.read_verdicts(store, &caller, &pager))
             .await
@@ -81,11 +78,10 @@ impl Service {
         &self,
         store: &Store,
         caller: &Caller,
-        pager: &Pager<Position>,
+        pager: &Pager<VerdictCursor>,
     ) -> Result<VerdictPage, StoreError> {
-        let mut position = pager.after.clone().unwrap_or_default();
-        position.0 = locate(store, &position)?;
-        let (mut verdicts, mut has_more, mut read) = (Vec::new(), true, position.0);
+        let mut position = store.resume_verdicts(&pager.after.clone().unwrap_or_default())?;
+        let (mut verdicts, mut has_more, mut read) = (Vec::new(), true, position.seq());
         let mut tenants = vec![caller.tenant.clone()];
         tenants.extend(caller.inherits.map(|_| TenantId::from("")));
         'page: for _ in 0..MAX_CHUNKS {
@@ -102,7 +98,7 @@ impl Service {
                     break 'page;
                 }
                 verdicts.push(entry);
-                position = (one.seq, hash_of(one));
+                position.pass(one);
             }
             let Some(last) = chunk.get(CHUNK - 1) else {
                 has_more = false;
@@ -110,8 +106,8 @@ impl Service {
             };
             // The cursor passes hidden verdicts late and in whole chunks, so that it does
             // not tell when one of them was made.
-            if position.0 < read {
-                position = (read, String::new());
+            if position.seq() < read {
+                position.pass_hidden(read);
             }
             read = last.seq;
         }
@@ -147,29 +143,4 @@ impl Service {
             submission: line_for(store, &self.submissions.library, visibility, found)?,
         }))
     }
-}
-
-/// Returns the sequence number after which to continue. A position from before a restore, or from a
-/// part of the history that was lost, starts the list again, so that no verdict is skipped.
-fn locate(store: &Store, (seq, hash): &Position) -> Result<u64, StoreError> {
-    let is_known = match store
-        .log()
-        .read(seq.saturating_sub(1), 1)
-        .map_err(|it| StoreError::Broken(it.to_string()))?
-        .first()
-    {
-        Some(event) if event.seq == *seq => {
-            let there = store.verdicts_after(seq - 1, 1)?.pop();
-            there.is_some_and(|it| it.seq == *seq && hash_of(&it).starts_with(hash))
-        }
-        // Retention or an erasure may have deleted it.
-        _ => *seq <= store.log().last_seq() && !store.is_foreign_number(*seq)?,
-    };
-    Ok(if is_known { *seq } else { 0 })
-}
-
-/// Identifies an event by its judgement and its time. Cursors of 0.3.0 have only the first part.
-fn hash_of(verdict: &LoggedVerdict) -> String {
-    let judgement = blake3::hash(verdict.judgement.to_string().as_bytes()).to_hex();
-    format!("{}{:x}", &judgement[..12], verdict.at.0)
 }

@@ -17,7 +17,7 @@ use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
 use store::records::Records;
-use store::{Store, samples};
+use store::{Store, VerdictCursor, samples};
 use supervision::clock::Clock;
 use uuid::Uuid;
 
@@ -50,6 +50,9 @@ pub(super) struct Ledger {
 
     /// The verdicts that the consumer has read.
     consumed: BTreeSet<SubmissionId>,
+    /// The cursor of a client that reads the list of verdicts at any gateway, and what it has read.
+    cursor: VerdictCursor,
+    listed: BTreeSet<JudgementId>,
 }
 
 impl Ledger {
@@ -58,6 +61,14 @@ impl Ledger {
         (self.judgements, self.commits) = (then.judgements, then.commits);
         let later = self.submissions.split_off(then.submissions.len());
         later.iter().map(|it| it.id).collect()
+    }
+
+    fn list(&mut self, store: &Store, most: usize) {
+        self.cursor = store.resume_verdicts(&self.cursor).unwrap();
+        for verdict in store.verdicts_after(self.cursor.seq(), most).unwrap() {
+            self.listed.insert(verdict.judgement);
+            self.cursor.pass(&verdict);
+        }
     }
 
     /// Reads on from the stored cursor, and returns the next one.
@@ -134,9 +145,9 @@ impl World {
 
     async fn consume(&mut self, at: usize) {
         let store = self.gateways[at].store().clone();
-        let write = CURSOR
-            .key([])
-            .write(&self.ledger.consume(&store, self.random.below(20)));
+        let most = self.random.below(20);
+        self.ledger.list(&store, most);
+        let write = CURSOR.key([]).write(&self.ledger.consume(&store, most));
         if self.gateways[at].mode == Mode::Alone {
             Records::new(&store, store.clone())
                 .write_all(vec![write])
@@ -256,8 +267,8 @@ impl World {
         }
     }
 
-    /// Checks gateways that are all ready and at the end of the stream.
-    pub(super) fn check(&mut self) {
+    /// Reads and deletes the stores that were set aside, as an operator would.
+    fn collect_reports(&mut self) {
         for at in 0..self.gateways.len() {
             for dir in self.gateways[at].store().stores_set_aside().unwrap() {
                 self.note("conflict", at);
@@ -266,8 +277,15 @@ impl World {
                 std::fs::remove_dir_all(dir).unwrap();
             }
         }
+    }
+
+    /// Checks gateways that are all ready and at the end of the stream.
+    pub(super) fn check(&mut self) {
+        self.collect_reports();
         let (ledger, store) = (&mut self.ledger, self.gateways[0].store());
         ledger.consume(store, usize::MAX);
+        ledger.list(store, usize::MAX);
+
         let is_erased = |it: &Submission| {
             store
                 .is_erased(&it.tenant, &it.user, it.received_at)
@@ -304,6 +322,10 @@ impl World {
             assert!(
                 result.is_none() || ledger.consumed.contains(id),
                 "the consumer has skipped {id}"
+            );
+            assert!(
+                result.is_none_or(|it| ledger.listed.contains(&it.judgement)),
+                "the client has skipped {id}"
             );
         }
         let records = Records::new(store, store.clone());
