@@ -20,6 +20,9 @@ pub struct WriteGuard {
     expected: Vec<String>,
     pub key: Option<IdempotencyKey>,
     has_mismatch: AtomicBool,
+    /// Whether the caller could see the resource when the command began.
+    was_visible: AtomicBool,
+
     /// Set by the first commit, to the entity tag that it gave to the resource.
     committed: OnceLock<Option<String>>,
 }
@@ -38,6 +41,8 @@ impl WriteGuard {
             expected,
             key,
             has_mismatch: AtomicBool::new(false),
+            was_visible: AtomicBool::new(false),
+
             committed: OnceLock::new(),
         })
     }
@@ -48,9 +53,12 @@ impl WriteGuard {
         command: impl Future<Output = T>,
     ) -> Result<(T, Option<String>), Refusal> {
         // If the caller cannot see the resource, the command has the better error.
-        if self.matches(None) == Some(false) {
+        let matches = self.matches(None);
+        if matches == Some(false) {
             return Err(self.resource.changed());
         }
+        self.was_visible.store(matches.is_some(), Ordering::Relaxed);
+
         self.key.as_ref().map_or(Ok(()), IdempotencyKey::charge)?;
         let before = self.current_tag();
         let command = KEY_ID.scope(self.key.as_ref().map(|it| it.id.clone()), command);
@@ -104,7 +112,12 @@ impl CommitHook for WriteGuard {
             for aggregate in self.service.aggregates_of(&self.caller, &self.resource) {
                 tx.rely_on(aggregate)?;
             }
-            if self.matches(Some(&*tx)) != Some(true) {
+            let matches = self.matches(Some(&*tx));
+            // If the resource was deleted after the command read it, a second attempt says so.
+            if matches.is_none() && self.was_visible.swap(false, Ordering::Relaxed) {
+                return Err(RecordError::Conflict);
+            }
+            if matches != Some(true) {
                 self.has_mismatch.store(true, Ordering::Relaxed);
                 return Err(RecordError::Prevented);
             }

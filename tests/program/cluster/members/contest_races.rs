@@ -86,6 +86,19 @@ impl Pair<'_> {
         assert_one_wins(self.race(who, [same.clone(), same]), 201, 409);
     }
 
+    /// An edit that loses against a deletion finds no contest, and not a changed one.
+    fn edit_and_deletion(&self, round: usize) {
+        let (who, path) = (&self.jury.who, self.create(&format!("deleted{round}")));
+        let read = who.get(self.urls[0], &path);
+        let careful = who.with("if-match", read.header("etag").unwrap());
+        let [edit, delete] = ["PATCH", "DELETE"].map(|it| format!("{it} {path}"));
+        let statuses = self.race(
+            &careful,
+            [(&*edit, json!({"name": "New"})), (&*delete, Value::Null)],
+        );
+        assert!(matches!(statuses, [200, 412] | [404, 204]), "{statuses:?}");
+    }
+
     /// A question either prevents final results, or comes too late.
     fn question_and_finalising(&self, round: usize) {
         let path = self.create(&format!("ended{round}"));
@@ -243,6 +256,7 @@ fn two_gateways_decide_as_one_server() {
     };
     for round in 0..6 {
         pair.edits(round);
+        pair.edit_and_deletion(round);
         pair.question_and_finalising(round);
     }
     pair.questions();
