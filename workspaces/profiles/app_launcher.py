@@ -107,7 +107,7 @@ def detect() -> Plan:
         plan.steps += python_steps(start) if USES_PYTHON.search(start) or has_python_app else []
     else:
         plan = guess(scripts)
-    if release:
+    if release and "GAVEL_RELEASED" not in os.environ:
         failure = "the release command of the Procfile failed"
         plan.steps.append(Step("Running the release command", ["bash", "-ec", release], failure))
     if processes:

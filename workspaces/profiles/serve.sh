@@ -6,7 +6,9 @@ if command -v python3 >/dev/null; then
     if [ -f "$file" ]; then exec python3 /tmp/gavel/app_launcher.py; fi
   done
 fi
-if grep -qs '^web:' Procfile; then exec sh -ec "$(sed -n 's/^release://p' Procfile; sed -n 's/^web://p' Procfile)"; fi
+if grep -qs '^web:' Procfile; then
+  exec sh -ec "$([ -n "${GAVEL_RELEASED:-}" ] || sed -n 's/^release://p' Procfile; sed -n 's/^web://p' Procfile)"
+fi
 if grep -qs '"start"' package.json; then exec npm start; fi
 if [ -f server.js ]; then exec node server.js; fi
 exec python3 /tmp/gavel/app_static.py

@@ -121,3 +121,38 @@ fn a_restart_keeps_the_latest_data_and_drops_an_unfinished_change() {
     assert!(outcome(&mock, &id).contains("the server was restarted"));
     assert_eq!(page(&app, "/"), "first");
 }
+
+#[test]
+fn a_restart_and_a_failed_change_repeat_no_release_and_keep_the_packages() {
+    const PROCFILE: &str = "FILE: Procfile
+```
+release: printf r >>note; mkdir -p /tmp/gavel/app-venv; printf old >/tmp/gavel/app-venv/package
+web: cat /tmp/gavel/app-venv/package >package || true; node server.js
+```
+";
+    let mut mock = Mock::with(&["apps.model=m", &own_cpu()]);
+    let id = mock.prompt("notes");
+    mock.call().reply(&format!("{APP}{PROCFILE}"));
+    let app = mock.ready(&id);
+    page(&app, "/write");
+
+    assert_eq!(ask(&mock, &id, "break").status, 202);
+    mock.call().reply(
+        "FILE: start.sh\n```\ncd /tmp/gavel/app-venv; rm package; echo new >package; absent\n```",
+    );
+    assert!(outcome(&mock, &id).contains("\"failed\""));
+    assert_eq!(
+        ["/note", "/package"].map(|it| page(&app, it)),
+        ["rx", "old"]
+    );
+
+    assert!(mock.yard.server.terminate().success());
+    mock.yard.server.start_again();
+    until("it is back", || page(&app, "/") == "first");
+    assert_eq!(page(&app, "/note"), "rx");
+
+    until("it takes a change", || ask(&mock, &id, "on").status == 202);
+    mock.call().reply(&APP.replace("first", "second"));
+    assert!(outcome(&mock, &id).contains("applied"));
+    assert_eq!(page(&app, "/note"), "rxr");
+}

@@ -119,6 +119,11 @@ impl Life {
     ) -> Result<End, Failure> {
         let (most, mut restarts) = (self.running.profile.restarts, 0);
         loop {
+            // A release command may reset the app's data, so it runs once for each version.
+            match self.was_ready() && !self.running.saved.has_draft() {
+                true => room.set("GAVEL_RELEASED", "1"),
+                false => room.unset("GAVEL_RELEASED"),
+            }
             let began = Instant::now();
             let next = tokio::select! {
                 exit = self.serve(&room, args) => Err(exit?),

@@ -28,6 +28,11 @@ const CLEAR: &str = r"chmod -R u+rwX .
     find . -depth -type d -exec rmdir {} + 2>/dev/null; true";
 /// Makes the launcher install and build again.
 const UNPREPARE: [&str; 3] = ["rm", "-f", "/tmp/gavel/app-prepared"];
+/// Python's packages are outside the saved files. Links keep them, because pip edits no file.
+const KEEP_PACKAGES: &str = "cd /tmp/gavel && rm -rf app-venv.kept &&
+    { cp -al app-venv app-venv.kept 2>/dev/null || rm -rf app-venv.kept; }";
+const RESTORE_PACKAGES: &str = "cd /tmp/gavel && rm -rf app-venv &&
+    if [ -d app-venv.kept ]; then mv app-venv.kept app-venv; fi";
 
 impl Running {
     pub(super) fn ask_for_change(&self, prompt: String) -> Result<Workspace, Refused> {
@@ -79,6 +84,7 @@ impl Life {
             running.change(|it| it.fail_change("the working version could not be saved"));
             return Ok(());
         }
+        room.output(&["sh", "-c", KEEP_PACKAGES], 0).await?;
         running.saved.set_draft(true);
         room.unset("GAVEL_REUSED");
         let generating = async {
@@ -117,6 +123,7 @@ impl Life {
         });
         self.running.stop_programs().await?;
         room.output(&["sh", "-c", CLEAR], 0).await?;
+        room.output(&["sh", "-c", RESTORE_PACKAGES], 0).await?;
         room.output(&UNPREPARE, 0).await?;
         self.running.restore(room).await?;
         self.running.saved.set_draft(false);
