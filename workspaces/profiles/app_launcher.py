@@ -55,6 +55,15 @@ def django_steps(declared: str) -> list[Step]:
     ]
 
 
+def flask_steps(declared: str) -> list[Step]:
+    """Returns Flask-Migrate's step, unless the declared commands have it."""
+    if not Path("migrations/alembic.ini").is_file() or "upgrade" in declared:
+        return []
+    # Without the name of a script or of `module:app`, Flask finds the app by itself.
+    app = re.search(r"[\w.]+:[A-Za-z_]\w*(\(\))?|[\w/]+\.py$", declared)
+    return [plans.flask_upgrade(app[0] if app else None, is_optional=True)]
+
+
 def python_steps(declared: str) -> list[Step]:
     requirements = plans.declared_requirements()
     if not requirements and not USES_PYTHON.search(declared):
@@ -62,7 +71,7 @@ def python_steps(declared: str) -> list[Step]:
     requirements += {it for it in PYTHON_SERVERS.findall(declared) if not shutil.which(it)}
     port = os.environ["PORT"]
     os.environ.update(FLASK_RUN_PORT=port, UVICORN_PORT=port, FLASK_DEBUG="0")
-    return plans.pip_steps(requirements) + django_steps(declared)
+    return plans.pip_steps(requirements) + django_steps(declared) + flask_steps(declared)
 
 
 def procfile_plan(web: str, release: str) -> Plan:

@@ -171,9 +171,15 @@ def python_plan() -> Plan | None:
         requirements += [it for it in packages if not importlib.util.find_spec(it)]
     if plan.kind == "Flask" and Path("migrations/alembic.ini").is_file():
         os.environ.setdefault("FLASK_APP", str(entries[0]))
-        upgrade = ["python3", "-m", "flask", "db", "upgrade"]
-        plan.steps.append(Step("Migrating the database", upgrade, "flask db upgrade failed"))
+        plan.steps.append(flask_upgrade())
     return with_requirements(plan, requirements)
+
+
+def flask_upgrade(app: str | None = None, is_optional: bool = False) -> Step:
+    command = ["python3", "-m", "flask", "db", "upgrade"]
+    if app:
+        command[:0] = ["env", f"FLASK_APP={app}"]
+    return Step("Migrating the database", command, "flask db upgrade failed", is_optional)
 
 
 def django_plan(pattern: str) -> Plan | None:

@@ -1,6 +1,7 @@
 """Serves the current directory if it is a static site, and then only the files for browsers."""
 
 import os
+import re
 from pathlib import Path
 
 import serve
@@ -8,15 +9,19 @@ from app_site import ADVICE, ASSET, linked_files, missing_parts, project_files, 
 from app_status import announce, fail, warn
 
 MANIFESTS = {"package.json", "deno.json", "composer.json", "requirements.txt", "pom.xml"}
-SITE_FOLDERS = ["public", "dist", "build", "_site", "site", "www", "public_html", "web", "static"]
+# Build outputs come first, because `public` often has the template from which they are made.
+SITE_FOLDERS = ["dist", "build", "_site", "public", "site", "www", "public_html", "web", "static"]
+PLACEHOLDER = re.compile(r"%PUBLIC_URL%|<%=\s*(BASE_URL|htmlWebpackPlugin)")
 
 
 def check(files: list[Path], withheld: list[Path]) -> None:
     """Fails unless there is a start page, or the folder has nothing but documents and pages."""
     refuse_servers(files)
     if index := next(filter(os.path.isfile, ["index.html", "index.htm"]), None):
-        if not read(Path(index)).strip():
+        if not (text := read(Path(index)).strip()):
             fail(f"{index} is empty")
+        if PLACEHOLDER.search(text):
+            fail(f"{index} is a template that has not been built; {ADVICE}")
         return
     if not files:
         fail("the app has no files; add an index.html")

@@ -7,6 +7,15 @@ const SERVER: (&str, &str) = (
     "server.js",
     "require('http').createServer((_, out) => out.end(require('fs').readFileSync('steps'))).listen(process.env.PORT)",
 );
+const TEMPLATE: (&str, &str) = ("public/index.html", "<link href='<%= BASE_URL %>icon.png'>");
+
+#[test]
+fn a_template_is_not_served_in_place_of_a_failed_build() {
+    let yard = fixture("");
+    let package = ("package.json", r#"{"scripts": {"build": "absent"}}"#);
+    let end = when(yard.url(), &start(&yard, &[package, TEMPLATE]), "ended");
+    assert!(end["message"].to_string().contains("absent"), "{end}");
+}
 
 #[test]
 fn declared_commands_run_and_unused_ones_are_named() {
@@ -19,7 +28,22 @@ fn declared_commands_run_and_unused_ones_are_named() {
         "Procfile",
         "\u{feff}web: echo web >>steps; node server.js\r\nrelease: echo release >>steps\r\nmail: false\r\n",
     );
-    let projects: [(&[_], _, _); 4] = [
+    let flask = [
+        SERVER,
+        ("Procfile", "web: python3 -c pass site:app; node server.js"),
+        ("migrations/alembic.ini", ""),
+        (
+            "flask.py",
+            "import os, sys; print(os.environ['FLASK_APP'], *sys.argv[1:], file=open('steps', 'w'))",
+        ),
+    ];
+    let built = (
+        "package.json",
+        r#"{"scripts": {"build": "mkdir dist && echo built >dist/index.html"}}"#,
+    );
+    let projects: [(&[_], _, _); 6] = [
+        (&flask, "site:app db upgrade\n", "[]"),
+        (&[built, TEMPLATE], "built\n", "[]"),
         (&[SERVER, package], "build\nstart\n", "[]"),
         (
             &[SERVER, package, procfile],
