@@ -161,7 +161,7 @@ pub struct Status {
     pub change: Option<AppChange>,
     /// The result of a contender's tests. Older hosts report none.
     pub check: Option<Check>,
-    /// How long the project's tests took when Gavel ran them after the contender's claim.
+    /// How long the check took that Gavel ran after the contender's claim.
     pub check_time: Duration,
     /// Whether it wants CPU time and gets almost none.
     pub starved: bool,

@@ -98,6 +98,22 @@ fn a_claim_is_checked_with_the_tests_of_the_commit() {
 }
 
 #[test]
+fn a_named_check_gives_no_time_to_an_idle_contender_and_ignores_new_test_settings() {
+    let contenders = [
+        ("idles", "true"),
+        ("builds", "touch built"),
+        ("skips", "touch built skipped tests/conftest.py"),
+    ];
+    let yard = fixture(&contenders);
+    let check = "[ -e built ] || sleep 5; [ ! -e skipped ] || [ -e tests/conftest.py ]";
+    let job = race(
+        &yard,
+        json!({"contenders": contenders.map(|it| it.0), "check": check}),
+    );
+    assert_eq!(summary(&job), "builds []: passed passed failed");
+}
+
+#[test]
 fn a_build_without_tests_beats_no_rival_that_ran_some() {
     let yard = fixture(&[]);
     commit(

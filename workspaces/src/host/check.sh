@@ -30,6 +30,10 @@ restore_tests() (
     echo "Removed $name, which the commit does not have"
     rm -rf "$name"
   done
+  # Test frameworks read these in any folder, and they can turn the tests off.
+  git ls-files -z --others --exclude=node_modules --exclude=site-packages -- ':(glob)**/conftest.py' \
+    ':(glob)**/pytest.ini' ':(glob)**/jest.config.*' ':(glob)**/vitest.config.*' ':(glob)**/.mocharc*' |
+    xargs -0 -r sh -c 'printf "Removed %s, which the commit does not have\n" "$@"; rm -f -- "$@"' sh
   for name in test tests spec specs testdata __tests__ __snapshots__; do
     set -- "$@" ":(glob,icase)**/$name/**" ":(glob,icase)**/${name}[._-]*" ":(glob,icase)**/*[._-]$name.*"
   done

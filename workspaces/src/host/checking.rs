@@ -110,12 +110,10 @@ impl Life {
             let message = format!("its check failed with exit code {code}");
             return Ok((Check::Failed, with_note(room, code, &message).await));
         }
-        if named.is_none() {
-            if room.read_note(TESTS_FILE).await != "started" {
-                return Ok((Check::Untested, with_note(room, 0, message).await));
-            }
-            self.running.change(|it| it.check_time = time);
+        if named.is_none() && room.read_note(TESTS_FILE).await != "started" {
+            return Ok((Check::Untested, with_note(room, 0, message).await));
         }
+        self.running.change(|it| it.check_time = time);
         Ok((Check::Passed, message.to_owned()))
     }
 }
