@@ -236,6 +236,10 @@ impl InOrder {
         progress: &mut Progress,
     ) -> Option<String> {
         loop {
+            // A grader's reply decides which testcase is next.
+            if self.awaiting.is_none() && self.replay.next_grader().is_some() {
+                return None;
+            }
             let turn = self.awaiting.take().or_else(|| self.replay.take_next())?;
             let Some(judged) = &mut self.done[turn] else {
                 self.awaiting = Some(turn);

@@ -151,6 +151,32 @@ async fn the_testcases_of_a_failed_helper_are_judged() {
     assert_eq!(report.provenance.unwrap().attempt, 1);
 }
 
+#[actix::test]
+async fn runs_behind_a_group_that_its_grader_rejects_do_not_count() {
+    tokio::time::pause();
+    let files = [
+        ("output_validators/check.py", "judge\n3? exit 1"),
+        ("graders/grade.py", "say WA 0"),
+        ("data/secret/a/testdata.yaml", "grading: custom\n"),
+        ("data/secret/a/1.in", "1"),
+        ("data/secret/a/1.ans", "1"),
+        ("data/secret/a/2.in", "2"),
+        ("data/secret/a/2.ans", "2"),
+        ("data/secret/b/3.in", "3"),
+        ("data/secret/b/3.ans", "3"),
+    ];
+    for slots in [1, 4] {
+        let graded = Package {
+            yaml: "name: Graded\ntype: scoring\nvalidation: custom\n",
+            files: Vec::from_iter(files.map(|(path, text)| (path, text.to_owned()))),
+            ..Package::echo("graded", 0)
+        };
+        let world = World::new(slots, &[graded]);
+        let report = world.judge("graded", "sum\ntake 200\n2? take 300").await;
+        assert_eq!((report.verdict, report.runs.len()), (Verdict::Wa, 2));
+    }
+}
+
 /// Returns a program whose time and result on each testcase follow from the seed.
 fn random_program(seed: u8) -> String {
     let random = blake3::hash(&[seed]);
