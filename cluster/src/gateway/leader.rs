@@ -70,7 +70,6 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
         if let Err(error) = ticking(shared, leading, &connection).await {
             tracing::debug!(%error, "lost the connection to the leader queue");
         }
-
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
         tokio::time::sleep(PAUSE).await;
     }

@@ -22,7 +22,6 @@ pub struct WriteGuard {
     has_mismatch: AtomicBool,
     /// Whether the caller could see the resource when the command began.
     was_visible: AtomicBool,
-
     /// Set by the first commit, to the entity tag that it gave to the resource.
     committed: OnceLock<Option<String>>,
 }
@@ -42,7 +41,6 @@ impl WriteGuard {
             key,
             has_mismatch: AtomicBool::new(false),
             was_visible: AtomicBool::new(false),
-
             committed: OnceLock::new(),
         })
     }

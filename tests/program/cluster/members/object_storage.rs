@@ -151,7 +151,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
 }
 
 #[test]
-fn a_cluster_removes_no_packages_under_the_prefix_of_another() {
+fn a_cluster_does_not_sweep_a_prefix_that_another_uses() {
     let (fixture, s3) = (Fixture::new(), Seaweed::start());
     s3.tier().bucket.add_user("site/packages", "other").unwrap();
     gateway(&fixture, &s3, "g1").logs("another cluster uses the same objects", WAIT_TIMEOUT);
