@@ -160,3 +160,15 @@ pub struct Outcome {
     /// [`crate::sandbox::RunOptions::markers`].
     pub markers_found: u64,
 }
+
+/// A run that may have been starved gets this many times the usual wall time.
+pub const REPEATED_WALL_FACTOR: u32 = 3;
+
+impl Outcome {
+    /// Whether it reached its wall time limit on a backend that cannot see what the host withholds.
+    /// Such a run is repeated once, with [`REPEATED_WALL_FACTOR`].
+    #[must_use]
+    pub fn needs_more_time(&self) -> bool {
+        self.may_be_starved && self.stop == Some(Stop::WallLimit)
+    }
+}

@@ -17,6 +17,7 @@ use super::evidence::evidence;
 use super::function::sized;
 use super::jury::{self, JuryProgram};
 use super::prepared::input_files;
+use super::repeats::run_jury_program;
 use crate::pool::{SlotLease, Urgency};
 use crate::sandbox::SandboxHandle;
 
@@ -168,7 +169,7 @@ async fn run(
     }
     let limits = validator.limits.clone();
     let run = validator.program.run(&args, Some(input), limits, false);
-    sandbox.run(run).await
+    run_jury_program(sandbox, run).await
 }
 
 /// Returns why an input was rejected, or `None` if it was accepted. A testlib validator accepts

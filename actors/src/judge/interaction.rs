@@ -18,6 +18,7 @@ use std::time::Duration;
 use judging::checkers::Convention;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
+use sandboxes::outcome::REPEATED_WALL_FACTOR;
 use sandboxes::outcome::{Exit, Outcome, Stop};
 use sandboxes::sandbox::{BackendError, Limits, Run};
 
@@ -31,7 +32,6 @@ use super::feedback::Feedback;
 use super::judgement_runs::Judged;
 use super::options::Transcripts;
 use super::pass::{Pass, PassEnding, Turn};
-use super::repeats::REPEATED_WALL_FACTOR;
 use super::slot_runs::{SlotRuns, unexecutable};
 use super::traces::Trace;
 use crate::sandbox::SandboxHandle;

@@ -4,13 +4,11 @@
 //! **Invariant**: each reason repeats a run at most once.
 
 use judging::rules::RunLimits;
-use sandboxes::outcome::{Outcome, Stop};
-use sandboxes::sandbox::{Policy, Run};
+use sandboxes::outcome::{Outcome, REPEATED_WALL_FACTOR};
+use sandboxes::sandbox::{BackendError, Policy, Run};
 
 use super::forking::needs_plain_start;
-
-/// A run that may have been starved gets this many times the usual wall time.
-pub(super) const REPEATED_WALL_FACTOR: u32 = 3;
+use crate::sandbox::SandboxHandle;
 
 /// Less output than this is below the precision of the kernel's memory counter.
 const NOTICEABLE_OUTPUT_BYTES: u64 = 64 << 10;
@@ -34,8 +32,7 @@ impl Repeats {
         // Under the policy for runs, the worker writes the output file.
         let was_charged = policy != Policy::Runs && outcome.stdout.len >= NOTICEABLE_OUTPUT_BYTES;
         Self {
-            starved: self.starved
-                || (outcome.may_be_starved && outcome.stop == Some(Stop::WallLimit)),
+            starved: self.starved || outcome.needs_more_time(),
             forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),
             output: self.output || (was_charged && outcome.oom_kills > 0),
             ..self
@@ -58,4 +55,17 @@ impl Repeats {
         run.manner.exempts_output = self.output;
         run
     }
+}
+
+/// Runs a program of the package, and once more with more time if it may have been starved.
+pub(super) async fn run_jury_program(
+    sandbox: &mut SandboxHandle,
+    mut run: Run,
+) -> Result<Outcome, BackendError> {
+    let outcome = sandbox.run(run.clone()).await?;
+    if !outcome.needs_more_time() {
+        return Ok(outcome);
+    }
+    run.limits.wall *= REPEATED_WALL_FACTOR;
+    sandbox.run(run).await
 }

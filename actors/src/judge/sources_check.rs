@@ -8,6 +8,7 @@ use sandboxes::sandbox::{BackendError, Content, PlacedFile, Sandbox, WORK_DIR};
 
 use super::feedback::Feedback;
 use super::jury::JuryProgram;
+use super::repeats::run_jury_program;
 use super::validator::{FEEDBACK, Who, conclude};
 use crate::pool::SlotLease;
 
@@ -55,7 +56,7 @@ impl SourcesCheck {
         ];
         let args: Vec<String> = own.into_iter().chain(args.iter().cloned()).collect();
         let run = program.run(&args, None, limits.clone(), true);
-        let outcome = sandbox.run(run).await;
+        let outcome = run_jury_program(&mut sandbox, run).await;
         let who = Who {
             title: "static validator",
             name,

@@ -172,6 +172,13 @@ async fn a_starved_host_is_not_the_programs_fault() {
     );
 }
 
+#[actix::test]
+async fn a_starved_validator_gets_more_time_once() {
+    check_validator("judge\nunobserved\nwall 150000", "sum", Verdict::Ac).await;
+    check_validator("judge\nunobserved\nwall 900000", "sum", Verdict::Je).await;
+    check_validator("judge\nwall 150000", "sum", Verdict::Je).await;
+}
+
 fn custom(validator: &str) -> Package {
     Package {
         yaml: "name: Custom\nvalidation: custom\n",

@@ -21,6 +21,7 @@ use super::feedback::{Feedback, MESSAGE_BYTES, wanted};
 use super::forking::needs_plain_start;
 use super::jury::JuryProgram;
 use super::pass::Turn;
+use super::repeats::run_jury_program;
 use super::traces::Trace;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
@@ -287,13 +288,13 @@ impl<'a> Validators<'a> {
 
 /// Runs a validator, and once more with a plain start if its fork may have cost it its memory.
 async fn run_validator(sandbox: &mut SandboxHandle, mut run: Run) -> Result<Outcome, BackendError> {
-    let outcome = sandbox.run(run.clone()).await?;
+    let outcome = run_jury_program(sandbox, run.clone()).await?;
     if !needs_plain_start(&outcome, run.limits.memory_bytes) {
         return Ok(outcome);
     }
     run.manner.fork_server = None;
     sandbox.reset_work(&[FEEDBACK]).await?;
-    sandbox.run(run).await
+    run_jury_program(sandbox, run).await
 }
 
 /// Collects the feedback files that the package format does not name.

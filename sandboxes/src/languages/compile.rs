@@ -15,7 +15,7 @@ use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::excerpt::text_excerpt;
 use crate::link::directories::with_standard_box;
-use crate::outcome::{Exit, Outcome, Stop};
+use crate::outcome::{Exit, Outcome, REPEATED_WALL_FACTOR, Stop};
 use crate::sandbox::{
     BOX_DIR, BackendError, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR,
 };
@@ -204,8 +204,14 @@ async fn carry_out(
     report: &mut CompileReport,
 ) -> Result<Option<CompileFailure>, BackendError> {
     for step in steps {
+        let mut step = step.clone();
         sandbox.start(step.clone()).await?;
-        let outcome = sandbox.finish().await?;
+        let mut outcome = sandbox.finish().await?;
+        if outcome.needs_more_time() {
+            step.limits.wall *= REPEATED_WALL_FACTOR;
+            sandbox.start(step.clone()).await?;
+            outcome = sandbox.finish().await?;
+        }
         report.add(&outcome, plan)?;
         let failure = failure(&outcome, &step.limits, &report.message);
         if failure.is_some() {

@@ -13,6 +13,7 @@ use super::{BuildFailure, Builder, blocking, open};
 use crate::judge::calling::placed;
 use crate::judge::interaction::talk::{Half, TalkLimits, talk};
 use crate::judge::jury;
+use crate::judge::repeats::run_jury_program;
 use crate::pool::SlotLease;
 
 /// The arguments of an interactor. It gets no answer, because there is none yet.
@@ -64,7 +65,7 @@ impl Builder<'_> {
         let _memory = memory(lease, &[solution]).await;
         let mut sandbox = solution.sandbox(lease, Vec::from_iter(named)).await?;
         // Some tools make answers through the standard streams even if the problem names files.
-        let outcome = sandbox.run(solution.run(&[], Some(input))).await?;
+        let outcome = run_jury_program(&mut sandbox, solution.run(&[], Some(input))).await?;
         solution.succeeded(&outcome)?;
         let Some(names) = package.output_file.as_ref().map(slice::from_ref) else {
             return Ok(outcome.stdout);

@@ -13,6 +13,7 @@ use super::running::{Runnable, memory, not_written, too_large};
 use super::{BuildFailure, Builder, blocking, exists, open};
 use crate::judge::calling::placed;
 use crate::judge::inputs::{BadInput, NotRun};
+use crate::judge::repeats::run_jury_program;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
 
@@ -71,7 +72,7 @@ impl Builder<'_> {
             }
             let ran = async {
                 let mut sandbox = program.sandbox(lease, Vec::new()).await?;
-                let outcome = sandbox.run(run).await?;
+                let outcome = run_jury_program(&mut sandbox, run).await?;
                 program.succeeded(&outcome).map(|()| (sandbox, outcome))
             };
             let about = |test: &PlannedTest| self.subject(test, "generator", command);
@@ -193,7 +194,7 @@ impl Builder<'_> {
             let _memory = memory(lease, &[program]).await;
             let mut sandbox = program.sandbox(lease, Vec::from_iter(named)).await?;
             let run = run_of(program, &check.command, Some(input));
-            let mut outcome = sandbox.run(run).await?;
+            let mut outcome = run_jury_program(&mut sandbox, run).await?;
             if outcome.stderr.is_empty() {
                 outcome.stderr = outcome.stdout.start(program.limits.stderr_bytes)?;
             }

@@ -15,6 +15,7 @@ use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
 use crate::judge::evidence::evidence;
 use crate::judge::jury::JuryProgram;
+use crate::judge::repeats::run_jury_program;
 
 /// How much of a grader's output is read. The result is a single line.
 const RESULT_BYTES: u64 = 4 << 10;
@@ -57,7 +58,7 @@ impl SlotRuns<'_> {
         }
         let results = results(call).map_err(|e| RunError::Attempt(AttemptError::Output(e)))?;
         let run = program.run(&call.arguments, Some(results), limits.clone(), false);
-        let outcome = match sandbox.run(run).await {
+        let outcome = match run_jury_program(&mut sandbox, run).await {
             Ok(outcome) => outcome,
             Err(error @ BackendError::NotExecutable { .. }) => {
                 return failed(format!("cannot be executed: {}", in_full(&error)));
