@@ -18,8 +18,7 @@ use std::time::Duration;
 use judging::checkers::Convention;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
-use sandboxes::outcome::REPEATED_WALL_FACTOR;
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::outcome::{Exit, Outcome, REPEATED_WALL_FACTOR, Stop};
 use sandboxes::sandbox::{BackendError, Limits, Run};
 
 use self::conditions::Conditions;

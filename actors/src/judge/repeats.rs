@@ -5,7 +5,7 @@
 
 use judging::rules::RunLimits;
 use sandboxes::outcome::{Outcome, REPEATED_WALL_FACTOR};
-use sandboxes::sandbox::{BackendError, Policy, Run};
+use sandboxes::sandbox::{BackendError, Run};
 
 use super::forking::needs_plain_start;
 use crate::sandbox::SandboxHandle;
@@ -28,9 +28,9 @@ pub(super) struct Repeats {
 
 impl Repeats {
     /// Adds the reasons that an outcome gives. The run must be repeated if there is a new one.
-    pub(super) fn after(self, outcome: &Outcome, limits: &RunLimits, policy: Policy) -> Self {
-        // Under the policy for runs, the worker writes the output file.
-        let was_charged = policy != Policy::Runs && outcome.stdout.len >= NOTICEABLE_OUTPUT_BYTES;
+    /// `charged_bytes` is the size of the output files that the program itself has written.
+    pub(super) fn after(self, outcome: &Outcome, limits: &RunLimits, charged_bytes: u64) -> Self {
+        let was_charged = charged_bytes >= NOTICEABLE_OUTPUT_BYTES;
         Self {
             starved: self.starved || outcome.needs_more_time(),
             forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),

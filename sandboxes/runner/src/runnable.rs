@@ -7,6 +7,9 @@ use crate::files;
 use crate::processes::read_proc;
 use crate::sys;
 
+/// Where kernels let a parent wait for its child of `vfork`. It has the state `D`, but is asleep.
+const VFORK_WAITS: [&str; 3] = ["kernel_clone", "_do_fork", "wait_for_vfork_done"];
+
 /// A thread that is not asleep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Runnable {
@@ -36,8 +39,10 @@ pub(crate) fn find(proc: &OwnedFd, processes: &[libc::pid_t]) -> Option<Runnable
             .and_then(|tasks| files::names(tasks.as_raw_fd(), usize::MAX))
             .unwrap_or_default();
         threads.iter().find_map(|(thread, _)| {
-            let path = format!("{pid}/task/{}/status", thread.to_string_lossy());
-            parse_status(&read_proc(proc, &path).ok()?)
+            let thread = thread.to_string_lossy();
+            let read = |file| read_proc(proc, &format!("{pid}/task/{thread}/{file}")).ok();
+            let is_in_vfork = || read("wchan").is_some_and(|it| VFORK_WAITS.contains(&it.trim()));
+            parse_status(&read("status")?).filter(|it| *it != Runnable::InKernel || !is_in_vfork())
         })
     })
 }

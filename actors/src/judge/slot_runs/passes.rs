@@ -10,7 +10,7 @@ use judging::rules::{Cause, RunVerdict, is_borderline, run_verdict};
 use judging::validation::Comparison;
 use judging::validators::{AfterPass, Decision, after_pass};
 use sandboxes::outcome::{Captured, Outcome};
-use sandboxes::sandbox::{BackendError, Policy};
+use sandboxes::sandbox::BackendError;
 
 use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
@@ -161,12 +161,14 @@ impl SlotRuns<'_> {
         mut outcome: Outcome,
     ) -> Result<Pass, RunError> {
         count_start(&outcome);
+        // A named output file takes the place of standard output, but both were charged.
+        let mut printed = outcome.stdout.len;
         let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
         let (mut outcome, mut evidence, mut verdict) = self.verdict(turn, outcome)?;
         let limits = self.prepared.limits_for(turn.testcase);
         let (first, mut repeats) = (evidence, Repeats::default());
         loop {
-            let mut next = repeats.after(&outcome, &limits, Policy::Judging);
+            let mut next = repeats.after(&outcome, &limits, printed.max(outcome.stdout.len));
             next.narrow_miss |= self.is_narrow_miss(turn.testcase, &evidence, verdict.as_ref());
             if std::mem::replace(&mut repeats, next) == next {
                 break;
@@ -174,6 +176,7 @@ impl SlotRuns<'_> {
             // Cancel the queued runs, which would share the processor.
             self.clear(sandbox).await?;
             let mut again = self.run_alone(sandbox, turn, repeats).await?;
+            printed = again.stdout.len;
             no_output = self.prepared.collect_output(sandbox, &mut again).await?;
             (outcome, evidence, verdict) = self.verdict(turn, again)?;
         }

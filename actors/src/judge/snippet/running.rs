@@ -181,7 +181,8 @@ impl Running<'_> {
                 return Ok(ended);
             };
             count_start(outcome);
-            let next = repeats.after(outcome, &self.limits, Policy::Runs);
+            // Under the policy for runs, the worker writes the output file.
+            let next = repeats.after(outcome, &self.limits, 0);
             if std::mem::replace(&mut repeats, next) == next {
                 return Ok(ended);
             }

@@ -52,6 +52,7 @@ pub(super) fn write() -> tempfile::TempDir {
         ("function", usual, "", "[2]\n", "3\n", ""),
         ("long-input", tight, "", &long, "3\n", ""),
         ("long-output", tight, "", "\n", &long, ""),
+        ("short-file", tight, "output_file: out.txt", "\n", "3\n", ""),
         ("long-file", tight, "output_file: out.txt", "\n", &long, ""),
     ] {
         let yaml = format!(
