@@ -77,8 +77,9 @@ async fn hand_over(old: &Store, new: &Store, outlet: &dyn Outlet) -> Result<Kept
     let (state, mut passes) = (old.replica_state()?, 0);
     let is_abandoned = new.replica_state()?.restored_at > state.restored_at;
     let is_rival = state.position.is_none() && records::have_conflict(old, new).await?;
-    // Clients and the followers of this log have seen these numbers.
-    if state.seq > new.log().last_seq() {
+    // Clients and the followers of this log have seen these numbers. Until a history starts, an
+    // older gateway may run, which would not skip them.
+    if state.seq > new.log().last_seq() && new.replica_state()?.history.is_some() {
         outlet
             .send(StreamMessage::Skip(state.seq), new.clock().now())
             .await?;

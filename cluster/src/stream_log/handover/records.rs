@@ -28,7 +28,7 @@ impl Pass<'_> {
             let mut parcels = Vec::new();
             for own in chunk.needed {
                 let current = self.current(&own)?;
-                if let Some(set) = self.merge(own, current.as_ref()) {
+                if let Some(set) = self.merge(own, current.as_ref())? {
                     parcels.push(self.parcel(StreamMessage::Record(set)));
                 }
             }
@@ -39,45 +39,76 @@ impl Pass<'_> {
     }
 
     /// Returns the write to publish, if any.
-    fn merge(&mut self, own: RecordSet, current: Option<&RecordSet>) -> Option<RecordSet> {
+    fn merge(
+        &mut self,
+        own: RecordSet,
+        current: Option<&RecordSet>,
+    ) -> Result<Option<RecordSet>, StoreError> {
         // A cursor counts in the numbers of the old store.
         let is_cursor = own.kind == DELIVERY && serde_json::from_str::<Cursor>(&own.value).is_ok();
         if is_cursor || current.is_some_and(|it| it.value == own.value) {
-            return None;
+            return Ok(None);
         }
-        if let (ERASURE, Some(current)) = (&*own.kind, current) {
-            return widen_erasure(&own, current);
+        if let (ERASURE, Some(current), false) = (&*own.kind, current, self.is_rival) {
+            return Ok(widen_erasure(&own, current));
         }
         let (is_later, has_changed) = (
             own.replaces(current),
             self.is_rival || current.is_some_and(|it| self.is_after_parting(it)),
         );
-        // Other rights may be wider ones, and a rival's account may be another person's.
-        let is_doubtful = own.kind == RIGHTS && has_changed
-            || self.is_rival && [PASSWORD, NAME].contains(&&*own.kind);
+        let is_removed = self.has_removed_account(current)?;
+        let is_doubtful = match &*own.kind {
+            // These could undo the history's own revocation.
+            RIGHTS | PASSWORD => has_changed,
+            // The name may now be another person's.
+            ACCOUNT => has_changed && !is_removed,
+            ERASURE | NAME | PRODUCER => self.is_rival,
+            _ => false,
+        };
         if is_later && revokes(&own) && !is_doubtful {
-            return Some(own);
+            return Ok(Some(own));
         }
-        if self
+        let is_listed = self
             .of_commits
-            .contains(&(own.kind.clone(), own.key.clone()))
-        {
-            return None;
-        }
+            .contains(&(own.kind.clone(), own.key.clone()));
         // Only a write after the parting is known to have seen an earlier deletion.
         let revives = current.is_some_and(|it| it.value.is_empty())
             && (has_changed || !self.is_after_parting(&own));
         let is_bookkeeping = is_bookkeeping(&own);
-        if is_later && self.may_send && !revives && (is_bookkeeping || !has_changed) {
-            return Some(own);
+        let fits = !revives && (is_bookkeeping && !is_doubtful || !has_changed);
+        if is_later && !is_listed && self.may_send && fits {
+            return Ok(Some(own));
         }
-        if !is_bookkeeping
+        // A new account or session hides the deletion of the one whose key it has taken.
+        let is_replaced = is_removed || own.kind == SESSION && is_later && !has_changed;
+        let deletion = current
+            .filter(|it| is_replaced && !it.value.is_empty())
+            .map(|it| RecordSet {
+                value: String::new(),
+                revision: it.revision + 1,
+                ..it.clone()
+            });
+        if !is_listed
+            && (!is_bookkeeping || is_doubtful)
             && (is_later || self.is_rival || self.is_after_parting(&own) && self.state.is_changed)
         {
             self.kept.add(format!("record {} {:?}", own.kind, own.key));
             self.kept.note_record(own);
         }
-        None
+        Ok(deletion)
+    }
+
+    /// Whether a record of the history is an account that the old store has removed. A removal also
+    /// deletes the password, whose key is the account's id.
+    fn has_removed_account(&self, current: Option<&RecordSet>) -> Result<bool, StoreError> {
+        let account = current
+            .filter(|it| it.kind == ACCOUNT)
+            .and_then(|it| serde_json::from_str::<serde_json::Value>(&it.value).ok());
+        let Some(id) = account.as_ref().and_then(|it| it["id"].as_str()) else {
+            return Ok(false);
+        };
+        let password = self.old.record(PASSWORD, id)?;
+        Ok(password.is_some_and(|it| it.value.is_empty()))
     }
 
     /// Hands over what remains of the submissions that the old store has deleted.

@@ -144,7 +144,11 @@ fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
     let (data, file) = (first.start.data.clone(), fixture.dir.join("backup.tar"));
     admin(&data, "init");
     let [kept, revoked] = [(); 2].map(|()| admin(&data, "key add --role operator"));
+    admin(&data, "tenant add acme");
+    let removed = admin(&data, "user add acme/ada");
     admin(&data, &format!("backup {}", file.display()));
+    admin(&data, "user remove acme/ada");
+    admin(&data, "user add acme/ada");
     let (operator, line) = (
         Caller::of(&kept),
         format!(
@@ -165,6 +169,7 @@ fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
     for gateway in [&first, &second] {
         let roles = [&kept, &revoked, &later].map(|it| Caller::of(it).role(gateway.url()));
         assert_eq!(roles, ["operator", "unauthorized", "unauthorized"]);
+        assert_eq!(Caller::of(&removed).role(gateway.url()), "unauthorized");
     }
     within("the status names the old store", WAIT_TIMEOUT, || {
         operator
@@ -172,4 +177,65 @@ fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
             .text
             .contains("store.aside")
     });
+}
+
+#[test]
+fn a_handover_undoes_no_new_password_and_removes_no_namesake() {
+    let fixture = Fixture::new();
+    let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
+    let data = [&first, &second].map(|it| it.start.data.clone());
+    compare_equal(&first, 2);
+    for line in [
+        "init",
+        "tenant add acme",
+        "user add acme/ada",
+        "user add acme/bob",
+    ] {
+        admin(&data[0], line);
+    }
+    assert_eq!(get(second.url(), "/readyz").status, 200);
+    [first, second].into_iter().for_each(stop);
+
+    let second = fixture.gateway("g2");
+    let reset = admin(&data[1], "password acme/ada");
+    admin(&data[1], "user remove acme/bob");
+    let namesake = admin(&data[1], "user add acme/bob");
+    let alone = start(&fixture, "serve", "g1");
+    let late = admin(&data[0], "password acme/ada");
+    admin(&data[0], "user remove acme/bob");
+    stop(alone);
+
+    let first = fixture.gateway("g1");
+    for gateway in [&first, &second] {
+        let works = |it| Caller::of(it).role(gateway.url()) != "unauthorized";
+        assert_eq!([&reset, &namesake, &late].map(works), [true, true, false]);
+    }
+}
+
+#[test]
+fn an_unrelated_server_erases_nobody_in_the_cluster() {
+    let fixture = Fixture::new();
+    let erase = |member: &Member, operator: &Value| {
+        let line = "POST /api/v1/users/ada/erase?tenant=acme";
+        let erased = Caller::of(operator).send(member.url(), line, &Value::Null);
+        assert_eq!(erased.status, 200, "{erased:?}");
+    };
+    let set_up = |member: &Member| {
+        ["init", "tenant add acme", "user add acme/ada"].map(|it| admin(&member.start.data, it))
+    };
+    let (cluster, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
+    let [_, _, ada] = set_up(&cluster);
+    let ada = Caller::of(&ada);
+    let program = json!({"problem": "sum", "language": "bash", "source": "echo 0"});
+    let submission = ada.send(cluster.url(), "POST /api/v1/submissions?wait=30", &program);
+    let path = format!("submissions/{}", submission.json()["id"].as_str().unwrap());
+
+    let other = start(&fixture, "serve", "g2");
+    set_up(&other);
+    erase(&other, &admin(&other.start.data, "key add --role operator"));
+    stop(other);
+    let joined = fixture.gateway("g2");
+    for gateway in [&cluster, &joined] {
+        assert_eq!(ada.get(gateway.url(), &path).status, 200);
+    }
 }
