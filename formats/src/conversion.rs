@@ -85,6 +85,7 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     }
     problem.time_limit.get_or_insert(DEFAULT_TIME_LIMIT);
     let possible = leftovers::possible_losses(&source, format, &problem);
+    let absent = leftovers::lfs_pointers(&problem);
     let mut plan = writer::write(problem, &source, target, options.max_bytes)?;
     if !plan.makes_files() && !options.validates_given_tests {
         plan = BuildPlan::default();
@@ -94,7 +95,10 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     Ok(Converted {
         format,
         plan,
-        origin: Origin::new(format.name(), unused, &warnings),
+        origin: Origin {
+            absent,
+            ..Origin::new(format.name(), unused, &warnings)
+        },
         warnings,
     })
 }

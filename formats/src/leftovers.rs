@@ -2,10 +2,10 @@
 
 use judging::packages::PackageError;
 use judging::packages::leftovers::Leftover;
-use judging::packages::report::{Resemblance, Unused};
+use judging::packages::report::{Absent, Resemblance, Unused};
 
 use crate::SourceFormat;
-use crate::model::{Input, Problem};
+use crate::model::{Answer, Input, Problem};
 use crate::source::Source;
 
 /// The places of statements, solutions and generators. Their leftovers need no waiver.
@@ -84,4 +84,26 @@ fn is_explained(format: SourceFormat, file: &Leftover) -> bool {
             }
             _ => false,
         }
+}
+
+/// Returns the inputs and answers whose content Git LFS has not downloaded.
+pub(crate) fn lfs_pointers(problem: &Problem) -> Vec<Absent> {
+    let mut files = Vec::from_iter(
+        problem
+            .samples
+            .iter()
+            .flat_map(|it| [&it.input, &it.answer]),
+    );
+    for test in &problem.tests {
+        if let Input::Given(file) = &test.input {
+            files.push(file);
+        }
+        if let Answer::Given(file) = &test.answer {
+            files.push(file);
+        }
+    }
+    files
+        .iter()
+        .filter_map(|it| Absent::if_lfs_pointer(it.path(), it.size(), || it.start(it.size())))
+        .collect()
 }

@@ -77,12 +77,35 @@ proptest! {
     }
 }
 
-#[test]
-fn other_gaps_of_a_kattis_package_are_named() {
-    let pointer = format!(
+fn lfs_pointer() -> String {
+    format!(
         "version https://git-lfs.example/spec/v1\noid sha256:{:064}",
         0
+    )
+}
+
+#[test]
+fn a_pointer_in_place_of_a_test_is_named_in_other_formats() {
+    let pointer = lfs_pointer();
+    let dir = folder(&[("1.in", "1"), ("1.out", &pointer)]);
+    let plain = packages::plain::convert(dir.path(), packages::plain::DEFAULT_TIME_LIMIT).unwrap();
+    let settings = (
+        "init.yml",
+        "test_cases: [{in: 1.in, out: 1.out, points: 1}]",
     );
+    let dir = folder(&[("1.in", "1"), ("1.out", &pointer), settings]);
+    for origin in [plain, import(dir.path()).unwrap().converted.origin] {
+        let error = origin.check("p", &Waiver::default()).unwrap_err();
+        assert!(
+            error.to_string().contains("1.out (it is only a Git LFS"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn other_gaps_of_a_kattis_package_are_named() {
+    let pointer = lfs_pointer();
     for (file, expected) in [
         (("problem.yaml", "name: samples only"), ""),
         ((INI, "special_compare=compare\nmemlimit=2097152"), ""),
@@ -94,6 +117,10 @@ fn other_gaps_of_a_kattis_package_are_named() {
         ),
         (("data/secret/.gitkeep", ""), "only the samples"),
         (("data/generate.sh", ""), "only the samples"),
+        (
+            ("data/secret/testdata.yaml", "on_reject: break"),
+            "only the samples",
+        ),
         (
             ("data/secret/g/testdata.yaml", ""),
             "data/secret/g (the group",

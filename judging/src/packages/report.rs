@@ -153,6 +153,21 @@ impl Unused {
 }
 
 impl Absent {
+    /// Reports a test file whose content Git LFS has not downloaded. Only a file with the size of a
+    /// pointer is read.
+    pub fn if_lfs_pointer(
+        path: &str,
+        bytes: u64,
+        read: impl FnOnce() -> std::io::Result<Vec<u8>>,
+    ) -> Option<Self> {
+        let is_pointer = (100..200).contains(&bytes)
+            && read().is_ok_and(|it| it.starts_with(b"version https://git-lfs."));
+        is_pointer.then(|| Self {
+            path: path.to_owned(),
+            reason: "it is only a Git LFS pointer".to_owned(),
+        })
+    }
+
     fn describe(&self) -> String {
         format!("{} ({})", self.path, self.reason)
     }

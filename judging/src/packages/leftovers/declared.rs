@@ -15,8 +15,6 @@ use crate::packages::{PackageError, ProblemPackage, Validation};
 use crate::yaml;
 
 const SECRET: &str = "data/secret";
-/// How a file begins whose content Git LFS has not downloaded.
-const LFS_POINTER: &[u8] = b"version https://git-lfs.";
 
 /// A package with its settings as they are written.
 pub(super) struct Declarations<'a> {
@@ -87,14 +85,8 @@ impl<'a> Declarations<'a> {
                 (&it.input, it.input_bytes, "in"),
                 (&it.answer, it.answer_bytes, "ans"),
             ] {
-                if (100..200).contains(&bytes)
-                    && fs::read(file).is_ok_and(|it| it.starts_with(LFS_POINTER))
-                {
-                    all.push(absent(
-                        &format!("data/{}.{extension}", it.name),
-                        "it is only a Git LFS pointer",
-                    ));
-                }
+                let path = format!("data/{}.{extension}", it.name);
+                all.extend(Absent::if_lfs_pointer(&path, bytes, || fs::read(file)));
             }
         }
         Ok(all)
@@ -144,8 +136,24 @@ impl<'a> Declarations<'a> {
         let is_expected = generators.is_some()
             || !self.package.input_validators.is_empty()
             || leftovers.iter().any(|it| it.is_in("data"))
-            || self.package.root.join(SECRET).exists() && !self.has_group_settings(SECRET);
+            || self.package.root.join(SECRET).exists() && !self.has_only_comparison()?;
         Ok((found == 0 && is_expected).then(|| "only the samples would be judged".to_owned()))
+    }
+
+    /// Whether the secret group has just the settings that Gavel writes for a problem's comparison.
+    fn has_only_comparison(&self) -> Result<bool, PackageError> {
+        let tree = &self.tree;
+        let mut dir = tree.top();
+        for name in SECRET.split('/') {
+            let Some(inner) = tree.find_dir(&dir, name)? else {
+                return Ok(false);
+            };
+            dir = inner;
+        }
+        let settings = read_yaml(tree, &dir, "test_group.yaml")?;
+        Ok(settings
+            .as_object()
+            .is_some_and(|it| it.keys().all(|key| key == "output_validator_args")))
     }
 
     fn has_group_settings(&self, dir: &str) -> bool {

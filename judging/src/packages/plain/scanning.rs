@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::names::{self, Role};
 use crate::packages::error::PackageError;
 use crate::packages::leftovers;
-use crate::packages::report::Origin;
+use crate::packages::report::{Absent, Origin};
 use crate::packages::tree::{Dir, Entry, File, Tree};
 use crate::sorting::natural_key;
 
@@ -161,6 +161,12 @@ impl Folder {
         let problems = nested.filter(|(dir, rest)| !rest.is_empty() && !names::is_group(dir));
         let problems: BTreeSet<_> = problems.map(|(dir, _)| dir).collect();
         let mut origin = Origin::new("plain", unused, &[]);
+        for file in pairs.iter().flat_map(|pair| [pair.input, pair.answer]) {
+            let path = file.path.strip_prefix(&self.top).unwrap_or(&file.path);
+            let read = || std::fs::read(&file.real);
+            let pointer = Absent::if_lfs_pointer(&path.to_string_lossy(), file.bytes, read);
+            origin.absent.extend(pointer);
+        }
         origin.may_be_several = problems.len() > 1;
         if joined.len() > 1 {
             origin.joined.extend(joined);
