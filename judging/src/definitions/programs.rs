@@ -2,11 +2,11 @@
 
 use serde_json::{Map, json};
 
-use super::body::{CheckerConvention, ExpectedVerdict, ProblemBody, Solution};
+use super::body::{CheckerConvention, Comparison, ExpectedVerdict, ProblemBody, Solution};
 use super::comparison::flags;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
-use crate::packages::ProblemPackage;
+use crate::packages::{self, ProblemPackage, Validation};
 
 pub(super) const MAX_SOLUTIONS: usize = 64;
 /// The maximum size of a checker's source, which may include testlib.
@@ -32,6 +32,19 @@ impl Editor<'_> {
             None if compares => "comparison",
             None => return Ok(()),
         };
+        let has_validator =
+            stored.is_some_and(|it| matches!(it.validation, Validation::Custom { .. }));
+        if compares && self.is_legacy && !has_validator && !packages::has_settings(&self.path("")) {
+            // Such a folder gets the same rules as with the options of `gavel verify`.
+            let body = ProblemBody {
+                comparison: body.comparison.or(Some(Comparison::Tolerance)),
+                tolerance: body.tolerance,
+                ..ProblemBody::default()
+            };
+            let flags = flags(&body, None, false)?.join(" ");
+            self.metadata.insert("validator_flags".into(), flags.into());
+            return Ok(());
+        }
         self.needs_new_format(field)?;
         let convention = body.checker.as_ref().and_then(|it| it.convention);
         if convention.is_none() && stored.is_some_and(|it| it.kind.interactive) {

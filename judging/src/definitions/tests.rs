@@ -109,6 +109,7 @@ fn a_testcase_is_added_last_whatever_the_others_are_called() {
     for last in ["9", "huge"] {
         let root = dir.path().join(last);
         std::fs::create_dir_all(root.join("data/secret")).unwrap();
+        std::fs::write(root.join("problem.yaml"), "name: Legacy").unwrap();
         for extension in ["in", "ans"] {
             std::fs::write(root.join(format!("data/secret/{last}.{extension}")), "a").unwrap();
         }

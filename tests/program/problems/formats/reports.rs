@@ -143,10 +143,16 @@ fn every_command_takes_a_package_without_settings_and_a_waiver_of_one_file() {
     }
     let (server, archive) = (Server::start(Options::default()), zipped(&root, ""));
     let upload = |waived: &str| {
-        let path = format!("/api/v1/problems?id=bare&waive={waived}");
+        let path = format!("/api/v1/problems?id=bare&tolerance=0.1&waive={waived}");
         post_bytes(server.url(), &path, &archive, "application/zip", &[])
     };
     upload("data/secret/big").refused(422, "package_rule");
     let stored = upload("other,bare/data/secret/big%202.in").json();
     assert_eq!(stored["report"]["timeLimitsMs"], json!([1000]), "{stored}");
+    assert!(
+        stored["report"]["comparisons"]
+            .to_string()
+            .contains("float_tolerance 1e-1"),
+        "{stored}"
+    );
 }
