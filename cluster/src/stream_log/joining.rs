@@ -143,10 +143,12 @@ pub(super) async fn join(
         read_on(&mut survey, &mut reader, &own).await?;
         shared.standing.state.lock().has_more = survey.may_lack(&own);
         plan = survey.plan(&shared.name, &own, &peers);
+        // A full stream may drop the message that a marker continues. The next attempt then does
+        // not wait again.
         if plan == Plan::Blocked
             && source.accept_missing
             && all_wait
-            && waiting.since.elapsed() >= ROUND
+            && shared.time_without_history() >= ROUND
         {
             (plan, is_accepted) = (Plan::Start, true);
         }

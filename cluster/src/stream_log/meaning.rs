@@ -72,8 +72,14 @@ impl Contents {
         self.before = std::mem::take(&mut self.accepted);
         let rest = group.split_off(shared.count_in_history(&group));
         let mut meanings = Vec::with_capacity(group.len());
+        let reached = shared.store.position()?.map(|it| it.offset);
         for received in &group {
             meanings.push(self.meaning(shared, received).await?);
+            // The store skips the message at its position, and may never have applied it: a history
+            // can begin right after it.
+            if Some(received.position.offset) <= reached {
+                self.accepted.clear();
+            }
         }
         let mut prepared = Prepared {
             group,

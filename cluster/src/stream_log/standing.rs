@@ -178,6 +178,15 @@ impl Shared {
             .send_if_modified(|it| !std::mem::replace(it, true));
     }
 
+    /// Returns how long the replica has lacked its history.
+    pub(super) fn time_without_history(&self) -> Duration {
+        let state = self.standing.state.lock();
+        state
+            .lacking
+            .as_ref()
+            .map_or(Duration::ZERO, |it| it.1.elapsed())
+    }
+
     /// `end` was the last offset when the replica attached.
     pub(super) fn begin_serving(&self, end: u64) {
         let mut state = self.standing.state.lock();

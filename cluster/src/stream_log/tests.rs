@@ -157,3 +157,28 @@ async fn who_can_read_no_chunks_reads_over_amqp_and_does_not_ask_again_at_once()
     assert!(!catching_up::catch_up(shared, Some(10_000)).await.unwrap());
     assert!(shared.chunks_not_before.load(Ordering::Relaxed) > shared.now());
 }
+
+/// Gateways differed if one read the two messages together and the other did not.
+#[tokio::test]
+async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
+    for group_size in [1, 2] {
+        let dir = tempfile::tempdir().unwrap();
+        let shared = log(dir.path()).shared;
+        let of = Envelope::pack(submission(1, "key")).0;
+        let id = of.id();
+        let report = VerdictReport::unjudged(JudgementId::first(id), String::new(), Timestamp(2));
+        let mut messages = vec![
+            Received::at(0, StreamMessage::Accepted(Box::new(of.clone()))),
+            Received::at(1, StreamMessage::Judged(Box::new(Judged { report, of }))),
+        ];
+        let origin = store::Origin::Snapshot(store::Digest::default());
+        let after = messages[0].position.clone();
+        let started = shared.start_history(store::History::default(), origin, after);
+        started.await.unwrap();
+        while !messages.is_empty() {
+            let group = messages.drain(..group_size).collect();
+            folding::fold(&shared, group).await.unwrap();
+        }
+        assert!(shared.store.has_submission(id).unwrap(), "{group_size}");
+    }
+}
