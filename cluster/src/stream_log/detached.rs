@@ -50,12 +50,12 @@ pub(crate) enum Detached {
 
 impl From<store::event_log::LogError> for Detached {
     fn from(error: store::event_log::LogError) -> Self {
-        Self::Store(error.to_string())
+        Self::Store(actors::in_full(&error))
     }
 }
 
 impl From<store::StoreError> for Detached {
     fn from(error: store::StoreError) -> Self {
-        Self::Store(error.to_string())
+        Self::Store(actors::in_full(&error))
     }
 }

@@ -12,6 +12,7 @@ use cluster::judgehost::AmqpJobs;
 use cluster::operating::AnnouncedPause;
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role;
+use store::disk_space::{self, Room};
 use store::records::Records;
 use tokio::sync::watch;
 
@@ -124,9 +125,12 @@ impl Readiness {
 
     fn why_store_fails(&self) -> Option<String> {
         let store = self.records.as_ref()?.store();
-        let cause = match store.is_out_of_space() {
-            true => "its disk is full".to_owned(),
-            false => store.shortage()?.to_string(),
+        // The database stays open if only a large file does not fit.
+        let is_full = || disk_space::at(store.directory(), disk_space::RESERVE) == Room::None;
+        let cause = match store.shortage() {
+            Some(shortage) if !store.is_out_of_space() => shortage.to_string(),
+            _ if store.is_out_of_space() || is_full() => "its disk is full".to_owned(),
+            _ => return None,
         };
         Some(format!(
             "this gateway is behind because it cannot write: {cause}"
