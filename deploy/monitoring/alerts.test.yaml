@@ -181,12 +181,16 @@ tests:
           - exp_labels: {job: gavel, instance: a, severity: critical}
             exp_annotations:
               summary: Damaged data was found.
-          - exp_labels: {job: gavel, instance: b, severity: critical}
-            exp_annotations:
-              summary: Damaged data was found.
           - exp_labels: {job: gavel, instance: c, severity: critical}
             exp_annotations:
               summary: Damaged data was found.
+      - {eval_time: 70m, alertname: GavelCleanupSuspended, exp_alerts: []}
+      - eval_time: 72m
+        alertname: GavelCleanupSuspended
+        exp_alerts:
+          - exp_labels: {job: gavel, instance: b, severity: warning}
+            exp_annotations:
+              summary: An old database prevents the deletion of files.
 
   - interval: 1m
     input_series:

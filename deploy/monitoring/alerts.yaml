@@ -104,11 +104,17 @@ groups:
       - alert: GavelStoreDamaged
         expr: |
           gavel_store_corruptions_total > 0
-          or gavel_store_cleanup_suspended > 0
           or sum without (table) (gavel_store_unreadable_total) > 0
         labels: {severity: critical}
         annotations:
           summary: Damaged data was found.
+
+      - alert: GavelCleanupSuspended
+        expr: gavel_store_cleanup_suspended > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: An old database prevents the deletion of files.
 
       - alert: GavelBackupStale
         expr: time() - max by (job) (gavel_last_backup_timestamp_seconds) > 26 * 3600
