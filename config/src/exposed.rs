@@ -7,17 +7,20 @@ use super::layers::{ConfigError, ConfigErrors};
 use super::model::Config;
 
 /// Checks the package and data directories against the directories visible in sandboxes, after
-/// resolving symlinks.
+/// resolving symlinks. That includes the places that packages may link to.
 ///
 /// # Errors
 /// Returns an error, with the line to change, for each directory that is visible in a sandbox.
 pub fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
-    let problems = config.paths.problems.iter();
-    let secret = problems.map(|path| ("paths.problems", path));
-    let exposed = secret
-        .chain([("paths.data", &config.paths.data)])
+    let paths = &config.paths;
+    let problems = paths.problems.iter().flat_map(|path| with_links(path));
+    let linked = paths.linked.iter().cloned();
+    let exposed = problems
+        .map(|path| ("paths.problems", path))
+        .chain(linked.map(|path| ("paths.linked", path)))
+        .chain([("paths.data", paths.data.clone())])
         .filter_map(|(key, path)| {
-            let real = real(path);
+            let real = real(&path);
             let tree = shown.iter().find(|tree| real.starts_with(tree))?;
             let problem = format!(
                 "{} is inside {}, which is visible in sandboxes, so contestants could read the answers; move it elsewhere",
@@ -36,6 +39,14 @@ pub fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
     } else {
         Err(ConfigErrors(exposed))
     }
+}
+
+/// Returns a directory of packages, and the packages in it that are symlinks.
+fn with_links(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let paths = entries.map(|entry| entry.path());
+    let links = paths.filter(|path| path.is_symlink() && path.is_dir());
+    std::iter::once(directory.to_owned()).chain(links)
 }
 
 /// Resolves symlinks in the part of `path` that exists, and appends the remainder.
@@ -60,11 +71,12 @@ mod tests {
         std::fs::create_dir_all(&shown[0]).unwrap();
         std::fs::create_dir(top.join("srv")).unwrap();
         std::os::unix::fs::symlink(&shown[0], top.join("link")).unwrap();
-        let check = |problems: &str, data: &str, expected: &[&str]| {
+        let check = |problems: &str, data: &str, linked: &str, expected: &[&str]| {
             let file = top.join("gavel.toml");
             let below = |path: &str| top.join(path).display().to_string();
-            let (problems, data) = (below(problems), below(data));
-            let text = format!("[paths]\nproblems = ['{problems}']\ndata = '{data}'\n");
+            let (problems, data, linked) = (below(problems), below(data), below(linked));
+            let text =
+                format!("[paths]\nproblems = ['{problems}']\ndata = '{data}'\nlinked = '{linked}'");
             std::fs::write(&file, text).unwrap();
             let sources = Sources {
                 file: Some(file),
@@ -80,10 +92,13 @@ mod tests {
             assert_eq!(found.collect::<Vec<_>>(), expected, "{problems} {data}");
         };
         let (problems, data) = ("paths.problems gavel.toml:2", "paths.data gavel.toml:3");
-        check("srv/problems", "var/gavel", &[]);
-        check("usr/shared", "usr", &[]);
-        check("usr/share", "var", &[problems]);
-        check("usr/share/no/such", "link/data", &[problems, data]);
-        check("usr/share/../../srv", "srv/../usr/share/x", &[data]);
+        check("srv/problems", "var/gavel", "srv", &[]);
+        check("usr/shared", "usr", "srv", &[]);
+        check("usr/share", "var", "srv", &[problems]);
+        check("usr/share/no/such", "link/data", "srv", &[problems, data]);
+        check("usr/share/../../srv", "srv/../usr/share/x", "srv", &[data]);
+        check("srv", "var", "link/tests", &["paths.linked gavel.toml:4"]);
+        std::os::unix::fs::symlink(&shown[0], top.join("srv/package")).unwrap();
+        check("srv", "var", "srv", &[problems]);
     }
 }
