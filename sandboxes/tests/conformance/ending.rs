@@ -96,7 +96,7 @@ fn is_program(status: &str) -> bool {
 /// A program that stops itself is killed as idle.
 pub(crate) async fn stopped_programs_are_ended(test_backend: Arc<TestBackend>) {
     let mut run = action(&["stop"]);
-    run.limits.cpu = Duration::from_millis(500);
+    run.limits.cpu = within_ms(500);
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
