@@ -262,7 +262,7 @@ pub trait Sandbox: Send {
         0
     }
 
-    /// Returns the maximum number of unfinished runs.
+    /// Returns how many unfinished runs a caller should have at most.
     fn window(&self) -> usize;
 
     /// Retrieves the regular files below `dir`, an absolute path inside [`WORK_DIR`].

@@ -2,6 +2,7 @@
 //! machine's process.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
@@ -24,6 +25,12 @@ pub(crate) trait Holder: Send {
     /// seconds.
     fn cause_of_death(&mut self) -> BoxFuture<'_, Option<Death>> {
         std::future::ready(None).boxed()
+    }
+
+    /// Returns the CPU time that the host has given to a sandbox with a kernel and a clock of its
+    /// own.
+    fn host_cpu(&self) -> Option<Duration> {
+        None
     }
 }
 

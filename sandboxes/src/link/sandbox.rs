@@ -5,6 +5,7 @@
 //! next.
 
 mod files;
+mod host_cpu;
 mod runs;
 
 use std::collections::VecDeque;
@@ -295,7 +296,8 @@ impl Sandbox for RunnerSandbox {
     }
 
     fn window(&self) -> usize {
-        WINDOW
+        // The host's CPU time can be attributed only to a run that has the sandbox to itself.
+        self.holder.host_cpu().map_or(WINDOW, |_| 1)
     }
 
     fn collect<'a>(

@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::homes::boot_id;
 use crate::link::embedded;
 use crate::link::faults::step;
+use crate::microvm::machine::cpu_of;
 use crate::microvm::state::State;
 use crate::outcome::{Exit, Outcome};
 use crate::sandbox::{BackendError, Executable, Limits, Run, Sandbox};
@@ -68,18 +69,6 @@ pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f
         (Some(here), Some(there)) => factor(&here, &there),
         _ => Err(broken("nothing was measured")),
     }
-}
-
-/// CPU time of all threads of a process (proc(5), `schedstat`).
-fn cpu_of(process: u32) -> std::io::Result<Duration> {
-    let mut total = Duration::ZERO;
-    for thread in std::fs::read_dir(format!("/proc/{process}/task"))? {
-        // A thread that has exited in the meantime did no work for the program.
-        let text = std::fs::read_to_string(thread?.path().join("schedstat")).unwrap_or_default();
-        let nanos = text.split(' ').next().and_then(|text| text.parse().ok());
-        total += Duration::from_nanos(nanos.unwrap_or(0));
-    }
-    Ok(total)
 }
 
 /// Describes the unexpected outcome of a program.

@@ -172,6 +172,30 @@ impl Holder for Machine {
         });
         std::future::ready(death).boxed()
     }
+
+    fn host_cpu(&self) -> Option<Duration> {
+        cpu_of(self.running.as_ref()?.pid).ok()
+    }
+}
+
+/// Returns the CPU time of all threads of a process, including those that have exited.
+pub(super) fn cpu_of(process: u32) -> std::io::Result<Duration> {
+    let mut clock = 0;
+    // SAFETY: the pointer is valid during the call.
+    let errno = unsafe { libc::clock_getcpuclockid(process.cast_signed(), &raw mut clock) };
+    if errno != 0 {
+        return Err(std::io::Error::from_raw_os_error(errno));
+    }
+    let mut time = libc::timespec {
+        tv_sec: 0,
+        tv_nsec: 0,
+    };
+    // SAFETY: the pointer is valid during the call.
+    if unsafe { libc::clock_gettime(clock, &raw mut time) } != 0 {
+        return Err(std::io::Error::last_os_error());
+    }
+    Ok(Duration::from_secs(time.tv_sec.cast_unsigned())
+        + Duration::from_nanos(time.tv_nsec.cast_unsigned()))
 }
 
 /// A launcher whose VM has not started yet. Dropping it terminates the launcher.

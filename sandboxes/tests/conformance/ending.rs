@@ -132,7 +132,6 @@ pub(crate) async fn what_cannot_be_executed_is_said(test_backend: Arc<TestBacken
 /// Cancelling ends the current and the queued runs, each with an outcome.
 pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
-    assert!(sandbox.window() >= 2);
     sandbox.start(action(&["spin"])).await.unwrap();
     sandbox.start(action(&["exit", "0"])).await.unwrap();
     let began = Instant::now();

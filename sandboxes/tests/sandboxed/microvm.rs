@@ -30,12 +30,14 @@ const SLOT: Slot = Slot { index: 0, cpu: 0 };
 /// A test program whose first argument selects its behaviour.
 const ACTIONS: &str = r#"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 #include <sys/random.h>
 int main(int count, char **args) {
     if (count > 1 && !strcmp(args[1], "sleep")) sleep(60);
+    if (count > 2 && !strcmp(args[1], "spin")) for (time_t end = time(0) + atoi(args[2]); time(0) < end;);
     unsigned long random[2];
     getrandom(random, sizeof random, 0);
     struct timespec now;
@@ -151,11 +153,55 @@ fn runtime() -> tokio::runtime::Runtime {
         .unwrap()
 }
 
-fn kill(pid: u32) {
-    let killed = Command::new("kill")
-        .args(["-KILL", &pid.to_string()])
+fn send_signal(signal: &str, pid: u32) {
+    let sent = Command::new("kill")
+        .args([signal, &pid.to_string()])
         .status();
-    assert!(killed.unwrap().success());
+    assert!(sent.unwrap().success());
+}
+
+fn kill(pid: u32) {
+    send_signal("-KILL", pid);
+}
+
+/// Pauses the machine for eight seconds while a program spins for this many seconds.
+fn spin_with_a_pause(seconds: &str, cpu_limit: Duration) -> Result<Outcome, BackendError> {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let directory = tempfile::tempdir().unwrap();
+    let backend = MicroVmBackend::new(&config()).unwrap();
+    runtime().block_on(async {
+        let mut sandbox = backend.prepare(SLOT).await.unwrap();
+        run(&mut *sandbox, action(directory.path(), &[])).await;
+        let mut spin = action(directory.path(), &["spin", seconds]);
+        spin.limits.cpu = cpu_limit;
+        sandbox.start(spin).await.unwrap();
+        let pause = async {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            for (signal, seconds) in [("-STOP", 8), ("-CONT", 0)] {
+                for pid in machines() {
+                    send_signal(signal, pid);
+                }
+                tokio::time::sleep(Duration::from_secs(seconds)).await;
+            }
+        };
+        let (result, ()) = tokio::join!(sandbox.finish(), pause);
+        sandbox.destroy().await.unwrap();
+        result
+    })
+}
+
+#[test]
+fn a_pause_of_a_machine_is_not_cpu_time() {
+    let outcome = spin_with_a_pause("6", Duration::from_secs(30)).unwrap();
+    assert_eq!(outcome.exit, Exit::Code(0), "{outcome:?}");
+    assert!(outcome.cpu < Duration::from_secs(6), "{outcome:?}");
+    assert!(outcome.withheld > Duration::from_secs(4), "{outcome:?}");
+}
+
+#[test]
+fn a_pause_of_a_machine_is_not_an_exceeded_cpu_limit() {
+    let error = spin_with_a_pause("60", Duration::from_secs(8)).unwrap_err();
+    assert!(error.to_string().contains("was paused"), "{error}");
 }
 
 /// Two machines restored from one snapshot have different random numbers and the correct time.

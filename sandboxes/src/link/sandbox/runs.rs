@@ -10,7 +10,7 @@ use runner::protocol::{
     Blob, Ended, Fault, Measured, Output, Program, Pulse, Reply, Request, RunRequest, Stopped,
 };
 
-use super::RunnerSandbox;
+use super::{RunnerSandbox, host_cpu};
 use crate::dialogue::{self, Dialogue, Meter};
 use crate::link::faults::{backend_error, step};
 use crate::link::holder::Exhausted;
@@ -31,6 +31,8 @@ pub(super) struct Unfinished {
     output_bytes: u64,
     travelling_bytes: u64,
     connected: Connected,
+    /// The holder's `host_cpu` when the run was sent.
+    host_cpu: Option<Duration>,
 }
 
 /// Where a run's standard output goes.
@@ -296,6 +298,7 @@ impl RunnerSandbox {
             output_bytes: run.limits.output_bytes,
             travelling_bytes,
             connected,
+            host_cpu: self.holder.host_cpu(),
         });
         Ok((Request::Run(Box::new(request)), files))
     }
@@ -314,9 +317,15 @@ impl RunnerSandbox {
         else {
             return Err(BackendError::Lost("no outcome arrived".to_owned()));
         };
-        match arrived.result {
+        let is_dialogue = matches!(run.connected, Connected::Dialogue(_));
+        let mut result = arrived.result;
+        if let Some((before, after)) = run.host_cpu.zip(self.holder.host_cpu()) {
+            let (given, machines) = (after.saturating_sub(before), 1 + u64::from(is_dialogue));
+            result = result.and_then(|measured| host_cpu::correct(measured, given, machines));
+        }
+        match result {
             Ok(mut measured) => {
-                if matches!(run.connected, Connected::Dialogue(_)) {
+                if is_dialogue {
                     // The worker cannot tell the partner from other work.
                     measured.withheld_ns = 0;
                 }
