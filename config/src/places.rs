@@ -26,7 +26,7 @@ const NAMES: [&str; 12] = [
 ];
 
 /// Directories that only backends can validate.
-const PATHS: [&str; 2] = ["paths.problems", "paths.data"];
+const PATHS: [&str; 3] = ["paths.problems", "paths.linked", "paths.data"];
 
 /// The source of each key, such as `gavel.toml:4`. This is not part of the configuration itself.
 #[derive(Clone, Debug, Default)]
