@@ -96,7 +96,7 @@ fn is_program(status: &str) -> bool {
 /// A program that stops itself is killed as idle.
 pub(crate) async fn stopped_programs_are_ended(test_backend: Arc<TestBackend>) {
     let mut run = action(&["stop"]);
-    run.limits.cpu = within_ms(500);
+    run.limits.cpu = Duration::from_millis(500);
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
@@ -132,6 +132,8 @@ pub(crate) async fn what_cannot_be_executed_is_said(test_backend: Arc<TestBacken
 /// Cancelling ends the current and the queued runs, each with an outcome.
 pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
+    let is_machine = test_backend.backend.name() == "microvm";
+    assert_eq!(sandbox.window() >= 2, !is_machine);
     sandbox.start(action(&["spin"])).await.unwrap();
     sandbox.start(action(&["exit", "0"])).await.unwrap();
     let began = Instant::now();
