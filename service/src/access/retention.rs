@@ -38,7 +38,7 @@ pub struct RetentionPeriods {
     /// How long contest submissions are kept after the end of their contest
     #[arg(long, value_name = "PERIOD")]
     pub contests: Option<String>,
-    /// How long outputs larger than 4 kB are kept
+    /// How long outputs larger than 3.5 kB are kept
     #[arg(long, value_name = "PERIOD")]
     pub outputs: Option<String>,
 }

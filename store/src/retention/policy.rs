@@ -33,7 +33,7 @@ pub struct RetentionConfig {
     pub keep_seconds: u32,
     /// How many days contest submissions are kept after the end of their contest; 0 means forever.
     pub keep_contest_days: u32,
-    /// How many seconds outputs larger than 4 kB are kept; 0 means as long as their verdicts.
+    /// How many seconds outputs larger than 3.5 kB are kept; 0 means as long as their verdicts.
     pub keep_output_seconds: u32,
     /// The interval between two cleanup passes, in seconds.
     pub every_seconds: u64,
