@@ -160,13 +160,18 @@ impl Jail<'_> {
         }
     }
 
+    /// Whether the sandbox is in a virtual machine of its own.
+    pub(crate) fn is_virtual_machine(&self) -> bool {
+        matches!(self, Self::Native { is_alone: true, .. })
+    }
+
     /// Returns `RLIMIT_CPU` in seconds, a fallback in case the worker is delayed. It is a quarter
-    /// above the run's limit, because in an emulated machine the kernel's count can be 8 % ahead of
-    /// the cgroup's. There is no limit under gVisor, whose clocks also run while a program waits
-    /// for the CPU.
+    /// above the run's limit, because on an emulated host the kernel's count can be 8 % ahead of
+    /// the cgroup's. There is no limit under gVisor or in a virtual machine, whose clocks also run
+    /// while a program waits for the CPU.
     pub(crate) fn cpu_seconds(&self, limit_us: u64) -> u64 {
         match self {
-            Self::Gvisor(_) => libc::RLIM_INFINITY,
+            Self::Gvisor(_) | Self::Native { is_alone: true, .. } => libc::RLIM_INFINITY,
             Self::Native { .. } | Self::Restricted(_) | Self::Trusted(_) => {
                 limit_us.saturating_add(limit_us / 4).div_ceil(1_000_000) + 1
             }

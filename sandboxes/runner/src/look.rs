@@ -58,6 +58,11 @@ impl LimitWatch {
         now >= self.wall_limit
     }
 
+    /// Whether the CPU time or the wall time has reached its limit.
+    pub(crate) fn is_reached(&self, now: u64, cpu: u64) -> bool {
+        cpu >= self.cpu_limit || self.is_over(now)
+    }
+
     pub(crate) fn verdict(&mut self, now: u64, cpu: u64) -> Option<Stopped> {
         self.cpu = cpu;
         if cpu >= self.cpu_limit {

@@ -30,6 +30,7 @@ mod groups;
 mod guest;
 mod gvisor;
 mod handover;
+mod host_cpu;
 mod init;
 mod jail;
 mod judged_output;

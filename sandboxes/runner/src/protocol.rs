@@ -294,6 +294,8 @@ pub enum Request {
         /// The data or flow control message.
         piped: Piped,
     },
+    /// Answers [`Reply::AskHostCpu`], in nanoseconds. This request has no reply.
+    HostCpu(u64),
 }
 
 /// A file for the box.
@@ -473,6 +475,8 @@ pub enum Reply {
         /// Whether another reply follows.
         more: bool,
     },
+    /// A virtual machine asks how much CPU time it has had since the host sent the current run.
+    AskHostCpu,
 }
 
 /// A file copied out of the work directory.

@@ -136,6 +136,7 @@ impl Worker<'_> {
         if clock.next_in(death.ended_ns) == 0 {
             clock.sample(self.proc, death.ended_ns, counters.cpu_ns, Vec::new);
         }
+        counters.cpu_ns = clock.used_ns(counters.cpu_ns);
         match self.jail.charges_output() {
             true => judged.deduct_from(&mut counters, self.here.as_ref())?,
             false => judged.add_reads_to(&mut counters, run.memory_bytes, self.here.as_ref())?,
@@ -149,8 +150,7 @@ impl Worker<'_> {
         let measured = Measured {
             wall_ns: death.ended_ns - began,
             withheld_ns: clock.withheld_ns(),
-            may_be_starved: !clock.sees_contention()
-                || matches!(self.jail, Jail::Native { is_alone: true, .. }),
+            may_be_starved: !clock.sees_contention() || self.jail.is_virtual_machine(),
             ended_ns: death.ended_ns,
             piped_bytes: death.piped_bytes,
             stderr,

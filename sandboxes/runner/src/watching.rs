@@ -177,8 +177,12 @@ impl Worker<'_> {
         watch: &mut Watch,
     ) -> Step<Option<Stopped>> {
         let now = sys::now_ns();
-        let cpu = self.jail.cpu_ns(pid)?;
-        self.sample(run, pid, watch, now, cpu)?;
+        let charged = self.jail.cpu_ns(pid)?;
+        if self.jail.is_virtual_machine() {
+            self.correct_cpu(output, watch, now, charged)?;
+        }
+        self.sample(run, pid, watch, now, charged)?;
+        let cpu = watch.clock.used_ns(charged);
         let watches_output = watch.limits.watches_output || run.policy == Policy::Runs;
         let too_much = watches_output && output.bytes()? > run.output_bytes;
         let mut stopped = if run.number <= self.cancelled_through {
@@ -205,6 +209,27 @@ impl Worker<'_> {
             stopped = None;
         }
         Ok(stopped)
+    }
+
+    /// Compares a virtual machine's CPU time with the host's before a decision depends on it: at a
+    /// time limit, and at each pulse of a dialogue, whose wall time limit the host enforces.
+    fn correct_cpu(
+        &mut self,
+        output: &mut OutputFile,
+        watch: &mut Watch,
+        now: u64,
+        charged: u64,
+    ) -> Step<()> {
+        let Watch { clock, limits, .. } = watch;
+        let is_pulse_due = output.dialogue().is_some_and(|it| it.next_in(now) == 0);
+        if is_pulse_due || limits.is_reached(clock.counted_ns(now), clock.used_ns(charged)) {
+            clock.cap_cpu(charged, self.ask_host_cpu()?);
+            // Input may have arrived before the answer.
+            if let Some(pump) = output.pump() {
+                pump.work(&mut self.heard, &mut self.channel)?;
+            }
+        }
+        Ok(())
     }
 
     /// Measures the withheld time and the program's own memory, if that is due.

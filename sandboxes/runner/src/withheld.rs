@@ -77,6 +77,8 @@ pub(crate) struct RunClock {
     idle: Option<u64>,
     runnable: Option<Runnable>,
     withheld: u64,
+    /// The part of `withheld` that the kernel has charged to the program as CPU time.
+    overcharged: u64,
 }
 
 impl RunClock {
@@ -96,6 +98,7 @@ impl RunClock {
             idle: None,
             runnable: None,
             withheld: 0,
+            overcharged: 0,
         }
     }
 
@@ -111,6 +114,18 @@ impl RunClock {
     /// Returns the elapsed time that counts for the program.
     pub(crate) fn counted_ns(&self, now: u64) -> u64 {
         (now - self.began).saturating_sub(self.withheld)
+    }
+
+    /// Returns how much of the CPU time that the kernel has charged counts for the program.
+    pub(crate) fn used_ns(&self, charged_ns: u64) -> u64 {
+        charged_ns.saturating_sub(self.overcharged)
+    }
+
+    /// Counts charged CPU time above `most_ns` as withheld.
+    pub(crate) fn cap_cpu(&mut self, charged_ns: u64, most_ns: u64) {
+        let excess = self.used_ns(charged_ns).saturating_sub(most_ns);
+        self.overcharged += excess;
+        self.withheld += excess;
     }
 
     /// Returns the nanoseconds until the next sample.

@@ -76,6 +76,8 @@ pub(crate) struct Worker<'a> {
     pub(crate) deaths: &'a OwnedFd,
     /// Runs up to this number are cancelled.
     pub(crate) cancelled_through: u64,
+    /// The unread answer to [`Reply::AskHostCpu`].
+    pub(crate) host_cpu_ns: Option<u64>,
     pub(crate) runs_started: u64,
     /// Relayed dialogue input that no run has consumed yet. Flow control keeps it small.
     pub(crate) heard: VecDeque<(u64, Piped)>,
@@ -177,6 +179,7 @@ impl<'a> Worker<'a> {
             has_program: false,
             deaths: &process.deaths,
             cancelled_through: 0,
+            host_cpu_ns: None,
             runs_started: 0,
             heard: VecDeque::new(),
             work: Some(kept(work)?),
@@ -222,6 +225,7 @@ impl Worker<'_> {
                     self.cancelled_through = self.cancelled_through.max(through)
                 }
                 Request::Piped { number, piped } => self.heard.push_back((number, piped)),
+                Request::HostCpu(cpu_ns) => self.host_cpu_ns = Some(cpu_ns),
                 request => self.queue.push_back((request, descriptors)),
             }
         }
@@ -230,7 +234,7 @@ impl Worker<'_> {
 
     fn handle(&mut self, request: Request, descriptors: Vec<OwnedFd>) -> Step<()> {
         match request {
-            Request::Cancel { .. } | Request::Piped { .. } => Ok(()),
+            Request::Cancel { .. } | Request::Piped { .. } | Request::HostCpu(_) => Ok(()),
             Request::Place(files) => {
                 let result = self.place(&files, descriptors);
                 self.reply(&Reply::Done(result))

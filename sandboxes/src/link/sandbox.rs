@@ -5,7 +5,6 @@
 //! next.
 
 mod files;
-mod host_cpu;
 mod runs;
 
 use std::collections::VecDeque;
@@ -159,12 +158,19 @@ impl RunnerSandbox {
         }
     }
 
-    /// Returns the next reply. Forwards the output of interactive programs while waiting.
+    /// Returns the next reply. While waiting, it forwards the output of interactive programs and
+    /// tells a virtual machine its CPU time.
     async fn receive(&mut self) -> Result<(Reply, VecDeque<OwnedFd>), BackendError> {
         loop {
             match (self.next_reply().await?, &mut self.wire) {
                 ((Reply::Piped { number, piped }, _), Wire::Stream(stream)) => {
                     stream.piped(number, piped);
+                }
+                ((Reply::AskHostCpu, _), _) => {
+                    let running = self.unfinished.get(self.arrived.len());
+                    let cpu_ns = running.and_then(|run| self.host_cpu_ns(run));
+                    let answer = Request::HostCpu(cpu_ns.unwrap_or(u64::MAX));
+                    self.send(&answer, Vec::new()).await?;
                 }
                 (received, _) => return Ok(received),
             }

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use sandboxes::microvm::{MicroVmBackend, MicroVmConfig};
-use sandboxes::outcome::{Exit, Outcome};
+use sandboxes::outcome::{Exit, Outcome, Stop};
 use sandboxes::root::{Bind, RootPlan, Symlink};
 use sandboxes::sandbox::{
     Backend, BackendError, CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox,
@@ -164,8 +164,9 @@ fn kill(pid: u32) {
     send_signal("-KILL", pid);
 }
 
-/// Pauses the machine for eight seconds while a program spins for this many seconds.
-fn spin_with_a_pause(seconds: &str, cpu_limit: Duration) -> Result<Outcome, BackendError> {
+/// Lets a program spin for this many seconds of wall time, with time limits of `limit` and a half
+/// more. Its machine alternately runs and is paused for these milliseconds.
+fn spin_with_pauses(seconds: &str, limit: Duration, [running_ms, paused_ms]: [u64; 2]) -> Outcome {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let backend = MicroVmBackend::new(&config()).unwrap();
@@ -173,35 +174,47 @@ fn spin_with_a_pause(seconds: &str, cpu_limit: Duration) -> Result<Outcome, Back
         let mut sandbox = backend.prepare(SLOT).await.unwrap();
         run(&mut *sandbox, action(directory.path(), &[])).await;
         let mut spin = action(directory.path(), &["spin", seconds]);
-        spin.limits.cpu = cpu_limit;
+        (spin.limits.cpu, spin.limits.wall) = (limit, limit * 3 / 2);
         sandbox.start(spin).await.unwrap();
-        let pause = async {
-            tokio::time::sleep(Duration::from_secs(2)).await;
-            for (signal, seconds) in [("-STOP", 8), ("-CONT", 0)] {
-                for pid in machines() {
-                    send_signal(signal, pid);
-                }
-                tokio::time::sleep(Duration::from_secs(seconds)).await;
+        let outcome = loop {
+            let running = Duration::from_millis(running_ms);
+            if let Ok(outcome) = tokio::time::timeout(running, sandbox.finish()).await {
+                break outcome.unwrap();
             }
+            let paused = machines();
+            paused.iter().for_each(|&pid| send_signal("-STOP", pid));
+            tokio::time::sleep(Duration::from_millis(paused_ms)).await;
+            paused.iter().for_each(|&pid| send_signal("-CONT", pid));
         };
-        let (result, ()) = tokio::join!(sandbox.finish(), pause);
         sandbox.destroy().await.unwrap();
-        result
+        outcome
     })
 }
 
 #[test]
 fn a_pause_of_a_machine_is_not_cpu_time() {
-    let outcome = spin_with_a_pause("6", Duration::from_secs(30)).unwrap();
-    assert_eq!(outcome.exit, Exit::Code(0), "{outcome:?}");
-    assert!(outcome.cpu < Duration::from_secs(6), "{outcome:?}");
-    assert!(outcome.withheld > Duration::from_secs(4), "{outcome:?}");
+    for limit in [30, 5] {
+        let outcome = spin_with_pauses("6", Duration::from_secs(limit), [2000, 8000]);
+        assert_eq!(
+            (outcome.exit, outcome.stop),
+            (Exit::Code(0), None),
+            "{outcome:?}"
+        );
+        assert!(outcome.cpu < Duration::from_secs(5), "{outcome:?}");
+        assert!(outcome.withheld > Duration::from_secs(4), "{outcome:?}");
+    }
 }
 
+/// The machine gets three fifths of its CPU, and then a fifth.
 #[test]
-fn a_pause_of_a_machine_is_not_an_exceeded_cpu_limit() {
-    let error = spin_with_a_pause("60", Duration::from_secs(8)).unwrap_err();
-    assert!(error.to_string().contains("was paused"), "{error}");
+fn a_starved_machine_gives_a_program_its_whole_cpu_limit() {
+    let limit = Duration::from_secs(3);
+    for turns in [[300, 200], [100, 400]] {
+        let outcome = spin_with_pauses("600", limit, turns);
+        assert_eq!(outcome.stop, Some(Stop::CpuLimit), "{outcome:?}");
+        assert!((limit..limit * 3 / 2).contains(&outcome.cpu), "{outcome:?}");
+        assert!(outcome.wall > limit * 4 / 3, "{outcome:?}");
+    }
 }
 
 /// Two machines restored from one snapshot have different random numbers and the correct time.

@@ -72,6 +72,15 @@ pub struct Measured {
     pub markers_found: u64,
 }
 
+impl Measured {
+    /// Moves CPU time above `most_ns` to the withheld time.
+    pub fn cap_cpu(&mut self, most_ns: u64) {
+        let excess_ns = self.cpu_ns.saturating_sub(most_ns);
+        self.cpu_ns -= excess_ns;
+        self.withheld_ns = self.withheld_ns.saturating_add(excess_ns);
+    }
+}
+
 /// The status of a run in progress.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct Pulse {

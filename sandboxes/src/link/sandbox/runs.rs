@@ -10,7 +10,7 @@ use runner::protocol::{
     Blob, Ended, Fault, Measured, Output, Program, Pulse, Reply, Request, RunRequest, Stopped,
 };
 
-use super::{RunnerSandbox, host_cpu};
+use super::RunnerSandbox;
 use crate::dialogue::{self, Dialogue, Meter};
 use crate::link::faults::{backend_error, step};
 use crate::link::holder::Exhausted;
@@ -303,6 +303,12 @@ impl RunnerSandbox {
         Ok((Request::Run(Box::new(request)), files))
     }
 
+    /// Returns the CPU time that a virtual machine has had since a run was sent to it.
+    pub(super) fn host_cpu_ns(&self, run: &Unfinished) -> Option<u64> {
+        let given = self.holder.host_cpu()?.saturating_sub(run.host_cpu?);
+        u64::try_from(given.as_nanos()).ok()
+    }
+
     pub(super) async fn next_outcome(&mut self) -> Result<Outcome, BackendError> {
         if self.unfinished.is_empty() {
             return Err(BackendError::Lost("no run is in progress".to_owned()));
@@ -317,15 +323,12 @@ impl RunnerSandbox {
         else {
             return Err(BackendError::Lost("no outcome arrived".to_owned()));
         };
-        let is_dialogue = matches!(run.connected, Connected::Dialogue(_));
-        let mut result = arrived.result;
-        if let Some((before, after)) = run.host_cpu.zip(self.holder.host_cpu()) {
-            let (given, machines) = (after.saturating_sub(before), 1 + u64::from(is_dialogue));
-            result = result.and_then(|measured| host_cpu::correct(measured, given, machines));
-        }
-        match result {
+        match arrived.result {
             Ok(mut measured) => {
-                if is_dialogue {
+                if let Some(most_ns) = self.host_cpu_ns(&run) {
+                    measured.cap_cpu(most_ns);
+                }
+                if matches!(run.connected, Connected::Dialogue(_)) {
                     // The worker cannot tell the partner from other work.
                     measured.withheld_ns = 0;
                 }
