@@ -438,7 +438,11 @@ impl Shared {
 
     /// Records that the replica is at the end of the stream.
     pub(crate) fn mark_caught_up(&self) {
-        let now = self.clock.monotonic_ms();
-        self.current_at.store(now.max(1), Ordering::Relaxed);
+        self.mark_caught_up_at(self.now());
+    }
+
+    /// Records that the replica has everything that the stream had at this time.
+    fn mark_caught_up_at(&self, at: crate::rules::Millis) {
+        self.current_at.fetch_max(at.max(1), Ordering::Relaxed);
     }
 }

@@ -131,7 +131,7 @@ async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infal
 }
 
 /// Applies messages as they arrive. `last` was the end of the stream when the replica attached.
-async fn follow(
+pub(super) async fn follow(
     shared: &Arc<Shared>,
     mut reader: Reader,
     last: u64,
@@ -159,7 +159,9 @@ async fn follow(
         // This check uses offsets, so it does not depend on the writers' timestamps.
         if group.last().is_some_and(|it| it.position.offset >= last) {
             at_end.notify_one();
-            if reader.has_all() {
+            // After a pause, the backlog may still be on its way. Only a quiet stream, a recent
+            // message or the read barrier then shows that the replica has caught up.
+            if reader.has_all() && shared.lag().is_none_or(|lag| lag < QUIET * 2) {
                 shared.mark_caught_up();
             }
         }

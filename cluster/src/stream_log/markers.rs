@@ -44,7 +44,7 @@ impl Shared {
     /// Sends a marker, and returns whether it was read back in time.
     pub(crate) async fn pass_marker(&self) -> bool {
         let (id, marker) = self.new_marker();
-        let echo = pin!(self.echoes.expect(id).came());
+        let (echo, sent_at) = (pin!(self.echoes.expect(id).came()), self.now());
         metrics::counter!("gavel_read_barriers_total").increment(1);
         self.publisher.transient(marker.clone());
         let resend = async {
@@ -55,7 +55,10 @@ impl Shared {
             }
         };
         tokio::select! {
-            _ = echo => true,
+            _ = echo => {
+                self.mark_caught_up_at(sent_at);
+                true
+            }
             () = resend => false,
         }
     }

@@ -5,7 +5,7 @@ use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile};
 
 use store::{Position, Replicated, StoreConfig};
-use supervision::clock::SystemClock;
+use supervision::clock::{ManualClock, SystemClock};
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
 
@@ -180,5 +180,25 @@ async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
             folding::fold(&shared, group).await.unwrap();
         }
         assert!(shared.store.has_submission(id).unwrap(), "{group_size}");
+    }
+}
+
+/// The message looks old in both cases, as it does if the writer's clock is behind.
+#[tokio::test]
+async fn the_first_message_after_a_pause_does_not_end_the_lag() {
+    for (pause_ms, lag_ms) in [(300, 0), (12_000, 12_000)] {
+        let dir = tempfile::tempdir().unwrap();
+        let clock = Arc::new(ManualClock::default());
+        let shared = named_log(dir.path(), "g1", clock.clone()).shared;
+        clock.advance(Duration::from_secs(60));
+        shared.mark_caught_up();
+        clock.advance(Duration::from_millis(pause_ms));
+        let envelope = Envelope::pack(submission(1, "key")).0;
+        let mut message = Received::at(0, StreamMessage::Accepted(Box::new(envelope)));
+        message.at = Some(Timestamp(0));
+        let reader = reader::Reader::new(futures_util::stream::iter([Ok(message)]), 10);
+        let ended = apply::follow(&shared, reader, 0, &tokio::sync::Notify::new()).await;
+        assert!(matches!(ended, Err(detached::Detached::Cancelled)));
+        assert_eq!(shared.lag(), Some(Duration::from_millis(lag_ms)));
     }
 }
