@@ -161,13 +161,17 @@ impl Service {
                 "only a running workspace that is not part of a race can be extended".to_owned(),
             ));
         }
-        self.directory().check_host(&head)?;
-        self.claim_key().await?;
-        self.directory()
-            .order(&head, HostOrder::Extend(id, by))
-            .await?;
+        self.order_once(&head, HostOrder::Extend(id, by)).await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))
+    }
+
+    /// Sends an order that must not be repeated. The idempotency key is claimed first, because the
+    /// host may act even if its response is lost.
+    async fn order_once(&self, head: &Head, order: HostOrder) -> Result<(), Refusal> {
+        self.directory().check_host(head)?;
+        self.claim_key().await?;
+        Ok(self.directory().order(head, order).await?)
     }
 
     pub async fn recording(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {

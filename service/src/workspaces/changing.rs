@@ -38,8 +38,7 @@ impl Service {
         if !is_prompt(&prompt) {
             return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
         }
-        self.directory()
-            .order(&found.head, HostOrder::Change(id, prompt))
+        self.order_once(&found.head, HostOrder::Change(id, prompt))
             .await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))

@@ -1,5 +1,6 @@
 //! Workspaces on judgehosts, reached through any gateway.
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::member::Member;
@@ -76,6 +77,39 @@ fn a_refused_extension_keeps_its_key(apart: &Member, connected: &Member, id: &st
     );
     let statuses = [apart, connected].map(|it| post(it.url(), &path, &json!({}), &key).status);
     assert_eq!(statuses, [503, 200]);
+}
+
+#[test]
+fn an_order_without_a_response_is_not_sent_again() {
+    let fixture = Fixture::new();
+    let model = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let model_url = format!("apps.model_url=http://{}/v1/", model.local_addr().unwrap());
+    let gateway = fixture.start(fixture.member("gateway", "g1").set(&model_url));
+    gateway.ready();
+    let start = fixture.member("judgehost", "j1").set(&model_url);
+    let start = start.set("workspaces.host=true").set("pools.judging=false");
+    let host = fixture.start(start.set("languages.only=bash"));
+    gateway.logs("a workspace host connected", WAIT_TIMEOUT);
+    let (url, files) = (
+        gateway.url(),
+        json!([{"name": "index.html", "content": "a"}]),
+    );
+    let id = make(url, &json!({"profile": "openai", "files": files}));
+    when(url, &id, "ready");
+
+    host.signal(Signal::STOP);
+    std::thread::scope(|scope| {
+        for (order, body) in [("change", json!({"prompt": "more"})), ("extend", json!({}))] {
+            let path = format!("{ALL}/{id}/{order}");
+            scope.spawn(move || {
+                let send = || post(url, &path, &body, &[("idempotency-key", order)]);
+                let first = send();
+                assert_eq!(first.status, 503, "{}", first.text);
+                send().refused(409, "already_executed");
+            });
+        }
+    });
+    host.signal(Signal::CONT);
 }
 
 #[test]
