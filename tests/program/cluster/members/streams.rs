@@ -142,8 +142,16 @@ fn row_20_a_gap_is_bridged_by_a_peer() {
         drop(gateway);
     }
     let lonely = without_history(&fixture, "g4");
-    assert_eq!(lonely.metric("gavel_stream_gaps_total"), 1.0);
     lonely.logs("older submissions are unknown here", WAIT_TIMEOUT);
+    lonely.logs("this gateway has the cluster's history again", WAIT_TIMEOUT);
+    // The full stream may drop its oldest segment just as the gateway begins to read there, which
+    // is a second gap.
+    let gaps = match lonely.log().matches("a history has started").count() {
+        1 => 1.0,
+        2 => 2.0,
+        _ => panic!("{}", lonely.log()),
+    };
+    assert_eq!(lonely.metric("gavel_stream_gaps_total"), gaps);
     let last = fixture.submit(&Program::right("last"));
     assert_eq!(verdict(&lonely, &last.id, WAIT_TIMEOUT), "AC");
     fixture.broker.ctl(1, &["clear_policy", &prefix]);
