@@ -14,7 +14,7 @@ use super::ProblemError;
 use crate::{Caller, Refusal, Service};
 
 /// How long a request waits for files that are on their way.
-const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Service {
     /// Repeats `read` for a short time while it fails because files are on their way.

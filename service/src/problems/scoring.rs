@@ -10,7 +10,9 @@ use std::time::Duration;
 use actors::problems::{RuleWrites, Unknown};
 use judging::ids::ProblemId;
 use judging::records::SCORING;
+use tokio::time::{Instant, timeout_at};
 
+use super::availability::ARRIVAL_TIMEOUT;
 use super::{ProblemError, blocking};
 use crate::{Refusal, Service};
 
@@ -21,15 +23,20 @@ const BATCH: usize = 64;
 
 impl Service {
     /// Makes the scores of a problem independent of its versions. Call it before the problem
-    /// changes or loses a version. It usually writes nothing.
+    /// changes or loses a version. It usually writes nothing. An older gateway stores no rules with
+    /// a version, so this may wait briefly for the files of one.
     pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
-        match self
-            .store_rules(vec![problem.clone()], Unknown::IsGone)
-            .await?
-            .is_empty()
-        {
-            true => Err(ProblemError::Arriving.into()),
-            false => Ok(()),
+        let deadline = Instant::now() + ARRIVAL_TIMEOUT;
+        loop {
+            let changed = self.problems.library.changed();
+            let storing = self.store_rules(vec![problem.clone()], Unknown::IsGone);
+            if !storing.await?.is_empty() {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                return Err(ProblemError::Arriving.into());
+            }
+            let _ = timeout_at(deadline, changed).await;
         }
     }
 
