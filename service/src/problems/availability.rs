@@ -1,6 +1,7 @@
 //! Gives requests the package in use. A problem whose files are not here gets a short wait and then
 //! 503, and never looks as if it did not exist.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use super::ProblemError;
 use crate::{Caller, Refusal, Service};
 
 /// How long a request waits for files that are on their way.
-pub(super) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
+const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Service {
     /// Repeats `read` for a short time while it fails because files are on their way.
@@ -27,18 +28,23 @@ impl Service {
             result => return result,
         }
         // Boxed, because every submission would otherwise carry this future.
-        Box::pin(async move {
-            let deadline = Instant::now() + ARRIVAL_TIMEOUT;
-            loop {
-                let changed = self.problems.library.changed();
-                match read() {
-                    Err(Refusal::Problem(ProblemError::Arriving)) if Instant::now() < deadline => {}
-                    result => return result,
-                }
-                let _ = timeout_at(deadline, changed).await;
+        Box::pin(self.repeat_while_arriving(move || ready(read()))).await
+    }
+
+    /// Like [`Service::once_arrived`], for an asynchronous attempt.
+    pub(super) async fn repeat_while_arriving<T, F: Future<Output = Result<T, Refusal>>>(
+        &self,
+        attempt: impl Fn() -> F,
+    ) -> Result<T, Refusal> {
+        let deadline = Instant::now() + ARRIVAL_TIMEOUT;
+        loop {
+            let changed = self.problems.library.changed();
+            match attempt().await {
+                Err(Refusal::Problem(ProblemError::Arriving)) if Instant::now() < deadline => {}
+                result => return result,
             }
-        })
-        .await
+            let _ = timeout_at(deadline, changed).await;
+        }
     }
 
     /// Returns a problem's package, or `None` unless the problem exists and the caller may see it.

@@ -10,9 +10,7 @@ use std::time::Duration;
 use actors::problems::{RuleWrites, Unknown};
 use judging::ids::ProblemId;
 use judging::records::SCORING;
-use tokio::time::{Instant, timeout_at};
 
-use super::availability::ARRIVAL_TIMEOUT;
 use super::{ProblemError, blocking};
 use crate::{Refusal, Service};
 
@@ -26,18 +24,14 @@ impl Service {
     /// changes or loses a version. It usually writes nothing. An older gateway stores no rules with
     /// a version, so this may wait briefly for the files of one.
     pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
-        let deadline = Instant::now() + ARRIVAL_TIMEOUT;
-        loop {
-            let changed = self.problems.library.changed();
+        self.repeat_while_arriving(|| async {
             let storing = self.store_rules(vec![problem.clone()], Unknown::IsGone);
-            if !storing.await?.is_empty() {
-                return Ok(());
-            }
-            if Instant::now() >= deadline {
+            if storing.await?.is_empty() {
                 return Err(ProblemError::Arriving.into());
             }
-            let _ = timeout_at(deadline, changed).await;
-        }
+            Ok(())
+        })
+        .await
     }
 
     /// Runs forever.
