@@ -159,8 +159,8 @@ pub(super) async fn follow(
         // This check uses offsets, so it does not depend on the writers' timestamps.
         if group.last().is_some_and(|it| it.position.offset >= last) {
             at_end.notify_one();
-            // After a pause, the backlog may still be on its way. Only a quiet stream, a recent
-            // message or the read barrier then shows that the replica has caught up.
+            // After a pause, the backlog may still be on its way. Only a quiet stream or the read
+            // barrier, which sends markers while there is a lag, then shows that it has ended.
             if reader.has_all() && shared.lag().is_none_or(|lag| lag < QUIET * 2) {
                 shared.mark_caught_up();
             }

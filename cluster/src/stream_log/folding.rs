@@ -95,10 +95,5 @@ impl Shared {
             }
         }
         metrics::counter!("gavel_stream_messages_total").increment(group.len() as u64);
-        let newest = group.last().map(|received| received.written_at(self));
-        let now = self.clock.now();
-        if newest.is_some_and(|newest| now.0.saturating_sub(newest.0) < 1000) {
-            self.mark_caught_up();
-        }
     }
 }

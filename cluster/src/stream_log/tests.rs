@@ -183,10 +183,16 @@ async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
     }
 }
 
-/// The message looks old in both cases, as it does if the writer's clock is behind.
+/// The message's timestamp does not matter, because the writer's clock may be behind or ahead.
 #[tokio::test]
 async fn the_first_message_after_a_pause_does_not_end_the_lag() {
-    for (pause_ms, lag_ms) in [(300, 0), (12_000, 12_000)] {
+    let (behind, ahead) = (Timestamp(0), Timestamp(4_000_000_000_000));
+    for (pause_ms, written_at, lag_ms) in [
+        (300, behind, 0),
+        (300, ahead, 0),
+        (12_000, behind, 12_000),
+        (12_000, ahead, 12_000),
+    ] {
         let dir = tempfile::tempdir().unwrap();
         let clock = Arc::new(ManualClock::default());
         let shared = named_log(dir.path(), "g1", clock.clone()).shared;
@@ -195,7 +201,7 @@ async fn the_first_message_after_a_pause_does_not_end_the_lag() {
         clock.advance(Duration::from_millis(pause_ms));
         let envelope = Envelope::pack(submission(1, "key")).0;
         let mut message = Received::at(0, StreamMessage::Accepted(Box::new(envelope)));
-        message.at = Some(Timestamp(0));
+        message.at = Some(written_at);
         let reader = reader::Reader::new(futures_util::stream::iter([Ok(message)]), 10);
         let ended = apply::follow(&shared, reader, 0, &tokio::sync::Notify::new()).await;
         assert!(matches!(ended, Err(detached::Detached::Cancelled)));
