@@ -18,7 +18,7 @@ use super::attach::{self, in_time};
 use super::detached::Detached;
 use super::folding::fold;
 use super::joining::{self, HistorySource};
-use super::reader::{QUIET, Reader};
+use super::reader::{QUIET, Reader, Received};
 use super::{Shared, StreamLog, catching_up, comparing, handover, rereading};
 use crate::broker::Purpose;
 use crate::rules::history::Phase;
@@ -125,18 +125,21 @@ async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infal
         std::future::pending().await
     };
     tokio::select! {
-    ended = follow(shared, reader, last, &at_end) => ended,
+    ended = follow(shared, reader, last, &at_end, || attach::first_offset(shared, connection)) => ended,
     failed = serving => failed,
     }
 }
 
 /// Applies messages as they arrive. `last` was the end of the stream when the replica attached.
-pub(super) async fn follow(
+/// `first_offset` asks the broker where the stream begins now.
+pub(super) async fn follow<F: Future<Output = Result<u64, Detached>>>(
     shared: &Arc<Shared>,
     mut reader: Reader,
     last: u64,
     at_end: &Notify,
+    first_offset: impl Fn() -> F,
 ) -> Result<Infallible, Detached> {
+    let mut next = None;
     loop {
         if let Some(peer) = shared.take_difference() {
             return Err(Detached::Differs(peer));
@@ -154,6 +157,14 @@ pub(super) async fn follow(
             reader.acknowledge().await?;
             continue;
         }
+        // The broker silently moves a slow consumer past the segments that retention has dropped.
+        // Offsets also jump where another client has made it store something else, such as a cursor.
+        if let Some(skipped) = first_skipped(&mut next, &group)
+            && skipped < in_time(first_offset()).await?
+        {
+            tracing::warn!("retention has dropped messages that this gateway had yet to read");
+            return Err(Detached::OtherHistory);
+        }
         let group = reader.during(fold(shared, group)).await?;
         shared.missed.store(false, Ordering::Relaxed);
         // This check uses offsets, so it does not depend on the writers' timestamps.
@@ -167,4 +178,13 @@ pub(super) async fn follow(
         }
         reader.done_with(group).await?;
     }
+}
+
+/// Returns the first offset that the group leaves out. `next` is the offset after the last group.
+fn first_skipped(next: &mut Option<u64>, group: &[Received]) -> Option<u64> {
+    let mut skipped = None;
+    for offset in group.iter().map(|it| it.position.offset) {
+        skipped = skipped.or(next.replace(offset + 1).filter(|next| *next < offset));
+    }
+    skipped
 }

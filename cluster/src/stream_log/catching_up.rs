@@ -110,29 +110,27 @@ async fn read(
 }
 
 /// Yields every message from the known position on. Checks that the known message is still at its
-/// offset, because the stream may have been recreated since the replica attached.
+/// offset, because the stream may have been recreated since the replica attached. Fails at a jump in
+/// the offsets, because only the AMQP reader can tell whether messages are missing there.
 fn messages(
     chunks: Chunks,
     known: Option<Position>,
 ) -> impl Stream<Item = Result<Received, Detached>> {
     let from = known.as_ref().map_or(0, |known| known.offset);
-    let begun = (chunks, Vec::<Stored>::new().into_iter(), known);
+    let begun = (chunks, Vec::<Stored>::new().into_iter(), known, from);
     try_unfold(
         begun,
-        move |(mut chunks, mut chunk, mut known)| async move {
+        move |(mut chunks, mut chunk, mut known, next)| async move {
             loop {
                 match chunk.next() {
                     Some(stored) if stored.offset < from => {}
+                    Some(stored) if stored.offset > next => return Err(Detached::Jump),
                     Some(stored) => {
                         let received = Received::in_a_chunk(&stored).ok_or(Detached::Unlike)?;
-                        let at = &received.position;
-                        // If retention removed the known message, the first message has another
-                        // offset.
-                        let is_other = |known: Position| known.offset == at.offset && known != *at;
-                        if known.take().is_some_and(is_other) {
+                        if known.take().is_some_and(|known| known != received.position) {
                             return Err(Detached::Cancelled);
                         }
-                        return Ok(Some((received, (chunks, chunk, known))));
+                        return Ok(Some((received, (chunks, chunk, known, next + 1))));
                     }
                     None => {
                         let next = chunks.next().await?;

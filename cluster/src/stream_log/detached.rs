@@ -37,6 +37,9 @@ pub(crate) enum Detached {
     /// The broker stores the messages of a chunk in an unknown format.
     #[error("the messages in the chunks have an unknown format")]
     Unlike,
+    /// A chunk does not continue the previous one.
+    #[error("the chunks leave out some offsets")]
+    Jump,
     /// A message has no offset, so the queue is not a stream.
     #[error("a message has no offset")]
     NoOffset,

@@ -183,6 +183,33 @@ async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
     }
 }
 
+/// Follows a stream that now begins at the offset `first`.
+async fn follow(shared: &Arc<Shared>, reader: reader::Reader, first: u64) -> detached::Detached {
+    let at_end = tokio::sync::Notify::new();
+    let Err(ended) = apply::follow(shared, reader, 0, &at_end, || async { Ok(first) }).await;
+    ended
+}
+
+#[tokio::test]
+async fn a_replica_reads_past_a_jump_in_the_offsets_only_if_no_message_was_dropped() {
+    for (group_size, first) in [(1, 0), (1, 2), (1, 3), (1, 7), (10, 0), (10, 7)] {
+        let dir = tempfile::tempdir().unwrap();
+        let shared = log(dir.path()).shared;
+        let messages = [0, 1, 7].map(|offset| {
+            let envelope = Envelope::pack(submission(offset.into(), &offset.to_string())).0;
+            Ok(Received::at(
+                offset,
+                StreamMessage::Accepted(Box::new(envelope)),
+            ))
+        });
+        let reader = reader::Reader::new(futures_util::stream::iter(messages), group_size);
+        let ended = follow(&shared, reader, first).await;
+        let (is_lost, last) = (first > 2, SubmissionId(Uuid::from_u128(7)));
+        assert_eq!(matches!(ended, detached::Detached::OtherHistory), is_lost);
+        assert_eq!(shared.store.has_submission(last).unwrap(), !is_lost);
+    }
+}
+
 /// The message's timestamp does not matter, because the writer's clock may be behind or ahead.
 #[tokio::test]
 async fn the_first_message_after_a_pause_does_not_end_the_lag() {
@@ -203,8 +230,8 @@ async fn the_first_message_after_a_pause_does_not_end_the_lag() {
         let mut message = Received::at(0, StreamMessage::Accepted(Box::new(envelope)));
         message.at = Some(written_at);
         let reader = reader::Reader::new(futures_util::stream::iter([Ok(message)]), 10);
-        let ended = apply::follow(&shared, reader, 0, &tokio::sync::Notify::new()).await;
-        assert!(matches!(ended, Err(detached::Detached::Cancelled)));
+        let ended = follow(&shared, reader, 0).await;
+        assert!(matches!(ended, detached::Detached::Cancelled));
         assert_eq!(shared.lag(), Some(Duration::from_millis(lag_ms)));
     }
 }

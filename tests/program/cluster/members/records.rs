@@ -1,6 +1,7 @@
 //! Records that several gateways write concurrently converge, whatever happens to the stream.
 
 use lapin::BasicProperties;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::looks::system;
@@ -138,5 +139,33 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     agree(&[&lonely, &first], "early", 7);
     let republished = first.metric("gavel_records_republished_total");
     assert!((1.0..SHARED as f64).contains(&republished), "{republished}");
+    fixture.broker.ctl(1, &["clear_policy", &policy]);
+}
+
+/// The broker moves such a consumer past the dropped messages without telling it.
+#[test]
+fn a_gateway_that_retention_overtakes_while_it_is_connected_takes_a_snapshot() {
+    let fixture = Fixture::new();
+    let policy = keep_little(&fixture);
+    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let (wire, exchange) = (fixture.wire(), fixture.topology.repair_exchange());
+    let kind = BasicProperties::default().with_type("record.set.v1".into());
+    second.signal(Signal::STOP);
+    // The broker sends 1,000 messages in advance. Each step fits into the stream.
+    for step in 0..20 {
+        let sets = (step * 100..(step + 1) * 100).map(|key| {
+            let (key, value) = (format!("{key}"), "x".repeat(150));
+            let set = json!({"kind": "future", "key": key, "value": value, "revision": 1});
+            set.to_string().into_bytes()
+        });
+        wire.flood(&exchange, &kind, sets);
+        first.ready();
+    }
+    second.signal(Signal::CONT);
+    second.logs("a peer's snapshot was taken over", WAIT_TIMEOUT);
+    second.ready();
+    assert_ne!(digest(&first), NONE);
+    assert_eq!(digest(&second), digest(&first));
+    assert_eq!(second.metric("gavel_gateway_differences_total"), 0.0);
     fixture.broker.ctl(1, &["clear_policy", &policy]);
 }
