@@ -74,6 +74,11 @@ impl Topology {
         }
     }
 
+    /// Returns the size that the stream is created with.
+    pub(crate) fn stream_bytes(&self) -> u64 {
+        self.stream_bytes
+    }
+
     /// Returns the prefix of every name.
     pub fn prefix(&self) -> &str {
         &self.prefix

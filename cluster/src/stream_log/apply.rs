@@ -120,13 +120,14 @@ async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infal
     let at_end = Notify::new();
     let serving = async {
         at_end.notified().await;
-        handover::run(shared, &**shared).await?;
+        handover::run(shared, &handover::StreamOutlet::new(shared)).await?;
         shared.begin_serving(last);
         std::future::pending().await
     };
+    let first_offset = || attach::first_offset(shared, connection);
     tokio::select! {
-    ended = follow(shared, reader, last, &at_end, || attach::first_offset(shared, connection)) => ended,
-    failed = serving => failed,
+        ended = follow(shared, reader, last, &at_end, first_offset) => ended,
+        failed = serving => failed,
     }
 }
 
@@ -158,7 +159,7 @@ pub(super) async fn follow<F: Future<Output = Result<u64, Detached>>>(
             continue;
         }
         // The broker silently moves a slow consumer past the segments that retention has dropped.
-        // Offsets also jump where another client has made it store something else, such as a cursor.
+        // Offsets also jump where it has stored something else, such as another client's cursor.
         if let Some(skipped) = first_skipped(&mut next, &group)
             && skipped < in_time(first_offset()).await?
         {

@@ -110,8 +110,8 @@ async fn read(
 }
 
 /// Yields every message from the known position on. Checks that the known message is still at its
-/// offset, because the stream may have been recreated since the replica attached. Fails at a jump in
-/// the offsets, because only the AMQP reader can tell whether messages are missing there.
+/// offset, because the stream may have been recreated since the replica attached. Fails at a jump
+/// in the offsets, because only the AMQP reader can tell whether messages are missing there.
 fn messages(
     chunks: Chunks,
     known: Option<Position>,

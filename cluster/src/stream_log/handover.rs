@@ -17,6 +17,7 @@ use judging::ids::Timestamp;
 use judging::records::{PACKAGE, RecordSet};
 use store::event_log::EventLog;
 use store::{ReplicaState, Store, StoreError};
+use tokio::sync::Semaphore;
 
 use super::Shared;
 use super::detached::Detached;
@@ -37,12 +38,37 @@ pub(super) trait Outlet: Sync {
     fn send(&self, message: StreamMessage, at: Timestamp) -> BoxFuture<'_, Result<(), Detached>>;
 }
 
-impl Outlet for Shared {
+/// Publishes to the stream, with at most a quarter of its size in flight. A larger burst could make
+/// retention drop messages that no gateway has read, and so would each further attempt.
+pub(super) struct StreamOutlet<'a> {
+    shared: &'a Shared,
+    max_bytes: u32,
+    free_bytes: Semaphore,
+}
+
+impl<'a> StreamOutlet<'a> {
+    pub(super) fn new(shared: &'a Shared) -> Self {
+        let max_bytes = u32::try_from(shared.topology.stream_bytes() / 4).unwrap_or(u32::MAX);
+        Self {
+            shared,
+            max_bytes,
+            free_bytes: Semaphore::new(max_bytes as usize),
+        }
+    }
+}
+
+impl Outlet for StreamOutlet<'_> {
     fn send(&self, message: StreamMessage, at: Timestamp) -> BoxFuture<'_, Result<(), Detached>> {
         Box::pin(async move {
-            let echo = self.echoes.expect(message.id());
-            let published =
-                publish_fitting(&self.publisher, self.stream_only(&message, at), TIMEOUT).await;
+            let encoded = self.shared.stream_only(&message, at);
+            // A larger message is published alone.
+            let bytes = u32::try_from(encoded.body.len()).unwrap_or(u32::MAX);
+            let _reserved = self
+                .free_bytes
+                .acquire_many(bytes.min(self.max_bytes))
+                .await;
+            let echo = self.shared.echoes.expect(message.id());
+            let published = publish_fitting(&self.shared.publisher, encoded, TIMEOUT).await;
             published.map_err(|error| Detached::Publish(error.to_string()))?;
             let came = tokio::time::timeout(TIMEOUT, echo.came()).await;
             came.map(drop).map_err(|_| Detached::Silent)

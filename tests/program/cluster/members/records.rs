@@ -5,7 +5,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::looks::system;
-use super::streams::{keep_little, submit_long, without_history};
+use super::streams::{keep_little, start_gateway, submit_long, without_history};
 use super::uploads::{upload, versions};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
@@ -116,8 +116,10 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
         "retention took records: they come by a snapshot, or from a peer that is back",
     );
     let fixture = Fixture::new();
-    let policy = keep_little(&fixture);
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    // In the end, this gateway hands over more than the stream holds.
+    let mut first = start_gateway(&fixture, "g1", "amqp.stream_size=100KiB");
+    first.ready();
+    let second = fixture.gateway("g2");
     of_the_future(&fixture, "ev.record");
     write_concurrently(&fixture, &[&first, &second], "early");
     agree(&[&first, &second], "early", 7);
@@ -139,7 +141,6 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     agree(&[&lonely, &first], "early", 7);
     let republished = first.metric("gavel_records_republished_total");
     assert!((1.0..SHARED as f64).contains(&republished), "{republished}");
-    fixture.broker.ctl(1, &["clear_policy", &policy]);
 }
 
 /// The broker moves such a consumer past the dropped messages without telling it.

@@ -44,7 +44,7 @@ pub(super) fn keep_little(fixture: &Fixture) -> String {
     prefix
 }
 
-fn start_gateway(fixture: &Fixture, name: &str, setting: &str) -> Member {
+pub(super) fn start_gateway(fixture: &Fixture, name: &str, setting: &str) -> Member {
     let mut start = fixture.member("gateway", name);
     start.arguments.extend(["--set", setting].map(String::from));
     fixture.start(start)
