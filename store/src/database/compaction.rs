@@ -148,7 +148,11 @@ impl<'a> Duplicate<'a> {
         let mut from = Some(Bound::Unbounded);
         while let Some(start) = from {
             let (rows, last) = shared.with(|it| it.stored_chunk(start, CHUNK_BYTES))?;
-            for (key, value) in &rows {
+            // A row that is already deleted or replaced would take space in the new file.
+            for (key, value) in rows
+                .iter()
+                .filter(|(key, _)| !unsettled.contains_key(&**key))
+            {
                 copy.put(key, Some(value))?;
             }
             progress.report("Copying the rows", copy.copied_bytes, None);

@@ -79,6 +79,30 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
 }
 
 #[test]
+fn rows_whose_deletion_is_not_settled_are_not_copied() {
+    let (_dir, store) = temporary();
+    let key = |n: u32| Table::Meta.key(&n.to_be_bytes());
+    let rows = (0..2000).map(|n| (key(n), Some(vec![1_u8; 3000])));
+    let mut deletions = (1..2000).map(|n| (key(n), None)).collect();
+    let deleted = store.shared.with(|db| {
+        db.load(rows.collect())?;
+        db.write(&mut deletions)?;
+        db.publish(deletions, || ())
+    });
+    deleted.unwrap();
+    let compacted = store.compact(&()).unwrap();
+    assert!(compacted.bytes_after < 3_000_000, "{compacted:?}");
+    let has_row = |n| {
+        store
+            .shared
+            .with(|db| db.get_full(&key(n)))
+            .unwrap()
+            .is_some()
+    };
+    assert!((0..2000).filter(|n| has_row(*n)).eq([0]));
+}
+
+#[test]
 fn a_compaction_waits_for_an_export_and_refuses_a_second_one() {
     let (_dir, store) = temporary();
     let changes = new_changes(&store.shared).unwrap();
