@@ -30,16 +30,16 @@ use std::thread::JoinHandle;
 use parking_lot::Mutex;
 use supervision::panic_text;
 
-use crate::StoreError;
 use crate::backup::changes::Changes;
 use crate::database::checkpoint::Commit;
 use crate::database::disk::Disk;
 use crate::database::redo::Redo;
-use crate::database::rows::{Chunk, Found};
+use crate::database::rows::Found;
 use crate::database::tables::{Table, Writes};
 use crate::schema::codec::{Record, decode};
 use crate::schema::keys;
 use crate::schema::layouts::AppliedRecord;
+use crate::{Shared, StoreError};
 
 /// Commits block when the backlog for sled reaches this multiple of the batch size.
 const BEHIND: u64 = 4;
@@ -117,15 +117,6 @@ impl Database {
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {
         self.disk.rows.stored()
-    }
-
-    /// Returns about `bytes` of settled rows, from `start` on.
-    pub(crate) fn stored_chunk(
-        &self,
-        start: Bound<sled::IVec>,
-        bytes: usize,
-    ) -> Result<Chunk, StoreError> {
-        self.disk.rows.stored_chunk(start, bytes)
     }
 
     /// Copies all later commits to `changes`, until that is dropped. Returns the earlier writes
@@ -263,6 +254,27 @@ impl Drop for Database {
         if let Err(error) = self.await_settler() {
             tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
         }
+    }
+}
+
+impl Shared {
+    /// Returns the settled rows in chunks of about `bytes`, except those that `newer` deletes or
+    /// replaces. The database is not locked between chunks.
+    pub(crate) fn settled_chunks(
+        &self,
+        newer: &Writes,
+        bytes: usize,
+    ) -> impl Iterator<Item = Result<Vec<(sled::IVec, sled::IVec)>, StoreError>> {
+        let mut next = Some(Bound::Unbounded);
+        std::iter::from_fn(move || {
+            let start = next.take()?;
+            let chunk = self.with(|database| database.disk.rows.stored_chunk(start, bytes));
+            Some(chunk.map(|(mut rows, last)| {
+                next = last.map(Bound::Excluded);
+                rows.retain(|(key, _)| !newer.contains_key(&**key));
+                rows
+            }))
+        })
     }
 }
 

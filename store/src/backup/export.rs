@@ -8,7 +8,6 @@
 //! removed during an export, and a file that a row refers to is exported or the export fails.
 
 use std::io;
-use std::ops::Bound;
 use std::sync::Arc;
 
 use judging::ids::ContentHash;
@@ -123,17 +122,10 @@ impl Store {
             shared.with(|database| Ok(database.get_full(&keys::lost(hash))?.is_some()))
         };
         let mut export = Export::new(sink, &shared.artifacts, &is_lost);
-        let mut from = Some(Bound::Unbounded);
-        while let Some(start) = from {
-            // The database is not locked while the sink is slow.
-            let (rows, last) = shared.with(|database| database.stored_chunk(start, CHUNK_BYTES))?;
-            for (key, value) in rows
-                .iter()
-                .filter(|(key, _)| !unsettled.contains_key(&**key))
-            {
+        for chunk in shared.settled_chunks(&unsettled, CHUNK_BYTES) {
+            for (key, value) in &chunk? {
                 export.row(key, Some(value))?;
             }
-            from = last.map(Bound::Excluded);
         }
         for (key, value) in &unsettled {
             export.row(key, value.as_deref())?;

@@ -10,7 +10,6 @@ pub(crate) mod files;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,16 +75,14 @@ impl Store {
         if counts.submissions >= file_bytes / SUBMISSION_BYTES {
             return Ok(false);
         }
-        let (mut from, mut used) = (Some(Bound::Unbounded), 0_u64);
-        while let Some(start) = from {
-            let (rows, last) = self.shared.with(|it| it.stored_chunk(start, CHUNK_BYTES))?;
-            for (key, value) in &rows {
+        let mut used = 0_u64;
+        for chunk in self.shared.settled_chunks(&Writes::new(), CHUNK_BYTES) {
+            for (key, value) in &chunk? {
                 used += (key.len() + value.len()) as u64;
             }
             if used >= file_bytes / SPARSE_FACTOR {
                 return Ok(false);
             }
-            from = last.map(Bound::Excluded);
         }
         Ok(true)
     }
@@ -145,18 +142,11 @@ impl<'a> Duplicate<'a> {
             copied_bytes: 0,
         };
         let unsettled = shared.with(|it| Ok(it.begin_mirror(&copy.changes)))?;
-        let mut from = Some(Bound::Unbounded);
-        while let Some(start) = from {
-            let (rows, last) = shared.with(|it| it.stored_chunk(start, CHUNK_BYTES))?;
-            // A row that is already deleted or replaced would take space in the new file.
-            for (key, value) in rows
-                .iter()
-                .filter(|(key, _)| !unsettled.contains_key(&**key))
-            {
+        for chunk in shared.settled_chunks(&unsettled, CHUNK_BYTES) {
+            for (key, value) in &chunk? {
                 copy.put(key, Some(value))?;
             }
             progress.report("Copying the rows", copy.copied_bytes, None);
-            from = last.map(Bound::Excluded);
         }
         for (key, value) in &unsettled {
             copy.put(key, value.as_deref())?;
