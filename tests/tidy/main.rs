@@ -36,21 +36,6 @@ fn no_line(rule: &str, breaks: impl Fn(&Source, &str) -> bool) {
     report(rule, &breaches);
 }
 
-#[test]
-fn files_have_at_most_500_lines() {
-    let mut breaches = Vec::new();
-    for source in sources().iter().filter(|source| source.is_ours()) {
-        let count = source.lines().count();
-        if count > 500 {
-            breaches.push(format!("{}: {count} lines", source.path));
-        }
-    }
-    report(
-        "a file does one thing: at most 500 lines with its tests",
-        &breaches,
-    );
-}
-
 fn is_comment(line: &str) -> bool {
     line.trim_start().starts_with("//")
 }

@@ -103,7 +103,6 @@ impl Reader<'_> {
     }
 
     /// Reads every key before failing, so that all errors are reported.
-    #[expect(clippy::too_many_lines, reason = "two lines for each key")]
     fn language(&mut self, digest: String, ancestors: Vec<String>) -> Option<Language> {
         let id = self.required("id");
         let name = self.required("name");

@@ -34,7 +34,6 @@ fn a_multiplier_is_of_the_largest_score() {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "one table of cases")]
 fn who_accepts_may_give_the_scores_the_rule_allows() {
     use Decision::Accept;
     use ScoreRule::{Bounded, Forbidden, Ignored, Required, Unbounded};
