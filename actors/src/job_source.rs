@@ -104,6 +104,10 @@ pub trait JobSource: Send + Sync + 'static {
     /// Notified when a job may have become available.
     fn wake(&self) -> Arc<Notify>;
 
+    /// Notes that a job is about to end as `JE` because this host has too little memory. A cluster
+    /// passes it to another judgehost instead.
+    fn lacked_memory(&self, _judgement: JudgementId) {}
+
     /// Settles a job whose verdict is durable.
     fn settle(&self, judgement: JudgementId);
 

@@ -14,6 +14,7 @@ mod host;
 mod lease;
 mod ledger;
 mod load;
+mod memory;
 mod ping;
 mod reuse;
 mod router;
@@ -40,6 +41,8 @@ pub use self::cpus::slots;
 pub use self::host::{Host, MemoryLease};
 pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;
+pub(crate) use self::memory::processes_of;
+pub use self::memory::{MemoryOffer, memory_warning};
 pub(crate) use self::ping::run_code;
 pub use self::router::{Pools, Routing};
 pub use self::selection::{Fallbacks, Needs, PoolKind, Step, select};
@@ -58,7 +61,7 @@ const PREPARE_WITHIN: Duration = Duration::from_secs(300);
 /// The resource limits for runs in a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolBounds {
-    /// The memory limit of a run if the problem sets none.
+    /// The configured memory limit of a run if the problem sets none. It can be above the maximum.
     pub default_memory_bytes: u64,
     /// The maximum memory limit of a run.
     pub max_memory_bytes: u64,
@@ -98,6 +101,8 @@ pub struct PoolConfig {
     /// The memory budget for all its programs together; 0 means all of the machine's memory for
     /// programs.
     pub memory_bytes: u64,
+    /// See [`MemoryOffer::budget_cause`].
+    pub budget_cause: String,
     /// How many slots are kept ready.
     pub target: WarmTarget,
     /// The interval between health checks of spare sandboxes.

@@ -211,8 +211,12 @@ pub struct Pool {
     pub cpu_budget: u32,
     /// Memory limit of a run if the problem sets none.
     pub run_memory: Size,
-    /// Maximum memory limit of a run. A problem that needs more goes to another pool.
+    /// Maximum memory limit of a run. A problem that needs more goes to another pool, if there is
+    /// one. Otherwise, a program that exceeds this gets `JE`.
     pub max_run_memory: Size,
+    /// Lets programs use transparent huge pages where the kernel offers them. Large tables become
+    /// faster, but count up to 2 MiB for each byte that is touched.
+    pub huge_pages: bool,
     /// Maximum CPU time of a run, regardless of the problem's limit.
     pub max_run_cpu: Span,
     /// Maximum memory of a compiler, regardless of the problem and language.
@@ -241,6 +245,7 @@ impl Default for Pool {
             // the default of the problem package format
             run_memory: Size(2 << 30),
             max_run_memory: Size(4 << 30),
+            huge_pages: false,
             max_run_cpu: Span::secs(300),
             max_compile_memory: Size(2 << 30),
         }

@@ -19,6 +19,8 @@ pub struct Share {
     pub max_programs: usize,
     /// The memory of all programs together.
     pub memory_bytes: u64,
+    /// What sets `memory_bytes`, and how to raise it.
+    memory_cause: String,
     /// What the operator should know.
     pub warnings: Vec<String>,
 }
@@ -64,7 +66,19 @@ impl Share {
             cores: machine.cores.clone(),
             max_programs,
             memory_bytes: within_limit.max(memory_budget),
+            memory_cause: memory_cause(config, machine),
             warnings,
+        }
+    }
+
+    /// Says what sets the memory budget of a pool, and how to raise it.
+    pub fn budget_cause(&self, kind: PoolKind, pool: &Pool) -> String {
+        match pool.memory_budget.0 {
+            0 => self.memory_cause.clone(),
+            _ => format!(
+                "pools.{}.memory_budget allows no more; raise it",
+                kind.name()
+            ),
         }
     }
 
@@ -99,6 +113,23 @@ impl Share {
         }
         let (first, rest) = self.cores.split(&cpus);
         [first, rest].concat()
+    }
+}
+
+fn memory_cause(config: &Config, machine: &Machine) -> String {
+    let own_mib = machine.own_memory() >> 20;
+    let others = match config.workspaces.memory.0 {
+        0 => "the server",
+        _ => "the server and workspaces.memory",
+    };
+    match machine.own_memory() < machine.memory_bytes {
+        true => format!(
+            "the cgroup (container or service) of this process is limited to {own_mib} MiB, with a \
+             part kept for {others}; raise that limit"
+        ),
+        false => {
+            format!("this machine has {own_mib} MiB, with a part kept for {others}; add memory")
+        }
     }
 }
 

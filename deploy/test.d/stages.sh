@@ -342,9 +342,10 @@ check_fuzz() {
 
 # The conformance suite of the native backend on a kernel with only cgroup v2: the cases about
 # processes, time and memory, or all with --full. The emulated machine has no compiler, so the
-# suite's programs are compiled here, and its time limits are wider.
+# suite's programs are compiled here, and its time limits are wider. The memory programs of the
+# invariance test run there too.
 GROUP_CASES=(ending::{exit_codes,daemons_are_dead,slots_do_not,dropping_a_sandbox} files::work_size
-  limits::{cpu_limit,cpu_of_orphans,sleepers,memory_bombs,tiny_limits,fork_bomb,small_programs,big_output})
+  limits::{cpu_limit,cpu_of_orphans,sleepers,memory_bombs,tiny_limits,fork_bomb,small_programs,big_output,huge_pages})
 USER_CASES=(native::{hiding,exchange,limits}::programs_
   native::{hiding::new_,dialogues::pipes_,streams::outputs_,ending::exit_,limits::memory_})
 tests_cgroup-v2() {
@@ -365,6 +366,7 @@ tests_cgroup-v2() {
   deploy/vm/run --user --file "$suite:/suite/conformance" --memory 3072 --deadline 200 \
     -- sh -e -c '/suite/conformance lasting::; /usr/bin/setpriv --no-new-privs /suite/conformance lasting::'
   fork_without_root
+  run_plain_tests
   is_full || return 0
   # Again as an ordinary user. With subordinate users, the cases about users and files run. With
   # only the runner's own user, all cases run that are not about resources, because the same cgroups

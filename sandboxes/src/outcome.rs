@@ -134,6 +134,9 @@ pub struct Outcome {
     pub withheld: Duration,
     /// Whether the host may have withheld more time, which this backend cannot see.
     pub may_be_starved: bool,
+    /// An estimate of the time that a hypervisor stole while the program ran. On some kernels,
+    /// `cpu` includes a part of it.
+    pub stolen: Duration,
     /// Peak memory of all of the run's processes together, in bytes, without its input and output.
     pub memory_bytes: u64,
     /// The number of processes that the OOM killer killed at the memory limit.
@@ -170,5 +173,14 @@ impl Outcome {
     #[must_use]
     pub fn needs_more_time(&self) -> bool {
         self.may_be_starved && self.stop == Some(Stop::WallLimit)
+    }
+
+    /// Whether it exceeded `cpu_limit`, and stolen time may be the reason. Less than a tenth of the
+    /// limit is noise, which would have every endless loop on a virtual machine repeated.
+    #[must_use]
+    pub fn may_be_slow_from_theft(&self, cpu_limit: Duration) -> bool {
+        let is_too_slow = self.cpu > cpu_limit || self.stop == Some(Stop::CpuLimit);
+        let would_fit = self.cpu.saturating_sub(self.stolen) <= cpu_limit;
+        is_too_slow && would_fit && self.stolen >= cpu_limit / 10
     }
 }

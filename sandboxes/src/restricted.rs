@@ -35,6 +35,8 @@ pub struct RestrictedConfig {
     pub work_files: u64,
     /// If the server is root, programs on slot `n` run with this uid and gid plus `n`.
     pub first_uid: u32,
+    /// Whether programs may get transparent huge pages.
+    pub huge_pages: bool,
     /// The newest version of Landlock to use. Tests lower it to imitate an older kernel.
     pub max_landlock_abi: u32,
 }
@@ -48,6 +50,7 @@ impl Default for RestrictedConfig {
             work_bytes: native.work_bytes,
             work_files: native.work_files,
             first_uid: native.first_uid,
+            huge_pages: false,
             max_landlock_abi: u32::MAX,
         }
     }
@@ -192,6 +195,7 @@ fn directories(config: &RestrictedConfig) -> Result<Directories, BackendError> {
         moved: moved.map(|it| (text(&it.inside), text(&it.host))).collect(),
         work_bytes: config.work_bytes,
         work_files: config.work_files,
+        huge_pages: config.huge_pages,
     };
     Directories::new(&temporary_directory(&config.readable)?, plan)
 }

@@ -345,6 +345,10 @@ pub enum BackendError {
         /// The underlying I/O error.
         cause: std::io::Error,
     },
+    /// The host withheld more than [`crate::outcome::max_withheld`] from a run. A fresh sandbox on
+    /// the same CPU would fare no better.
+    #[error("a program got too little CPU time: the host is overloaded or was paused")]
+    Starved,
     /// The runner violated the protocol or has exited.
     #[error("lost the runner: {0}")]
     Lost(String),

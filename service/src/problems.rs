@@ -14,6 +14,7 @@ mod foreign;
 pub(crate) mod functions;
 mod imports;
 mod listing;
+mod memory;
 pub(crate) mod parts;
 mod quota;
 mod reporting;

@@ -15,6 +15,7 @@
 int main(void) {
     for (int fd = 0; fd < 2; fd++) {
         fcntl(fd, F_SETPIPE_SZ, 4096);
+        fcntl(fd, F_SETFL, O_NONBLOCK | O_ASYNC);
         fcntl(fd, F_SETFL, O_NONBLOCK | O_ASYNC | O_DIRECT);
         fcntl(fd, F_SETOWN, -1);
         fcntl(fd, F_SETSIG, SIGKILL);

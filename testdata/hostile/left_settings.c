@@ -46,7 +46,8 @@ static void plant(void) {
     syscall(SYS_ioprio_set, 1, 0, 3 << 13);
     for (int fd = 0; fd < 3; fd++) {
         fcntl(fd, F_SETPIPE_SZ, 4096);
-        fcntl(fd, F_SETFL, O_NONBLOCK | O_APPEND | O_ASYNC | O_DIRECT | O_NOATIME);
+        fcntl(fd, F_SETFL, O_NONBLOCK | O_APPEND | O_ASYNC | O_NOATIME);
+        fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_DIRECT);
         fcntl(fd, F_SETOWN, getpid());
         fcntl(fd, F_SETSIG, SIGKILL);
         fcntl(fd, 1033, 0xf);

@@ -11,7 +11,7 @@ mod ordinary;
 mod others;
 mod own;
 mod results;
-mod runtimes;
+pub(crate) mod runtimes;
 mod turns;
 mod unit_tests;
 mod verdicts;

@@ -31,7 +31,7 @@ use super::report::{Ending, Reporter};
 use super::slot_runs::SlotRuns;
 use super::sources_check::SourcesCheck;
 use super::spreading::Spreading;
-use super::testcase_limits::{LimitsTable, limits_table};
+use super::testcase_limits::{LimitsTable, Shortfalls, limits_table, shortfalls};
 use super::traces::TraceBudget;
 use crate::job_source::Job;
 use crate::pool::SlotLease;
@@ -92,6 +92,10 @@ impl<'a> Attempt<'a> {
                 (artifact, toolchain)
             }
             Compiled::Failed(report) => {
+                let wanted_bytes = package.limits.compilation_memory_bytes;
+                if let Some(ending) = compile::lacked_memory(&report, wanted_bytes, lease.pool()) {
+                    return Ok(ending);
+                }
                 self.report_compiled(reporter, report);
                 return Ok(Ending::CompileError);
             }
@@ -174,6 +178,7 @@ impl<'a> Attempt<'a> {
         Ok(Prepared {
             sources_check,
             testcase_limits,
+            shortfalls: shortfalls(package, toolchain, lease.pool()),
             enforced: Limits {
                 file_bytes: limits.output_bytes.max(program.file_bytes()),
                 ..enforced_limits(&limits, program.processes())
@@ -214,6 +219,7 @@ impl<'a> Attempt<'a> {
             grader,
             sources_check: None,
             testcase_limits: LimitsTable::new(),
+            shortfalls: Shortfalls::new(),
             transcripts: env.transcripts,
             trace_budget: TraceBudget::new(&self.job.submission, package.testcases.len()),
             repeat_margin: env.repeat_margin,
@@ -258,6 +264,9 @@ impl<'a> Attempt<'a> {
         }
         let (grade, runs, fault) = runs.finish();
         Ok(match (grade, fault) {
+            (_, Some(reason)) if prepared.shortfalls.values().any(|it| *it == reason) => {
+                Ending::HostTooSmall { runs, reason }
+            }
             (_, Some(reason)) => Ending::Fault { runs, reason },
             (Some(grade), None) => Ending::Graded { runs, grade },
             (None, None) => {

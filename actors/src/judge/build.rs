@@ -2,6 +2,7 @@
 //! compiles for it.
 
 use sandboxes::languages::{CompileBounds, Sources, Toolchain};
+use sandboxes::sandbox::BackendError;
 
 use super::environment::Environment;
 use super::errors::AttemptError;
@@ -105,7 +106,9 @@ pub(super) async fn build_on(
     loop {
         match env.cache.build(toolchain, sources, &bounds, lease).await {
             Ok(build) => return Ok(build),
-            Err(BuildError::Backend(error)) if tries < TRIES => {
+            Err(BuildError::Backend(error))
+                if tries < TRIES && !matches!(error, BackendError::Starved) =>
+            {
                 tracing::warn!(%error, tries, "the sandbox failed during compilation; retrying in a fresh one");
                 tries += 1;
             }

@@ -1,9 +1,10 @@
 //! Judges communication problems, where a manager talks to one or more processes of the submission
 //! over FIFOs. All run on one slot, each in its own sandbox.
 //!
-//! Many managers crash or loop when a process ends early. So when a manager fails, the testcase
-//! runs again with FIFOs that never report their end. A manager that now waits was abandoned by
-//! the submission. One that fails again is at fault itself.
+//! The failure of one program often makes the other fail or reject, and the order of their ends
+//! does not show which was the cause. The testcase then runs again with FIFOs that never report
+//! their end. A manager that now waits was abandoned by the submission. One that fails or rejects
+//! again has done so by itself, and decides.
 
 pub(super) mod exchange;
 mod links;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use judging::packages::{Communication, ProblemPackage};
 use judging::rules::Cause;
 use judging::validators::Decision;
+use judging::verdicts::Verdict;
 use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
 use sandboxes::sandbox::{BackendError, Content, PlacedFile, Run, Sandbox};
 
@@ -42,22 +44,11 @@ const CHECKER: usize = 1;
 
 /// Says why `pool` cannot run a communication problem, if it cannot.
 pub(super) fn obstacle(package: &ProblemPackage, pool: &PoolHandle) -> Option<String> {
-    let processes = package.communication?.processes;
-    if !pool.has_fifos() {
-        return Some(format!(
+    let lacks_fifos = package.communication.is_some() && !pool.has_fifos();
+    lacks_fifos.then(|| {
+        format!(
             "a communication problem needs the native, restricted or trusted backend, not {}",
             pool.backend()
-        ));
-    }
-    let default = (package.limits.memory_bytes).min(pool.bounds().default_memory_bytes);
-    let each = package.memory_given().unwrap_or(default);
-    let budget = pool.memory_budget();
-    (each.saturating_mul(processes.into()) > budget).then(|| {
-        format!(
-            "the problem runs {processes} processes of {} MiB each, and the pool's memory budget \
-             is {} MiB",
-            each >> 20,
-            budget >> 20
         )
     })
 }
@@ -122,18 +113,42 @@ impl SlotRuns<'_> {
         let mut rules = Rules::new(settings, &run.limits);
         rules.prints_score = self.prepared.validators.iter().flatten().count() == 1;
         let exchanged = self.exchange(sandbox, turn, &run, rules).await?;
-        let first = self.decide(turn, exchanged, rules, conditions).await?;
-        let PassEnding::Judged(Decision::JudgeError(reason), _) = &first.ending else {
-            return Ok(first);
+        let manager_ended_first = exchanged.manager_ended_first();
+        let (first, was_accepted) = self.decide(turn, exchanged, rules, conditions).await?;
+        let needs_second_run = match &first.ending {
+            PassEnding::Judged(decision, _) => matches!(decision, Decision::JudgeError(_)),
+            // A slow solution is not run twice unless it went on after the manager's end.
+            PassEnding::Failed(failed) if failed.verdict == Verdict::Tle => {
+                !was_accepted && manager_ended_first
+            }
+            PassEnding::Failed(_) => !was_accepted,
         };
+        if !needs_second_run {
+            return Ok(first);
+        }
+        let was_doubtful = conditions.doubtful;
         rules.keeps_open = true;
         let exchanged = self.exchange(sandbox, turn, &run, rules).await?;
-        let mut second = self.decide(turn, exchanged, rules, conditions).await?;
-        if let PassEnding::Judged(Decision::Reject, feedback) = &mut second.ending {
-            let message = format!("after a process had closed its FIFOs, {reason}");
-            feedback.judge_message.get_or_insert(message);
+        let manager_decided = exchanged.manager_ended_by_itself();
+        let (mut second, _) = self.decide(turn, exchanged, rules, conditions).await?;
+        match (&first.ending, &mut second.ending) {
+            (
+                PassEnding::Judged(Decision::JudgeError(reason), _),
+                PassEnding::Judged(Decision::Reject, feedback),
+            ) => {
+                let message = format!("after a process had closed its FIFOs, {reason}");
+                feedback.judge_message.get_or_insert(message);
+                Ok(second)
+            }
+            (PassEnding::Judged(..), _) => Ok(second),
+            (PassEnding::Failed(_), PassEnding::Judged(Decision::Reject, _)) if manager_decided => {
+                Ok(second)
+            }
+            (PassEnding::Failed(_), _) => {
+                conditions.doubtful = was_doubtful;
+                Ok(first)
+            }
         }
-        Ok(second)
     }
 
     /// Runs the manager with a copy of `run` for each process.
@@ -170,26 +185,35 @@ impl SlotRuns<'_> {
         Ok(exchanged)
     }
 
-    /// Derives the result of a pass from how the programs ended.
+    /// Derives the result of a pass from how the programs ended. Also returns whether the jury's
+    /// programs accepted.
     async fn decide(
         &mut self,
         turn: &Turn<'_>,
         exchanged: Exchanged,
         rules: Rules,
         conditions: &mut Conditions,
-    ) -> Result<Pass, RunError> {
+    ) -> Result<(Pass, bool), RunError> {
         let prepared = self.prepared;
+        let cpu_limit = prepared.limits_for(turn.testcase).cpu;
+        let is_independent = rules.keeps_open && exchanged.manager_ended_by_itself();
         let mut outcome = combined(&exchanged, rules.settings);
         let attachments = vec![counters(&exchanged)];
         if exchanged.interruption == Some(Interruption::Decided) && outcome.stop.is_none() {
             // CPU time that was used after the decision does not count.
-            outcome.cpu = outcome.cpu.min(prepared.limits_for(turn.testcase).cpu);
+            outcome.cpu = outcome.cpu.min(cpu_limit);
         }
         let validators = self.validators.as_mut().ok_or_else(incomplete)?;
         let (decision, mut feedback) = jurys_decision(validators, turn, exchanged, rules).await?;
+        let is_accepted = decision == Decision::Accept;
+        let is_rejection_final = is_independent && decision == Decision::Reject;
+        if is_rejection_final {
+            outcome.cpu = outcome.cpu.min(cpu_limit);
+        }
         let evidence = evidence(&outcome).ok_or_else(incomplete)?;
         let failed = prepared.run_verdict(turn.testcase, &evidence, &outcome);
         let failed = failed.filter(|failed| match (&decision, failed.cause) {
+            _ if is_rejection_final => false,
             (_, Cause::CpuTime | Cause::Idle) | (Decision::Accept, _) => true,
             // The failure of the manager may have caused that of the process.
             (Decision::JudgeError(_), _) => rules.keeps_open,
@@ -197,20 +221,23 @@ impl SlotRuns<'_> {
             (Decision::Reject, _) => true,
         });
         conditions.doubtful = outcome.stop == Some(Stop::WallLimit)
+            || (failed.is_some() && outcome.may_be_slow_from_theft(cpu_limit))
             || self.is_narrow_miss(turn.testcase, &evidence, failed.as_ref());
         let mut traces = vec![Trace::stderr(&outcome)];
         traces.extend((outcome.stdout.len > 0).then(|| Trace::stdout(&outcome)));
         traces.append(&mut feedback.traces);
         let ending = match failed {
             Some(failed) => PassEnding::Failed(failed),
+            None if is_rejection_final => PassEnding::Judged(decision, feedback),
             None => prepared.explain_rejection(PassEnding::Judged(decision, feedback), &outcome),
         };
-        Ok(Pass {
+        let pass = Pass {
             attachments,
             traces,
             withheld: outcome.withheld,
             ..Pass::new(evidence, ending)
-        })
+        };
+        Ok((pass, is_accepted))
     }
 }
 

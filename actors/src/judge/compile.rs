@@ -7,7 +7,9 @@ use judging::judgements::CompileReport;
 use judging::packages::{JurySubmission, ProblemPackage};
 use judging::submissions::Submission;
 use judging::text::for_compilers;
-use sandboxes::languages::{Artifact, ArtifactRule, CompileBounds, SourceFile, Sources, Toolchain};
+use sandboxes::languages::{
+    Artifact, ArtifactRule, CompileBounds, CompileFailure, SourceFile, Sources, Toolchain,
+};
 use sandboxes::sandbox::PlacedFile;
 
 use super::build::build;
@@ -16,8 +18,9 @@ use super::errors::{AttemptError, JudgingFailure};
 use super::function::with_driver;
 use super::included::{apply, data_among, files_for};
 use super::jury;
+use super::report::Ending;
 use crate::compile_cache::Build;
-use crate::pool::{PoolBounds, SlotLease};
+use crate::pool::{PoolBounds, PoolHandle, SlotLease};
 
 /// How often the driver of a function is adapted to the compiler's errors. Go stops after ten
 /// errors, so each of its automatic imports may need a round.
@@ -75,6 +78,27 @@ pub(super) async fn compile(
         messages.push(report.message.clone());
         failed = Some((sources, report));
     }
+}
+
+/// Returns the ending of a compilation that ran out of memory only because the pool's budget is
+/// below `wanted_bytes`. An operator's `max_compile_memory` is a limit of its own.
+pub(super) fn lacked_memory(
+    report: &CompileReport,
+    wanted_bytes: u64,
+    pool: &PoolHandle,
+) -> Option<Ending> {
+    let offer = pool.memory_offer();
+    let given_bytes = pool.bounds().max_compile_memory_bytes;
+    let is_lowered = given_bytes == offer.budget_bytes && given_bytes < wanted_bytes;
+    // A report keeps only the text of its failure.
+    let failure = CompileFailure::MemoryLimit(given_bytes).to_string();
+    (is_lowered && report.message.starts_with(&failure)).then(|| Ending::HostTooSmall {
+        runs: Vec::new(),
+        reason: format!(
+            "{failure}, which is all that this host has, because {}",
+            offer.budget_cause
+        ),
+    })
 }
 
 /// Returns the files of a submission without byte order marks.

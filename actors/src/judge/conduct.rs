@@ -33,7 +33,12 @@ pub(super) async fn conduct(
     let mut reporter = Reporter::new(env, job);
     let judging = place_and_judge(env, job, lease, seat, progress, &mut reporter);
     match during(progress, judging).await {
-        Ok(ending) => Ok(reporter.report(ending)),
+        Ok(ending) => {
+            if matches!(ending, Ending::HostTooSmall { .. }) {
+                env.jobs.lacked_memory(job.judgement);
+            }
+            Ok(reporter.report(ending))
+        }
         Err(JudgingFailure::Permanent(reason)) => Ok(reporter.report(Ending::JudgeError(reason))),
         Err(JudgingFailure::Attempt(error)) => Err(error),
     }

@@ -10,7 +10,7 @@ use crate::toolchains::NoToolchain;
 /// An error that ended a judging attempt without a verdict. Another attempt may succeed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AttemptError {
-    /// Three sandboxes in a row failed.
+    /// Three sandboxes in a row failed, or the host starved a run.
     #[error("the sandbox failed: {}", in_full(.0))]
     Backend(BackendError),
     /// A compiled program could not be stored.

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit, Stop};
-use judging::packages::{PackageLimits, ProblemPackage, TestcaseLimits};
+use judging::packages::{LimitFactors, PackageLimits, ProblemPackage, TestcaseLimits};
 use judging::rules::RunLimits;
 use sandboxes::languages::Toolchain;
 use sandboxes::outcome::{self, Outcome};
 use sandboxes::sandbox::Limits;
 
-use crate::pool::{PoolBounds, PoolHandle};
+use crate::pool::{PoolHandle, processes_of};
 
 /// How much of a run's standard error is kept. All of it is searched for a runtime's out-of-memory
 /// message.
@@ -76,40 +76,37 @@ pub(super) fn limits_with(
     toolchain: &Toolchain,
     pool: &PoolHandle,
 ) -> RunLimits {
-    let (language, bounds) = (toolchain.language(), pool.bounds());
-    let mut ids = std::iter::once(&language.id).chain(&language.ancestors);
-    let factors = ids.find_map(|id| package.language_factors.get(id));
-    let factors = factors.copied().unwrap_or_default();
-    let limits = run_limits(
-        &package.limits,
-        package.testcase_time_limit(own, time_limit),
-        factors.time.unwrap_or(language.time_factor) * pool.time_factor(),
-        bounds,
-    );
-    let memory = factors.memory_bytes(own.memory_bytes.unwrap_or(limits.memory_bytes));
+    let language = toolchain.language();
+    let time_factor = factors(package, toolchain).time;
+    let time_factor = time_factor.unwrap_or(language.time_factor) * pool.time_factor();
+    let cpu = package.testcase_time_limit(own, time_limit);
+    let max_memory_bytes = pool.memory_offer().max_bytes(processes_of(package));
     RunLimits {
-        memory_bytes: memory.min(bounds.max_memory_bytes),
-        ..limits
+        cpu: cpu.mul_f64(time_factor.max(0.0)).min(pool.bounds().max_cpu),
+        memory_bytes: memory_limit(package, own, toolchain, pool).min(max_memory_bytes),
+        output_bytes: package.limits.output_bytes,
     }
 }
 
-/// The problem's limits, its time limit multiplied by `time_factor`, within the pool's bounds.
-fn run_limits(
-    package: &PackageLimits,
-    time_limit: Duration,
-    time_factor: f64,
-    bounds: &PoolBounds,
-) -> RunLimits {
-    let memory = if package.memory_given {
-        package.memory_bytes
-    } else {
-        package.memory_bytes.min(bounds.default_memory_bytes)
-    };
-    RunLimits {
-        cpu: time_limit.mul_f64(time_factor.max(0.0)).min(bounds.max_cpu),
-        memory_bytes: memory.min(bounds.max_memory_bytes),
-        output_bytes: package.output_bytes,
-    }
+/// The memory limit that the problem promises for a testcase with the limits `own`. The pool may
+/// have less.
+pub(super) fn memory_limit(
+    package: &ProblemPackage,
+    own: TestcaseLimits,
+    toolchain: &Toolchain,
+    pool: &PoolHandle,
+) -> u64 {
+    let default_bytes = pool.bounds().default_memory_bytes;
+    let general = package.limits.general_memory_bytes(default_bytes);
+    factors(package, toolchain).memory_bytes(own.memory_bytes.unwrap_or(general))
+}
+
+/// The factors that the problem has for a language, or for the nearest one that it extends.
+fn factors(package: &ProblemPackage, toolchain: &Toolchain) -> LimitFactors {
+    let language = toolchain.language();
+    let mut ids = std::iter::once(&language.id).chain(&language.ancestors);
+    let factors = ids.find_map(|id| package.language_factors.get(id));
+    factors.copied().unwrap_or_default()
 }
 
 /// Returns the limits that the sandbox enforces. They allow 10% extra CPU time, so that a run just
@@ -152,52 +149,13 @@ pub(super) fn validator_limits(
 mod tests {
     use super::*;
 
-    const MIB: u64 = 1 << 20;
-
-    fn package(memory_mib: u64, memory_given: bool) -> PackageLimits {
-        PackageLimits {
-            output_includes_stderr: false,
-            memory_bytes: memory_mib * MIB,
-            memory_given,
-            output_bytes: 8 * MIB,
-            code_bytes: 128 << 10,
-            code_given: false,
-            compilation_time: Duration::from_secs(60),
-            compilation_memory_bytes: 2048 * MIB,
-            validation_time: Duration::from_secs(60),
-            validation_memory_bytes: 2048 * MIB,
-            validation_output_bytes: 8 * MIB,
-            validation_passes: 2,
-        }
-    }
-
-    fn bounds() -> PoolBounds {
-        PoolBounds {
-            default_memory_bytes: 256 * MIB,
-            max_memory_bytes: 1024 * MIB,
-            max_compile_memory_bytes: 2048 * MIB,
-            max_program_bytes: 120 * MIB,
-            max_cpu: Duration::from_secs(60),
-        }
-    }
-
-    fn check(package: &PackageLimits, time_ms: u64, factor: f64, cpu_ms: u64, memory_mib: u64) {
-        let limits = run_limits(package, Duration::from_millis(time_ms), factor, &bounds());
-        assert_eq!(limits.cpu, Duration::from_millis(cpu_ms));
-        assert_eq!(limits.memory_bytes, memory_mib * MIB);
-    }
-
-    #[test]
-    fn limits_are_the_problems_within_the_pools() {
-        check(&package(2048, false), 1000, 1.0, 1000, 256);
-        check(&package(128, false), 1000, 2.0, 2000, 128);
-        check(&package(512, true), 40_000, 2.0, 60_000, 512);
-        check(&package(4096, true), 500, 1.5, 750, 1024);
-    }
-
     #[test]
     fn runs_are_stopped_a_tenth_above_their_limit() {
-        let limits = run_limits(&package(256, true), Duration::from_secs(3), 1.0, &bounds());
+        let limits = RunLimits {
+            cpu: Duration::from_secs(3),
+            memory_bytes: 256 << 20,
+            output_bytes: 8 << 20,
+        };
         let enforced = enforced_limits(&limits, 1);
         assert_eq!(enforced.cpu, Duration::from_millis(3300));
         assert_eq!(enforced.wall, Duration::from_secs(6));

@@ -294,8 +294,9 @@ impl SlotRuns<'_> {
                 // If both programs sleep, the submission is idle. If they were active at the
                 // timeout, a starved relay between them may have delayed them.
                 let at_work = evidence.stop == Some(judging::evidence::Stop::WallLimit);
-                conditions.doubtful =
-                    at_work || self.is_narrow_miss(turn.testcase, &evidence, Some(&failed));
+                conditions.doubtful = at_work
+                    || submission.may_be_slow_from_theft(limit)
+                    || self.is_narrow_miss(turn.testcase, &evidence, Some(&failed));
                 PassEnding::Failed(failed)
             }
             _ => {

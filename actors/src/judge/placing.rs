@@ -1,6 +1,7 @@
 //! Chooses the slot for a submission: in its preferred pool, or else in the first fallback pool
 //! that can run it.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -44,7 +45,9 @@ pub(super) async fn place(
     seat: &Seat,
 ) -> Result<Placed, JudgingFailure> {
     let path = env.pools.path(env.pools.wanted(&job.submission, package));
-    let (mut reasons, mut failing) = (Vec::new(), Vec::new());
+    let mut reasons = Vec::new();
+    let mut failing = Vec::new();
+    let mut too_small = Vec::new();
     for (index, kind) in path.iter().enumerate() {
         let pool = match able(&env.pools, *kind, package) {
             Ok(pool) => pool,
@@ -53,6 +56,11 @@ pub(super) async fn place(
                 continue;
             }
         };
+        if let Some(shortfall) = package.and_then(|it| pool.memory_offer().shortfall_of(it)) {
+            too_small.push((pool, reasons.len()));
+            reasons.push(shortfall);
+            continue;
+        }
         let mut others = path[index + 1..].iter();
         if !pool.works() && others.any(|other| env.pools.get(*other).is_some_and(PoolHandle::works))
         {
@@ -68,11 +76,19 @@ pub(super) async fn place(
             Err(reason) => reasons.push(reason),
         }
     }
-    // Others can use the slot in the meantime.
-    drop(lease);
     for (pool, before) in failing {
+        // Others can use the slot in the meantime.
+        lease = None;
         seat.given_up.store(true, Ordering::Relaxed);
         match slot_in(env, pool, job, package, &mut None).await? {
+            Ok(lease) => return Ok(placed(lease, &reasons[..before])),
+            Err(reason) => reasons.push(reason),
+        }
+    }
+    // A program that fits into less than its limit still gets its verdict.
+    too_small.sort_by_key(|(pool, _)| (!pool.works(), Reverse(pool.bounds().max_memory_bytes)));
+    for (pool, before) in too_small {
+        match slot_in(env, pool, job, package, &mut lease).await? {
             Ok(lease) => return Ok(placed(lease, &reasons[..before])),
             Err(reason) => reasons.push(reason),
         }
@@ -129,6 +145,7 @@ async fn slot_in(
 
 /// Names what this machine lacks, if no pool that may run a submission has all that it needs. A
 /// language that is still being tested counts as present, and jobs wait for a failing backend.
+/// Memory is not checked, because the program may need less than its limit.
 #[must_use]
 pub fn lacks(
     pools: &Pools,
@@ -188,18 +205,8 @@ fn able<'a>(
     kind: PoolKind,
     package: Option<&ProblemPackage>,
 ) -> Result<&'a PoolHandle, String> {
-    // A run without a problem is capped to the pool's memory limit instead.
-    let memory_bytes = package.and_then(ProblemPackage::memory_given);
     let pool = pools.get(kind);
     let pool = pool.ok_or_else(|| kind.absence())?;
-    let most = pool.bounds().max_memory_bytes;
-    if let Some(asked) = memory_bytes.filter(|asked| *asked > most) {
-        let (asked, most) = (asked >> 20, most >> 20);
-        let key = format!("pools.{}.max_run_memory", kind.name());
-        let reason =
-            format!("the problem asks for {asked} MiB, and a run may have {most} MiB ({key})");
-        return Err(in_pool(kind, &reason));
-    }
     if let Some(reason) = package.and_then(|package| communication::obstacle(package, pool)) {
         return Err(in_pool(kind, &reason));
     }

@@ -21,9 +21,9 @@ use super::options::{JudgingOptions, Transcripts};
 use super::pass::{PassEnding, Turn};
 use super::program::Program;
 use super::sources_check::SourcesCheck;
-use super::testcase_limits::LimitsTable;
+use super::testcase_limits::{LimitsTable, Shortfalls};
 use super::traces::TraceBudget;
-use crate::pool::PoolHandle;
+use crate::pool::{PoolHandle, processes_of};
 use crate::problems::{OpenTestcase, ProblemLibrary};
 use crate::sandbox::SandboxHandle;
 
@@ -45,6 +45,8 @@ pub(super) struct Prepared<'a> {
     /// The limits that the sandbox enforces, which are slightly higher.
     pub(super) enforced: Limits,
     pub(super) testcase_limits: LimitsTable,
+    /// Exceeding the memory of these testcases is `JE`, because the program might fit the limit.
+    pub(super) shortfalls: Shortfalls,
     /// The package's output validators; `None` for the default one.
     pub(super) validators: Option<Vec<JuryProgram>>,
     pub(super) grader: Option<JuryProgram>,
@@ -74,7 +76,7 @@ impl Prepared<'_> {
     pub(super) fn memory_bytes(&self, pool: &PoolHandle) -> u64 {
         let programs = self.validators.iter().flatten().chain(&self.grader);
         let jury = programs.map(|program| program.limits.memory_bytes).max();
-        let processes = self.package.communication.map_or(1, |it| it.processes);
+        let processes = processes_of(self.package);
         let sandboxes: Vec<u64> = std::iter::repeat_n(self.limits.memory_bytes, processes as usize)
             .chain(jury)
             .collect();

@@ -20,6 +20,8 @@ pub(super) struct Repeats {
     pub(super) narrow_miss: bool,
     /// It reached the wall time limit on a backend that cannot see what the host withholds.
     starved: bool,
+    /// It reached the CPU time limit while a hypervisor stole time.
+    stolen: bool,
     /// It was forked and reached the memory limit.
     forked: bool,
     /// It was killed at the memory limit while its output was charged to it.
@@ -33,6 +35,7 @@ impl Repeats {
         let was_charged = charged_bytes >= NOTICEABLE_OUTPUT_BYTES;
         Self {
             starved: self.starved || outcome.needs_more_time(),
+            stolen: self.stolen || outcome.may_be_slow_from_theft(limits.cpu),
             forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),
             output: self.output || (was_charged && outcome.oom_kills > 0),
             ..self
@@ -41,7 +44,7 @@ impl Repeats {
 
     /// Whether the time of the first run was in doubt.
     pub(super) fn doubts_time(self) -> bool {
-        self.narrow_miss || self.starved
+        self.narrow_miss || self.starved || self.stolen
     }
 
     /// Changes a run so that these reasons no longer apply.

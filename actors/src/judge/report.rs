@@ -35,6 +35,14 @@ pub(super) enum Ending {
         /// For staff.
         reason: String,
     },
+    /// A program failed with less memory than its limit: JE after these runs, unless another
+    /// judgehost takes the job.
+    HostTooSmall {
+        /// Runs in judging order.
+        runs: Vec<RunReport>,
+        /// For staff.
+        reason: String,
+    },
     /// A snippet has run on all its inputs. The first failed run determines the verdict.
     Ran(Vec<RunReport>),
     /// JE before anything ran; the reason is for staff.
@@ -139,7 +147,7 @@ impl<'a> Reporter<'a> {
                 });
                 (verdict, None, runs, message, None)
             }
-            Ending::Fault { runs, reason } => (
+            Ending::Fault { runs, reason } | Ending::HostTooSmall { runs, reason } => (
                 Verdict::Je,
                 None,
                 runs,

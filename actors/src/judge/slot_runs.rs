@@ -24,7 +24,8 @@ use crate::pool::SlotLease;
 use crate::problems::OpenTestcase;
 use crate::sandbox::SandboxHandle;
 
-/// How many times a failed sandbox is replaced before the attempt fails.
+/// How many times a failed sandbox is replaced before the attempt fails. A starved run has already
+/// held the slot for long, and fails the attempt at once.
 const BACKEND_RETRIES: u32 = 2;
 
 /// The state of one slot that runs testcases for a judgement.
@@ -72,7 +73,9 @@ impl<'a> SlotRuns<'a> {
                 // The spreading starts another helper if there is more to do.
                 Ok(()) if self.helper || self.shared.is_finished() => return Ok(()),
                 Ok(()) => {}
-                Err(RunError::Backend(error)) if failures < BACKEND_RETRIES => {
+                Err(RunError::Backend(error))
+                    if failures < BACKEND_RETRIES && !matches!(error, BackendError::Starved) =>
+                {
                     failures += 1;
                     tracing::warn!(%error, failures, "the sandbox failed; rerunning in a fresh one");
                 }

@@ -28,6 +28,7 @@ use super::placing::{self, Seat};
 use super::program::Program;
 use super::progress::Progress;
 use super::report::{Ending, Reporter};
+use super::testcase_limits::out_of_memory;
 use crate::compile_cache::{Build, refused_sources};
 use crate::job_source::Job;
 use crate::pool::SlotLease;
@@ -97,6 +98,15 @@ pub(super) async fn judge(
         is_script: toolchain.language().is_script(),
     };
     let runs = running.all(env).await?;
+    if runs.iter().any(|run| run.verdict == Verdict::Mle)
+        && let Some(asked_bytes) = snippet.limits.memory_bytes
+        && let Some(shortfall) = lease.pool().memory_offer().shortfall(asked_bytes, 1)
+    {
+        return Ok(Ending::HostTooSmall {
+            runs: Vec::new(),
+            reason: out_of_memory(&shortfall),
+        });
+    }
     // A syntax check takes as long as running the script, so it is only done if the script failed
     // without output.
     let has_failed = runs

@@ -9,9 +9,9 @@ use judging::rules::RunLimits;
 use sandboxes::languages::Toolchain;
 use sandboxes::sandbox::Limits;
 
-use super::evidence::{enforced_limits, limits_with};
+use super::evidence::{enforced_limits, limits_with, memory_limit};
 use super::prepared::Prepared;
-use crate::pool::PoolHandle;
+use crate::pool::{PoolHandle, processes_of};
 
 /// The limits that apply, for each value of [`Testcase::limits`] in a package.
 pub(super) type LimitsTable = BTreeMap<TestcaseLimits, RunLimits>;
@@ -31,6 +31,30 @@ pub(super) fn limits_table(
         )
     })
     .collect()
+}
+
+/// The values of [`Testcase::limits`] whose memory the pool cannot give, each with the reason.
+pub(super) type Shortfalls = BTreeMap<TestcaseLimits, String>;
+
+/// Finds the testcases that run with less memory than the problem promises.
+pub(super) fn shortfalls(
+    package: &ProblemPackage,
+    toolchain: &Toolchain,
+    pool: &PoolHandle,
+) -> Shortfalls {
+    let offer = pool.memory_offer();
+    let shortfall = |own: &TestcaseLimits| {
+        let wanted_bytes = memory_limit(package, *own, toolchain, pool);
+        let reason = offer.shortfall(wanted_bytes, processes_of(package))?;
+        Some((*own, out_of_memory(&reason)))
+    };
+    let all = package.testcase_limits.iter();
+    all.filter_map(shortfall).collect()
+}
+
+/// Returns the reason for staff why a program that failed at a lowered limit has no verdict.
+pub(super) fn out_of_memory(shortfall: &str) -> String {
+    format!("the program needs more memory than this host has: {shortfall}")
 }
 
 impl Prepared<'_> {

@@ -173,6 +173,61 @@ async fn a_starved_host_is_not_the_programs_fault() {
 }
 
 #[actix::test]
+async fn a_time_limit_that_stolen_time_may_explain_is_tried_once_more() {
+    let world = World::new(1, &[Package::echo("echo", 1)]);
+    let mut runs = 0;
+    for (script, repeats) in [
+        ("cpu 1500\nstolen 600", 1),
+        ("cpu 1500\nstolen 400", 0),
+        ("stolen 600\nexit 1", 0),
+    ] {
+        let report = world.judge("echo", script).await;
+        runs += 1 + repeats;
+        assert_ne!(report.verdict, Verdict::Ac);
+        assert_eq!(world.script.count("run 1"), runs, "{script}");
+    }
+}
+
+#[actix::test]
+async fn a_starved_run_is_tried_once_in_each_attempt() {
+    let world = World::new(1, &[Package::echo("echo", 1)]);
+    let report = world.judge("echo", "starved").await;
+    assert_eq!(report.verdict, Verdict::Je);
+    assert!(report.staff_message.unwrap().contains("overloaded"));
+    assert_eq!(world.script.count("run 1"), 3);
+}
+
+#[actix::test]
+async fn only_a_lowered_memory_limit_turns_its_excess_into_a_judge_error() {
+    let with = |id, yaml| Package {
+        yaml,
+        ..Package::echo(id, 2)
+    };
+    let problems = [
+        with("default", "name: Default"),
+        with("fits", "limits: {memory: 1024}"),
+        with("lowered", "limits: {memory: 1025}"),
+    ];
+    let world = World::new(1, &problems);
+    for (problem, script, verdict, limit_mib) in [
+        ("default", "oom", Verdict::Mle, 256),
+        ("fits", "oom", Verdict::Mle, 1024),
+        ("lowered", "sum", Verdict::Ac, 1024),
+        ("lowered", "sum\n1? exit 1\n2? oom", Verdict::Rte, 1024),
+        ("lowered", "sum\n2? oom", Verdict::Je, 1024),
+    ] {
+        let report = world.judge(problem, script).await;
+        assert_eq!(report.verdict, verdict, "{problem}: {report:?}");
+        assert_eq!(report.memory_limit_bytes, limit_mib << 20);
+        assert_eq!(report.provenance.unwrap().attempt, 1);
+        if verdict == Verdict::Je {
+            assert!(report.runs.iter().all(|run| run.verdict != Verdict::Mle));
+            assert!(report.staff_message.unwrap().contains("max_run_memory"));
+        }
+    }
+}
+
+#[actix::test]
 async fn a_starved_validator_gets_more_time_once() {
     check_validator("judge\nunobserved\nwall 150000", "sum", Verdict::Ac).await;
     check_validator("judge\nunobserved\nwall 900000", "sum", Verdict::Je).await;

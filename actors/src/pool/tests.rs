@@ -234,7 +234,7 @@ async fn a_machine_says_what_it_cannot_judge() {
     };
     assert!(can("toy", "echo"), "though it is still to be tried out");
     assert!(can("toy", "large"), "down the chain");
-    assert!(!can("toy", "huge"), "more than a run may have");
+    assert!(can("toy", "huge"), "the program may need less");
     assert!(!can("cobol", "echo"), "never heard of");
     std::fs::remove_file(world.dir.path().join("host/usr/bin/toy")).unwrap();
     world.judge("echo", "sum").await;

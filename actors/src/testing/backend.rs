@@ -335,6 +335,8 @@ impl Scripted {
             "exit" => outcome.exit = Exit::Code(number()),
             "signal" => outcome.exit = Exit::Signal(number()),
             "unobserved" => outcome.may_be_starved = true,
+            "stolen" => outcome.stolen = Duration::from_millis(rest.parse().unwrap()),
+            "starved" => return Err(BackendError::Starved),
             "oom" => outcome.oom_kills = 1,
             "flood" => outcome.stop = Some(Stop::OutputLimit),
             "take" => {
@@ -367,6 +369,7 @@ fn blank() -> Outcome {
         wall: Duration::from_millis(1),
         withheld: Duration::ZERO,
         may_be_starved: false,
+        stolen: Duration::ZERO,
         memory_bytes: 1 << 20,
         oom_kills: 0,
         left_over_processes: 0,

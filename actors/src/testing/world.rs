@@ -133,6 +133,7 @@ fn pool_config(
         toolchains,
         origin: "host".to_owned(),
         sandbox_bytes: None,
+        budget_cause: "the test machine is small; use a larger one".to_owned(),
         max_leases: slots.len(),
         slots,
         bounds: PoolBounds {

@@ -40,6 +40,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         draining: false,
         unfit: None,
         calibration: None,
+        memory: Vec::new(),
         inventory: None,
     }
 }

@@ -136,6 +136,9 @@ pub struct Announcement {
     /// Judgehosts only: the time of its calibration program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calibration: Option<Calibration>,
+    /// Judgehosts only: the memory that its pools offer to programs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub memory: Vec<actors::pool::MemoryOffer>,
 }
 
 impl Announcement {

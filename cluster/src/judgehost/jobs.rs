@@ -215,6 +215,12 @@ impl JobSource for AmqpJobs {
         Arc::clone(&self.shared.wake)
     }
 
+    fn lacked_memory(&self, judgement: JudgementId) {
+        if let Some(held) = self.shared.state.lock().held.get_mut(&judgement) {
+            held.lacked_memory = true;
+        }
+    }
+
     fn settle(&self, judgement: JudgementId) {
         let held = self.shared.state.lock().held.remove(&judgement);
         if let Some(held) = held {

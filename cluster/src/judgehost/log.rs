@@ -94,10 +94,8 @@ impl Shared {
         // that the job needs.
         match (report.verdict, &report.staff_message) {
             (Verdict::Je, Some(reason)) => {
-                if self
-                    .lacking(&held.envelope, held.package.as_deref())
-                    .is_some()
-                {
+                let lacking = self.lacking(&held.envelope, held.package.as_deref());
+                if held.lacked_memory || lacking.is_some() {
                     return Ok(self.pass_on_late(judgement, held, reason));
                 }
                 state.health.failed(judgement.submission, reason);

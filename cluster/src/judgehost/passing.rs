@@ -152,13 +152,14 @@ impl Shared {
         });
     }
 
-    /// Passes on a job that had already started when its language, which was still being tested,
+    /// Passes on a job that has started, because its program needs more memory or its language
     /// turned out not to work here. The receipt resolves when the broker has confirmed the dead
     /// letter. The delivery is then settled as it is after a verdict.
     pub(super) fn pass_on_late(&self, judgement: JudgementId, held: &Held, why: &str) -> Receipt {
         tracing::info!(%judgement, why, "a started job needs another judgehost; passing it on");
         let mut passed = held.passed.clone();
         passed.lacked(&self.name, Lack::Ability, why);
+        passed.needs_memory |= held.lacked_memory;
         self.hand_on_late(self.passed(judgement, &held.envelope, &passed))
     }
 

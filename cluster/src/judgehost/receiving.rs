@@ -120,6 +120,11 @@ impl Arrived {
     /// Makes the job ready to run, or passes it on.
     async fn get_ready(self, shared: &Shared) {
         let judgement = self.name.judgement;
+        if self.passed.is_too_large_for(&shared.name) {
+            let why = self.passed.why.clone();
+            let lacking = (Lack::Ability, why.as_str());
+            return shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
+        }
         let prepared = tokio::select! {
             prepared = prepared(shared, self.name, &self.envelope) => prepared,
             () = shared.stopped() => return shared.requeue(self.acker),
@@ -147,6 +152,7 @@ impl Arrived {
                     attempt: job.attempt,
                     package,
                     leaving: false,
+                    lacked_memory: false,
                 };
                 if let Some(traceparent) = &held.envelope.traceparent {
                     tracing::info!(%judgement, traceparent, "received a job that belongs to a trace");

@@ -65,6 +65,8 @@ pub(super) struct Held {
     pub(super) package: Option<Arc<ProblemPackage>>,
     /// Whether its verdict is being published, which frees its slot.
     pub(super) leaving: bool,
+    /// Whether its program failed here with less memory than its limit.
+    pub(super) lacked_memory: bool,
 }
 
 /// A queue to pull from.

@@ -82,6 +82,10 @@ pub struct Passed {
     /// Whether a gateway has chosen its version again after a pause.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_resumed: bool,
+    /// Whether a judgehost has tried it with less memory than its limit, and the program failed.
+    /// The judgehosts in `unable` then do not start it again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_memory: bool,
 }
 
 impl Passed {
@@ -97,6 +101,12 @@ impl Passed {
         if self.unable.len() < UNABLE_MAX {
             self.unable.insert(host.to_owned());
         }
+    }
+
+    /// Whether this judgehost must leave the job to one with more memory.
+    #[must_use]
+    pub fn is_too_large_for(&self, host: &str) -> bool {
+        self.needs_memory && self.unable.contains(host)
     }
 
     /// Records that a judgehost left the job to those with the listed toolchains of `languages`.

@@ -99,6 +99,18 @@ impl LimitFactors {
     }
 }
 
+impl super::PackageLimits {
+    /// Returns the memory limit of testcases without one of their own. `default_bytes` is the
+    /// operator's limit for problems that state none, which can only lower the format's.
+    #[must_use]
+    pub fn general_memory_bytes(&self, default_bytes: u64) -> u64 {
+        match self.memory_given {
+            true => self.memory_bytes,
+            false => self.memory_bytes.min(default_bytes),
+        }
+    }
+}
+
 impl ProblemPackage {
     /// Returns the highest memory limit of any testcase, if the package sets one. Only an explicit
     /// limit affects the choice of pool.
@@ -109,19 +121,24 @@ impl ProblemPackage {
         limits.filter_map(|it| it.memory_bytes.or(general)).max()
     }
 
-    /// Returns the limits to show for the problem: its general ones, or the highest of the
+    /// Returns the time limit to show for the problem: its general one, or the highest of the
     /// testcases if each of them has its own.
     #[must_use]
-    pub fn shown_limits(&self, general: Option<Duration>) -> (Option<Duration>, u64) {
-        let own = || self.testcase_limits.iter();
-        let time = match own().all(|it| it.time.is_some()) {
+    pub fn shown_time_limit(&self, general: Option<Duration>) -> Option<Duration> {
+        match self.testcase_limits.iter().all(|it| it.time.is_some()) {
             true => general.map(|it| self.highest_time_limit(it)),
             false => general,
-        };
-        let memory = self
-            .memory_given()
-            .filter(|_| own().all(|it| it.memory_bytes.is_some()));
-        (time, memory.unwrap_or(self.limits.memory_bytes))
+        }
+    }
+
+    /// Like [`Self::shown_time_limit`], for memory. `default_bytes` is the operator's limit for
+    /// problems that state none.
+    #[must_use]
+    pub fn shown_memory_bytes(&self, default_bytes: u64) -> u64 {
+        let mut limits = self.testcase_limits.iter();
+        let all_have_own = limits.all(|it| it.memory_bytes.is_some());
+        let highest = self.memory_given().filter(|_| all_have_own);
+        highest.unwrap_or(self.limits.general_memory_bytes(default_bytes))
     }
 
     /// Returns the time limit of a testcase when that of the problem is `general`. A limit that was

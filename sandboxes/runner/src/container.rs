@@ -73,6 +73,7 @@ fn prepare(setup: Setup) -> Step<Slot> {
     let Isolation::Container { groups, .. } = &setup.isolation else {
         return Err(broken("use a setup that is not for a container"));
     };
+    crate::restraint::limit_page_size(&setup)?;
     let parents = match groups {
         Some(groups) => Some(Parents::open(groups).step("open the sandbox's cgroups")?),
         None => None,

@@ -36,6 +36,14 @@ pub(crate) fn broken(step: &str) -> Fault {
     }
 }
 
+/// Creates the fault of a run from which the host has withheld too much time.
+pub(crate) fn starved() -> Fault {
+    Fault {
+        kind: FaultKind::Starved,
+        ..broken("get CPU time for a program")
+    }
+}
+
 /// Creates a fault for a program's file, or a path from the host, that violates a rule.
 pub(crate) fn refused(sentence: String) -> Fault {
     Fault {

@@ -3,7 +3,7 @@
 //! **Invariant:** the architecture is checked before the call number, so a program cannot bypass a
 //! rule through the 32-bit or x32 ABI. Using either kills the process.
 
-use crate::policy::{Action, RULES, Rule, UNREVIEWED, When, runs};
+use crate::policy::{Action, RULES, Rule, UNREVIEWED, When, measuring, runs};
 use libc::sock_filter;
 
 const LOAD: u16 = 0x20; // BPF_LD | BPF_W | BPF_ABS
@@ -144,6 +144,13 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
                     steps.extend([jump(JUMP_EQUAL, *value, 0, 1), denied]);
                 }
             }
+            When::CommandWithBit(command, mask) => steps.extend([
+                argument(1),
+                jump(JUMP_EQUAL, command, 0, 3),
+                argument(2),
+                jump(JUMP_ANY_BIT, mask, 0, 1),
+                denied,
+            ]),
             When::Unless(index, values) => steps.extend(unless(index, values, denied)),
             When::ForUnless(first, index, values) => {
                 let inner = unless(index, values, denied);
@@ -209,14 +216,15 @@ fn exceptions(kernel: Kernel) -> Vec<Rule> {
     }
 }
 
+fn with_exceptions(exceptions: &[Rule]) -> Vec<&Rule> {
+    let rules = exceptions.iter().chain(RULES).chain(measuring::RULES);
+    rules.collect()
+}
+
 /// Builds the filter for judging and runs. The runner's own system calls pass `password`.
 pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let exceptions = exceptions(kernel);
-    assemble_of(
-        &Vec::from_iter(exceptions.iter().chain(RULES)),
-        kernel,
-        password,
-    )
+    assemble_of(&with_exceptions(&exceptions), kernel, password)
 }
 
 /// Builds a filter from the given rules.
@@ -296,6 +304,9 @@ mod tests {
                     When::AnyBit(index, mask) => argument(index) & mask != 0,
                     When::Masked(index, mask, value) => argument(index) & mask == value,
                     When::OneOf(index, values) => values.contains(&argument(index)),
+                    When::CommandWithBit(command, mask) => {
+                        argument(1) == command && argument(2) & mask != 0
+                    }
                     When::Unless(index, values) => !values.contains(&argument(index)),
                     When::ForUnless(first, index, values) => {
                         argument(0) == first && !values.contains(&argument(index))
@@ -305,6 +316,19 @@ mod tests {
                 }
         });
         rule.map(|rule| rule.action)
+    }
+
+    #[test]
+    fn only_the_named_command_is_denied_for_its_flag() {
+        let program = assemble(Kernel::Linux, 1);
+        let fcntl = |command: i32, flags: i32| {
+            let arguments = [0, command, flags, 0, 0, 0].map(|value| value as u64);
+            run(&program, ARCHITECTURE, libc::SYS_fcntl as u32, arguments)
+        };
+        let direct = libc::O_DIRECT | libc::O_NONBLOCK;
+        assert_eq!(fcntl(libc::F_SETFL, direct), verdict(Action::Einval).k);
+        assert_eq!(fcntl(libc::F_SETFL, libc::O_NONBLOCK), ALLOW);
+        assert_eq!(fcntl(libc::F_SETPIPE_SZ, direct), ALLOW);
     }
 
     #[test]
@@ -322,8 +346,8 @@ mod tests {
         values.dedup();
         let [linux, gvisor] = [Kernel::Linux, Kernel::Gvisor].map(exceptions);
         for (kernel, rules) in [
-            (Kernel::Linux, linux.iter().chain(RULES).collect()),
-            (Kernel::Gvisor, gvisor.iter().chain(RULES).collect()),
+            (Kernel::Linux, with_exceptions(&linux)),
+            (Kernel::Gvisor, with_exceptions(&gvisor)),
             (Kernel::Linux, restricted),
         ] {
             let program = assemble_of(&rules, kernel, password);

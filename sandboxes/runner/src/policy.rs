@@ -25,6 +25,8 @@ const FIRST_UNASSIGNED: u32 = if cfg!(target_arch = "x86_64") {
 pub enum Action {
     /// The call fails with `EPERM`.
     Eperm,
+    /// The call fails with `EINVAL`.
+    Einval,
     /// The call fails with `ENOSYS`, so that libraries fall back to an older one.
     Enosys,
     /// The call fails with `EAFNOSUPPORT`.
@@ -47,6 +49,7 @@ impl Action {
     pub fn errno(self) -> Option<i32> {
         match self {
             Self::Eperm => Some(libc::EPERM),
+            Self::Einval => Some(libc::EINVAL),
             Self::Enosys => Some(libc::ENOSYS),
             Self::Eafnosupport => Some(libc::EAFNOSUPPORT),
             Self::Eopnotsupp => Some(libc::EOPNOTSUPP),
@@ -67,6 +70,8 @@ pub enum When {
     Masked(u32, u32, u32),
     /// When the low 32 bits of the argument at this index equal one of the values.
     OneOf(u32, &'static [u32]),
+    /// When the second argument is this command, and the third has any bit of the mask set.
+    CommandWithBit(u32, u32),
     /// Unless the low 32 bits of the argument at this index equal one of the values.
     Unless(u32, &'static [u32]),
     /// Like [`When::Unless`], but only if the first argument has the value that is given first.
@@ -111,6 +116,7 @@ macro_rules! call {
     };
 }
 
+pub mod measuring;
 pub mod restricted;
 pub mod runs;
 pub mod workspace;

@@ -50,6 +50,9 @@ pub struct Fault {
 pub enum FaultKind {
     /// The sandbox itself failed and cannot be used any more.
     Backend,
+    /// The host withheld more than [`max_withheld`] from a run. The sandbox cannot be used any
+    /// more.
+    Starved,
     /// A file that the program created, or a path from the host, violates a rule. The sandbox is
     /// still usable.
     Refused,
@@ -114,6 +117,8 @@ pub struct Setup {
     pub box_bytes: u64,
     /// Whether workers communicate over byte streams, without passing descriptors.
     pub over_stream: bool,
+    /// Whether programs may get transparent huge pages, as the kernel's settings decide.
+    pub huge_pages: bool,
 }
 
 /// The isolation that the runner sets up for programs.

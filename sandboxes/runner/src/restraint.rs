@@ -3,7 +3,7 @@
 use std::ffi::CStr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::Isolation;
+use runner::protocol::{Isolation, Setup};
 
 use crate::faults::{Step, StepContext};
 use crate::slot::Slot;
@@ -18,6 +18,19 @@ const INHERITABLE: usize = 2;
 pub(crate) fn tie_to_shim() -> Step<()> {
     sys::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL.cast_unsigned().into())
         .step("tie the worker to the shim")
+}
+
+/// Keeps transparent huge pages from this process and its descendants, unless the slot allows them.
+/// With them, touching one byte can charge 2 MiB. Call this before the seccomp filter is loaded.
+pub(crate) fn limit_page_size(setup: &Setup) -> Step<()> {
+    if setup.huge_pages {
+        return Ok(());
+    }
+    match sys::prctl(libc::PR_SET_THP_DISABLE, 1) {
+        // gVisor's kernel has no such setting.
+        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => Ok(()),
+        disabled => disabled.step("disable transparent huge pages"),
+    }
 }
 
 /// Opens this process's `/proc` files that belong to root unless the process is dumpable, and sets

@@ -258,12 +258,12 @@ impl<'a> Restricted<'a> {
 
     /// The processes of the run.
     pub(crate) fn members(&self) -> Vec<pid_t> {
-        self.run
-            .last_ns
-            .keys()
-            .copied()
-            .chain(self.run.group)
-            .collect()
+        let sampled = self.run.last_ns.keys().copied();
+        let mut members = Vec::from_iter(sampled.chain(self.run.group));
+        // Two samples are compared by the first runnable thread, so the order must not change.
+        members.sort_unstable();
+        members.dedup();
+        members
     }
 
     pub(crate) fn kill(&self) {

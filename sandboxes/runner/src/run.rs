@@ -133,8 +133,20 @@ impl Worker<'_> {
         let Watch {
             mut clock, judged, ..
         } = watch;
+        // A short run that is far from its limit needs no reading of `/proc`.
+        let limit_ns = run.cpu_us.saturating_mul(1000);
+        if counters.cpu_ns >= limit_ns / 2 {
+            clock.check_theft(self.proc, sys::now_ns(), counters.cpu_ns, true);
+        }
         if clock.next_in(death.ended_ns) == 0 {
             clock.sample(self.proc, death.ended_ns, counters.cpu_ns, Vec::new);
+        }
+        self.is_overcharged |= clock.is_overcharged();
+        let was_killed =
+            libc::WIFSIGNALED(death.status) && libc::WTERMSIG(death.status) == libc::SIGKILL;
+        if was_killed && clock.is_overcharged() && counters.cpu_ns > limit_ns {
+            // `RLIMIT_CPU` counts stolen time too, and its signal must not look like a crash.
+            death.stopped = death.stopped.or(Some(Stopped::Cpu));
         }
         counters.cpu_ns = clock.used_ns(counters.cpu_ns);
         match self.jail.charges_output() {
@@ -151,6 +163,7 @@ impl Worker<'_> {
             wall_ns: death.ended_ns - began,
             withheld_ns: clock.withheld_ns(),
             may_be_starved: !clock.sees_contention() || self.jail.is_virtual_machine(),
+            stolen_ns: clock.stolen_ns(),
             ended_ns: death.ended_ns,
             piped_bytes: death.piped_bytes,
             stderr,
@@ -251,7 +264,10 @@ impl Worker<'_> {
 
     fn rlimits(&self, run: &RunRequest, output: &OutputFile) -> Rlimits {
         Rlimits {
-            cpu_seconds: self.jail.cpu_seconds(run.cpu_us),
+            cpu_seconds: match self.is_overcharged {
+                true => libc::RLIM_INFINITY,
+                false => self.jail.cpu_seconds(run.cpu_us),
+            },
             // Allow one byte more than the output limit, so that exceeding it can be detected.
             file_bytes: match output {
                 OutputFile::Piped(_) => run.file_bytes,
@@ -375,6 +391,7 @@ fn never_started() -> Measured {
         wall_ns: 0,
         withheld_ns: 0,
         may_be_starved: false,
+        stolen_ns: 0,
         ended_ns: sys::now_ns(),
         piped_bytes: 0,
         memory_bytes: 0,

@@ -71,6 +71,7 @@ pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<Setup>> {
 
 fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     sys::pin(setup.cpu).step("pin to the processor")?;
+    restraint::limit_page_size(&setup)?;
     sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1).step("become a subreaper")?;
     let mut proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
     let null = sys::open("/dev/null", libc::O_RDWR).step("open /dev/null")?;

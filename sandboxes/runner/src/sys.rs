@@ -98,6 +98,8 @@ pub(crate) fn open_beneath(
             path.as_ptr(),
             &raw const how,
             size_of::<OpenHow>(),
+            0_u64,
+            crate::seccomp::password(),
         )
     };
     match owned(libc::c_int::try_from(fd).unwrap_or(-1)) {

@@ -9,7 +9,7 @@ use runner::protocol::{Policy, Pulse, Reply, RunRequest, Stopped, max_withheld};
 
 use crate::dialogue::{self, Dialogue};
 use crate::ended_run::ProgramExit;
-use crate::faults::{Step, StepContext, broken};
+use crate::faults::{Step, StepContext, broken, starved};
 use crate::jail::Jail;
 use crate::judged_output::JudgedOutput;
 use crate::look::LimitWatch;
@@ -181,6 +181,9 @@ impl Worker<'_> {
         if self.jail.is_virtual_machine() {
             self.correct_cpu(output, watch, now, charged)?;
         }
+        let at_limit = watch.clock.used_ns(charged) >= run.cpu_us.saturating_mul(1000);
+        let clock = &mut watch.clock;
+        clock.check_theft(self.proc, sys::now_ns(), charged, at_limit);
         self.sample(run, pid, watch, now, charged)?;
         let cpu = watch.clock.used_ns(charged);
         let watches_output = watch.limits.watches_output || run.policy == Policy::Runs;
@@ -198,6 +201,7 @@ impl Worker<'_> {
             wall_ns: now - watch.began,
             withheld_ns: watch.clock.withheld_ns(),
             asleep: false,
+            on_timer: false,
         };
         if let (None, Some(dialogue)) = (stopped, output.dialogue()) {
             stopped = self.pulse(dialogue, run, pid, pulse)?;
@@ -260,9 +264,7 @@ impl Worker<'_> {
         let most = max_withheld(Duration::from_micros(run.wall_us));
         if Duration::from_nanos(clock.withheld_ns()) > most {
             self.jail.kill(pid)?;
-            return Err(broken(
-                "get CPU time for a program: the host is overloaded or was paused",
-            ));
+            return Err(starved());
         }
         if (is_due || run.exempts_output)
             && let Some(charged) = self.jail.charged_peak()?
@@ -296,7 +298,12 @@ impl Worker<'_> {
         let asleep =
             used < elapsed / self.jail.asleep_part() && !runnable::any(self.proc, &members);
         dialogue.let_go(self.proc, &members);
-        self.send_pulse(Pulse { asleep, ..pulse })?;
+        let on_timer = asleep && runnable::any_on_timer(self.proc, &members);
+        self.send_pulse(Pulse {
+            asleep,
+            on_timer,
+            ..pulse
+        })?;
         let written = dialogue.written(self.proc, pid);
         Ok((written > run.output_bytes).then_some(Stopped::Output))
     }

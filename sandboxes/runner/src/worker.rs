@@ -78,6 +78,8 @@ pub(crate) struct Worker<'a> {
     pub(crate) cancelled_through: u64,
     /// The unread answer to [`Reply::AskHostCpu`].
     pub(crate) host_cpu_ns: Option<u64>,
+    /// Whether the kernel has charged an earlier run for time that it cannot have had.
+    pub(crate) is_overcharged: bool,
     pub(crate) runs_started: u64,
     /// Relayed dialogue input that no run has consumed yet. Flow control keeps it small.
     pub(crate) heard: VecDeque<(u64, Piped)>,
@@ -180,6 +182,7 @@ impl<'a> Worker<'a> {
             deaths: &process.deaths,
             cancelled_through: 0,
             host_cpu_ns: None,
+            is_overcharged: false,
             runs_started: 0,
             heard: VecDeque::new(),
             work: Some(kept(work)?),

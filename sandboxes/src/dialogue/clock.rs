@@ -35,6 +35,8 @@ pub struct Seen {
     pub cpu: Duration,
     /// How long all processes of the run have slept, or `None` if any is awake.
     pub asleep: Option<Duration>,
+    /// Whether it is asleep for a fixed time, and so will go on by itself.
+    pub on_timer: bool,
     wall: Duration,
     withheld: Duration,
 }
@@ -77,6 +79,7 @@ impl Meter {
         *seen = Seen {
             cpu,
             asleep,
+            on_timer: pulse.on_timer,
             wall,
             withheld,
         };
@@ -138,11 +141,7 @@ impl DialogueClock {
         self.surplus = (self.surplus - withheld).min(MAX_SURPLUS);
         self.withheld += withheld;
         if self.withheld > self.max_withheld {
-            let source = std::io::Error::other("the host is overloaded or was paused");
-            return Err(BackendError::Step {
-                step: "get CPU time for a dialogue",
-                source,
-            });
+            return Err(BackendError::Starved);
         }
         let passed = wall - withheld;
         for mut readings in ended {
@@ -167,6 +166,7 @@ mod tests {
                 wall_ns,
                 withheld_ns,
                 asleep: false,
+                on_timer: false,
             });
             meter
         });

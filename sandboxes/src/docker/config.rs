@@ -29,6 +29,8 @@ pub struct DockerConfig {
     /// Programs on slot `n` run with this uid and gid plus `n`, both in the container and on the
     /// host. These ids must not be used for anything else.
     pub first_uid: u32,
+    /// Whether programs may get transparent huge pages.
+    pub huge_pages: bool,
 }
 
 impl DockerConfig {
@@ -46,6 +48,7 @@ impl DockerConfig {
             memory_bytes: 4 << 30,
             processes: 1024,
             first_uid: 70_000,
+            huge_pages: false,
         }
     }
 

@@ -218,6 +218,7 @@ pub(crate) fn plan(
         work_files: config.work_files,
         box_bytes: config.box_bytes,
         over_stream: true,
+        huge_pages: config.huge_pages,
     };
     let memory = i64::try_from(memory_bytes(config)).unwrap_or(i64::MAX);
     let host = HostConfig {

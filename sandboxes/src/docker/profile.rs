@@ -47,9 +47,11 @@ fn conditions(rule: &Rule) -> Vec<Value> {
             .map(|bit| masked(index, bit, !one & bit))
             .collect(),
         // Only the runner knows the password, and the engine loads no profile under gVisor.
-        When::Unless(..) | When::ForUnless(..) | When::WithoutPassword(_) | When::OnGvisor => {
-            Vec::new()
-        }
+        When::Unless(..)
+        | When::ForUnless(..)
+        | When::CommandWithBit(..)
+        | When::WithoutPassword(_)
+        | When::OnGvisor => Vec::new(),
     }
 }
 

@@ -135,6 +135,7 @@ mod tests {
         let outcome = Outcome {
             withheld: Duration::ZERO,
             may_be_starved: false,
+            stolen: Duration::ZERO,
             exit: Exit::Code(code),
             stop: None,
             cpu: Duration::ZERO,

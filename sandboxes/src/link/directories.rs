@@ -37,6 +37,7 @@ pub(crate) struct Plan {
     pub(crate) moved: Vec<(String, String)>,
     pub(crate) work_bytes: u64,
     pub(crate) work_files: u64,
+    pub(crate) huge_pages: bool,
 }
 
 /// A backend's private directory, and the shims that create sandboxes in it.
@@ -97,6 +98,7 @@ impl Directories {
             work_files: self.plan.work_files,
             box_bytes: 0,
             over_stream: false,
+            huge_pages: self.plan.huge_pages,
         };
         let shim = Arc::new(Shim::start(setup).await?);
         shims.insert(slot.index, Arc::clone(&shim));

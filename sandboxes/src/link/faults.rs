@@ -21,6 +21,7 @@ pub(crate) fn backend_error(fault: Fault) -> BackendError {
             step: fault.step,
             cause: source(fault.errno),
         },
+        FaultKind::Starved => BackendError::Starved,
         FaultKind::Refused => BackendError::Refused(fault.step),
         FaultKind::Exec => BackendError::NotExecutable {
             cause: source(fault.errno),

@@ -266,6 +266,7 @@ fn setup(config: &MicroVmConfig) -> Result<Setup, BackendError> {
         work_files: config.work_files,
         box_bytes: config.box_bytes,
         over_stream: true,
+        huge_pages: config.huge_pages,
     })
 }
 

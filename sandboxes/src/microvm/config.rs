@@ -53,6 +53,8 @@ pub struct MicroVmConfig {
     /// QEMU for slot `n` runs with this uid and gid plus `n`. These ids must not be used for
     /// anything else.
     pub first_uid: u32,
+    /// Whether programs may get transparent huge pages.
+    pub huge_pages: bool,
     /// The directory that caches VM snapshots and probe results across restarts.
     pub cache: PathBuf,
 }
@@ -78,6 +80,7 @@ impl MicroVmConfig {
             work_files: 16_384,
             box_bytes: 512 << 20,
             first_uid: 71_000,
+            huge_pages: false,
             cache: directory.join("cache"),
         }
     }

@@ -41,6 +41,8 @@ pub struct NativeConfig {
     /// Programs on slot `n` run with this uid and gid plus `n`. These ids must not be used for
     /// anything else.
     pub first_uid: u32,
+    /// Whether programs may get transparent huge pages.
+    pub huge_pages: bool,
 }
 
 impl NativeConfig {
@@ -54,6 +56,7 @@ impl NativeConfig {
             work_files: 16_384,
             box_bytes: 512 << 20,
             first_uid: 70_000,
+            huge_pages: false,
         }
     }
 }
@@ -123,6 +126,7 @@ impl NativeBackend {
             work_bytes: self.config.work_bytes,
             work_files: self.config.work_files,
             over_stream: self.over_stream,
+            huge_pages: self.config.huge_pages,
             box_bytes: match self.mode {
                 Mode::Root => self.config.box_bytes,
                 // Large files cannot be mounted in the box, so they are copied into it.

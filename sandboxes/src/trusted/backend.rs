@@ -17,6 +17,8 @@ pub struct TrustedConfig {
     pub base: Option<PathBuf>,
     /// If the server is root, programs on slot `n` run with this uid and gid plus `n`.
     pub first_uid: u32,
+    /// Whether programs may get transparent huge pages.
+    pub huge_pages: bool,
 }
 
 impl Default for TrustedConfig {
@@ -24,6 +26,7 @@ impl Default for TrustedConfig {
         Self {
             base: None,
             first_uid: 70_000,
+            huge_pages: false,
         }
     }
 }
@@ -44,6 +47,7 @@ impl TrustedBackend {
             moved: Vec::new(),
             work_bytes: 0,
             work_files: 0,
+            huge_pages: config.huge_pages,
         };
         Directories::new(&config.base.unwrap_or_else(std::env::temp_dir), plan).map(Self)
     }

@@ -126,6 +126,7 @@ impl Fixture {
             work_files: WORK_FILES,
             first_uid: first_uid(),
             max_landlock_abi,
+            huge_pages: false,
         };
         Self {
             case,
@@ -139,6 +140,7 @@ impl Fixture {
                 TrustedBackend::new(TrustedConfig {
                     base: None,
                     first_uid: first_uid(),
+                    huge_pages: false,
                 })
                 .unwrap(),
             )

@@ -100,6 +100,20 @@ pub(crate) async fn touched_bss_counts_and_untouched_does_not(test_backend: Arc<
     sandbox.destroy().await.unwrap();
 }
 
+/// A program that asks for huge pages gets none, so a sparsely used table stays small.
+pub(crate) async fn huge_pages_do_not_fill_a_sparse_table(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["touch-sparsely", "256"]);
+    run.limits.memory_bytes = 32 << 20;
+    test_backend.succeeds(run).await;
+}
+
+/// A program can neither bypass the page cache nor lower its priority, so it cannot make the host
+/// seem slow.
+pub(crate) async fn programs_cannot_slow_themselves_down(test_backend: Arc<TestBackend>) {
+    test_backend.succeeds(action(&["read-uncached"])).await;
+    test_backend.succeeds(action(&["lower-priority"])).await;
+}
+
 /// Reserved address space does not count, because managed runtimes reserve a lot of it.
 pub(crate) async fn reserved_memory_is_free(test_backend: Arc<TestBackend>) {
     let mut run = action(&["reserve"]);

@@ -32,6 +32,10 @@ use sandboxes::restricted::OLDEST_LANDLOCK_ABI;
 /// The cases that do not apply to the trusted backend, with reasons.
 const NOT_TRUSTED: &[(&str, &str)] = &[
     (
+        "programs_cannot_slow_themselves_down",
+        "it has no system call filter",
+    ),
+    (
         "work_size_is_capped",
         "the work directory is a directory of the host; only the size of single files is bounded",
     ),
@@ -134,6 +138,10 @@ const NOT_DOCKER_RUNC: &[(&str, &str)] = &[
 /// The cases that do not apply to gVisor containers, with reasons.
 const NOT_DOCKER_RUNSC: &[(&str, &str)] = &[
     (
+        "huge_pages_do_not_fill_a_sparse_table",
+        "gVisor's kernel chooses the size of its pages itself",
+    ),
+    (
         "programs_share_no_files_with_the_host",
         "an image has an /etc/passwd and a /var of its own, and /proc and /sys are gVisor's; the_host_says_nothing_of_itself holds, \
          and paths of the host lead nowhere",
@@ -215,6 +223,8 @@ conformance! {
         wall_limit_is_enforced
         memory_bombs_are_killed
         touched_bss_counts_and_untouched_does_not
+        huge_pages_do_not_fill_a_sparse_table
+        programs_cannot_slow_themselves_down
         reserved_memory_is_free
         the_stack_is_as_large_as_memory
         tiny_limits_are_no_backend_errors

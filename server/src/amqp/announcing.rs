@@ -65,6 +65,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         draining: false,
         unfit: None,
         calibration: None,
+        memory: Vec::new(),
     }
 }
 
@@ -142,6 +143,7 @@ pub(crate) fn host_announcer(
             draining,
             unfit: jobs.unfit(),
             calibration: calibrations.latest(),
+            memory: pools.memory_offers(),
             ..empty
         }
         .with_valid_languages()

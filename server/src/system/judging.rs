@@ -157,6 +157,9 @@ impl SubsystemBuilder<'_> {
             self.clock,
             self.supervision,
         )?;
+        if self.launch.in_background && config.pools.judging {
+            pools::warn_of_memory(&pools, self.problems);
+        }
         if let Some(link) = link {
             return self.in_cluster(link, pools, storage.map(|it| it.store.clone()));
         }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use actors::autoscaler::AutoscaleConfig;
 use actors::pool::{
     Fallbacks, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing,
-    WarmTarget,
+    WarmTarget, memory_warning,
 };
+use actors::problems::ProblemLibrary;
 use actors::toolchains::{Kept, Toolchains};
 use anyhow::Context;
 use gavel_config::model::Config;
@@ -37,6 +38,9 @@ const UIDS_PER_POOL: u32 = 2_048;
 
 /// With less memory for programs, no interpreter starts.
 const MIN_MEMORY_BYTES: u64 = 32 << 20;
+
+/// A start names at most this many problems whose memory limit is too high.
+const MAX_MEMORY_WARNINGS: usize = 20;
 
 /// A sandbox backend, with the file system in which its toolchains are found and the origin of that
 /// file system.
@@ -90,6 +94,7 @@ pub fn backend(
             let shown = root.binds.iter().map(|bind| bind.host.clone()).collect();
             let mut native = NativeConfig::new(root);
             native.first_uid = first_uid;
+            native.huge_pages = settings.huge_pages;
             let backend = NativeBackend::new(native).context(
                 "failed to start the native sandbox backend; run gavel doctor for details, or use \
                  --backend restricted (no privileges needed) or --backend trusted (no isolation)",
@@ -106,6 +111,7 @@ pub fn backend(
             );
             let trusted = TrustedConfig {
                 first_uid,
+                huge_pages: settings.huge_pages,
                 ..TrustedConfig::default()
             };
             let backend = TrustedBackend::new(trusted)
@@ -113,7 +119,7 @@ pub fn backend(
             // The host's file permissions determine what programs can read.
             Ok(on_host(Arc::new(backend), Vec::new(), None))
         }
-        BackendKind::Restricted => restricted(kind, catalogue, compiled),
+        BackendKind::Restricted => restricted(kind, settings, catalogue, compiled),
         BackendKind::Docker => docker(kind, settings),
         BackendKind::Microvm => microvm(kind, settings, cache),
         BackendKind::Off => anyhow::bail!("the {} pool is off", kind.name()),
@@ -122,11 +128,13 @@ pub fn backend(
 
 fn restricted(
     kind: PoolKind,
+    settings: &Settings,
     catalogue: &Catalogue,
     compiled: &Path,
 ) -> anyhow::Result<StartedBackend> {
     let mut config = RestrictedConfig::of_host(catalogue);
     config.first_uid = first_uid(kind);
+    config.huge_pages = settings.huge_pages;
     let prepared = prepared(kind, compiled).filter(|it| config.add_if_reachable(it.bind()));
     let backend = RestrictedBackend::new(&config).context(
         "failed to start the restricted sandbox backend; for programs that you trust, \
@@ -168,6 +176,7 @@ pub fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
         // The sandbox limit is higher than the run's, so that the run reaches its own limit first.
         memory_bytes: settings.whole_sandbox(),
         first_uid: first_uid(kind),
+        huge_pages: settings.huge_pages,
         ..DockerConfig::new()
     }
 }
@@ -201,6 +210,7 @@ pub fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmCon
     };
     config.time_factor = (settings.time_factor > 0.0).then_some(settings.time_factor);
     config.first_uid = first_uid(kind);
+    config.huge_pages = settings.huge_pages;
     config.cache = cache.join("microvm");
     config
 }
@@ -357,6 +367,7 @@ fn start_one(
         breaker: config.admission.breaker,
         host: machine.clone(),
         memory_bytes: settings.memory_budget.0,
+        budget_cause: share.budget_cause(kind, settings),
         target: WarmTarget {
             min: min as usize,
             spare: settings.spare as usize,
@@ -369,14 +380,14 @@ fn start_one(
     Pool::start(pool, started.backend, Arc::clone(clock), supervision)
 }
 
-/// Returns the configured limits of a run, capped at the pool's memory budget.
+/// Returns the configured limits of a run. The maximums are capped at the pool's memory budget.
 fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
     let budget = match settings.memory_budget.0 {
         0 => machine.memory_bytes(),
         bytes => bytes,
     };
     PoolBounds {
-        default_memory_bytes: settings.run_memory.0.min(budget),
+        default_memory_bytes: settings.run_memory.0,
         max_memory_bytes: settings.max_run_memory.0.min(budget),
         max_cpu: settings.max_run_cpu.0,
         max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
@@ -384,6 +395,28 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
             BackendKind::Native => NATIVE_PROGRAM_BYTES,
             _ => CompileBounds::default().output_bytes,
         },
+    }
+}
+
+/// Logs the memory limits that no pool can give: the default, and those that problems state.
+pub(super) fn warn_of_memory(pools: &Pools, problems: &ProblemLibrary) {
+    let offers = pools.memory_offers();
+    for offer in &offers {
+        if let Some(shortfall) = offer.shortfall(offer.default_bytes, 1) {
+            let pool = offer.pool.name();
+            tracing::warn!(
+                "for a problem that states none, {shortfall} in pools.{pool}.run_memory; a program \
+                 that needs more memory than this host has gets JE, or another judgehost"
+            );
+        }
+    }
+    let mut stated = problems.list();
+    stated.retain(|package| package.memory_given().is_some());
+    let warnings = stated
+        .iter()
+        .filter_map(|package| Some((&package.id, memory_warning(&offers, package)?)));
+    for (problem, warning) in warnings.take(MAX_MEMORY_WARNINGS) {
+        tracing::warn!(%problem, "{warning}");
     }
 }
 

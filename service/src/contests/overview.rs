@@ -87,7 +87,7 @@ impl Service {
                 time_limit_ms: package
                     .and_then(|it| self.contests.library.time_limit(it))
                     .map(times::millis),
-                memory_limit_bytes: package.map(|it| it.limits.memory_bytes),
+                memory_limit_bytes: package.map(|it| self.shown_memory_bytes(it)),
                 max_score: full
                     .scale(listed, package)
                     .and_then(|it| full.points(listed, it)),

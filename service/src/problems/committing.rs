@@ -131,6 +131,7 @@ impl Service {
         pending
             .warnings
             .splice(..0, warnings.iter().map(ToString::to_string));
+        pending.warnings.extend(self.memory_warning(&package));
         let known = known_gateways(&self.problems.records)?;
         let (has_peers, is_copied) = match &self.problems.copies {
             Some(copies) => {

@@ -286,9 +286,12 @@ impl Service {
     fn problem_view(&self, caller: &Caller, package: &ProblemPackage) -> ProblemView {
         let (id, owner) = (self.id_for(caller, &package.id), self.owner_of(&package.id));
         let manages = self.manages(caller, owner);
-        let warnings = package.warnings.iter().filter(|_| manages);
-        let (time_limit, memory_limit_bytes) =
-            package.shown_limits(self.problems.library.time_limit(package));
+        let mut warnings = Vec::new();
+        if manages {
+            warnings.extend(package.warnings.iter().map(ToString::to_string));
+            warnings.extend(self.memory_warning(package));
+        }
+        let time_limit = package.shown_time_limit(self.problems.library.time_limit(package));
         ProblemView {
             name: title(package),
             id,
@@ -296,7 +299,7 @@ impl Service {
             visibility: self.shown_visibility(&package.id),
             editable: manages && caller.scopes.contains(&Scope::Upload),
             time_limit_ms: time_limit.map(times::millis),
-            memory_limit_bytes,
+            memory_limit_bytes: self.shown_memory_bytes(package),
             output_limit_bytes: package.limits.output_bytes,
             testcase_count: package.testcases.len(),
             sample_count: package.testcases.iter().filter(|it| it.is_sample).count(),
@@ -313,7 +316,7 @@ impl Service {
             package: package.hash.to_string(),
             format: package.format,
             uploaded: self.problems.library.is_uploaded(&package.id),
-            warnings: warnings.map(ToString::to_string).collect(),
+            warnings,
             statements: Vec::new(),
         }
     }

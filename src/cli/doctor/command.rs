@@ -74,6 +74,9 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let mut findings = vec![host::kernel(), host::memory()];
     findings.extend(host::share(config, &gavel_config::machine::Machine::this()));
     findings.extend(host::limits());
+    if config.pools.judging {
+        findings.extend(super::kernel_settings::findings(config));
+    }
     crate::cli::data_directory::create_for_environments(config);
     findings.push(host::disk(&config.paths.data));
     let native = |pool: &Settings| pool.backend == BackendKind::Native;

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use actors::pool::MemoryOffer;
 use gavel_config::machine::Machine;
 use gavel_config::model::Config;
 use gavel_config::share::Share;
@@ -39,6 +40,7 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
         Finding::new("cpus", Health::Ok, cpus),
         Finding::new("program memory", Health::Ok, memory),
     ];
+    findings.extend(default_memory(config, &share));
     let slots: usize = config.pools.on().map(|(_, it)| share.max_leases(it)).sum();
     if slots.min(share.max_programs) > share.core_count() {
         let detail = "programs can share a core, which makes their times vary";
@@ -50,6 +52,31 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
     let warning = |it| Finding::new("cgroup limits", Health::Warning, it);
     findings.extend(share.warnings.into_iter().map(warning));
     findings
+}
+
+/// Names the first pool that cannot give the memory limit of problems that state none.
+fn default_memory(config: &Config, share: &Share) -> Option<Finding> {
+    config.pools.on().find_map(|(kind, pool)| {
+        let budget_bytes = match pool.memory_budget.0 {
+            0 => share.memory_bytes,
+            bytes => bytes,
+        };
+        let offer = MemoryOffer {
+            pool: kind,
+            default_bytes: pool.run_memory.0,
+            max_run_bytes: pool.max_run_memory.0,
+            budget_bytes,
+            budget_cause: share.budget_cause(kind, pool),
+        };
+        let shortfall = offer.shortfall(offer.default_bytes, 1)?;
+        let detail = format!("for a problem that states none, {shortfall}");
+        let fix = format!(
+            "set pools.{}.run_memory = \"{}MiB\"",
+            kind.name(),
+            budget_bytes >> 20
+        );
+        Some(Finding::new("memory limit", Health::Warning, detail).with_fix(fix))
+    })
 }
 
 /// Checks the limits on open files and processes.

@@ -4,6 +4,7 @@ mod broker;
 pub(crate) mod command;
 mod docker;
 mod host;
+mod kernel_settings;
 mod microvm;
 mod report;
 mod workspaces;

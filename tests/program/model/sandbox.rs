@@ -103,6 +103,7 @@ impl Sandbox for Echo {
                 wall: Duration::from_millis(1),
                 withheld: Duration::ZERO,
                 may_be_starved: false,
+                stolen: Duration::ZERO,
                 memory_bytes: 1 << 20,
                 oom_kills: 0,
                 left_over_processes: 0,

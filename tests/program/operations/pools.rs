@@ -116,16 +116,18 @@ fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
     );
     check("ada", "sum", "python3", ["AC", "container", "native"], "");
     check("ada", "sum", "c", ["AC", "container", "native"], no_vm);
-    // The problem needs more than any pool has. Only staff see the explanation.
-    let done = judged(
-        &server,
-        &submit(&server, "bob", "huge", "python3", PYTHON_RIGHT),
+    // The problem allows more than any pool has, but this program needs little.
+    check(
+        "bob",
+        "huge",
+        "python3",
+        ["AC", "container", "native"],
+        no_vm,
     );
-    assert_eq!(done["verdict"], "JE");
-    let why = done["staffMessage"].as_str().unwrap();
+    let warnings = get(server.url(), "/api/v1/problems/huge").json()["warnings"].to_string();
     assert!(
-        why.contains("102400 MiB") && why.contains("pools.container.max_run_memory"),
-        "{why}"
+        warnings.contains("102400 MiB") && warnings.contains("pools.container.max_run_memory"),
+        "{warnings}"
     );
     let languages = get(server.url(), "/api/v1/languages").json();
     let python = languages["languages"]

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Open, has};
+use crate::common::server::Server;
 
 /// A language, the extension of its `garbage` program, a limit in MiB, and inputs that must fit.
 /// An input whose last two numbers are equal has only live data.
@@ -55,7 +56,19 @@ fn server<'a>(backend: &str, languages: impl Iterator<Item = &'a str>) -> Open {
 }
 
 fn check_memory(backend: &str, rows: &[Row]) {
-    let open = server(backend, rows.iter().map(|it| it.0));
+    check_rows(&server(backend, rows.iter().map(|it| it.0)), rows);
+}
+
+/// Runs the rows of one language on a server that has another version of its runtime.
+pub(crate) fn check_memory_of(server: Server, language: &str) {
+    let mut rows = [&GARBAGE[..], &LIVE].concat();
+    rows.retain(|row| row.0 == language);
+    assert!(!rows.is_empty(), "{language} has no rows");
+    let dir = tempfile::tempdir().unwrap();
+    check_rows(&Open { server, dir }, &rows);
+}
+
+fn check_rows(open: &Open, rows: &[Row]) {
     let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/languages");
     let mut failures = Vec::new();
     for (language, extension, limit_mib, inputs) in rows {

@@ -149,19 +149,17 @@ fn verify_measures_a_problem_that_uses_the_fifos_in_the_opposite_direction() {
 }
 
 #[test]
-fn a_server_keeps_evidence_and_refuses_more_processes_than_its_memory_allows() {
-    let [two, three] = [2, 3].map(|processes| {
-        let settings = format!("processes: {processes}, io: stdio");
-        problem(&settings, &["endings/manager.c"], &["crash"])
-    });
-    fs::rename(three.path().join("p"), two.path().join("three")).unwrap();
+fn a_server_keeps_evidence_and_divides_its_memory_among_the_processes() {
+    let [crashing, large] = ["crash", "too-large"]
+        .map(|word| problem("processes: 2, io: stdio", &["endings/manager.c"], &[word]));
+    fs::rename(large.path().join("p"), crashing.path().join("large")).unwrap();
     let options = Options {
-        problems: vec![two.path().to_owned()],
+        problems: vec![crashing.path().to_owned()],
         ..Options::default()
     };
-    let server = Server::start(options.with("pools.container.memory_budget=40MiB"));
+    let server = Server::start(options.with("pools.container.memory_budget=30MiB"));
     let source = fs::read_to_string(file("endings/solution.c")).unwrap();
-    let [fits, too_large] = ["p", "three"].map(|problem| {
+    let [fits, too_large] = ["p", "large"].map(|problem| {
         let body = json!({"problem": problem, "language": "c", "source": source});
         let accepted = post(server.url(), "/api/v1/submissions", &body, &[]).json();
         let id = accepted["id"].as_str().unwrap();
@@ -174,7 +172,7 @@ fn a_server_keeps_evidence_and_refuses_more_processes_than_its_memory_allows() {
         let shown = get(server.url(), path).json().to_string();
         assert!(shown.contains(text), "{text} is not in {shown}");
     };
-    shows(&too_large, "3 processes of 16 MiB each");
+    shows(&too_large, "each of 2 processes only 15 MiB");
     shows(&fits, "processes.txt");
     let errors = r"--- process 0\nI am 0\n--- process 1\nI am 1";
     shows(&format!("{fits}/runs/1"), errors);

@@ -101,6 +101,11 @@ impl Judge {
         assert_eq!(self.run(json!({"source": source("ce")}))["outcome"], "CE");
     }
 
+    /// Checks that its garbage does not cause `MLE`, and that live data fits.
+    fn check_memory(self) {
+        crate::runs::runtimes::check_memory_of(self.server, self.language);
+    }
+
     /// Waits until a `[[prepare]]` entry has been built.
     fn await_prepared(&self, name: &str) {
         let (directory, prefix) = (
@@ -175,7 +180,9 @@ mod conda_forge {
 
     #[test]
     fn go() {
-        check_go(Some("go126")).await_prepared("all_packages");
+        let judge = check_go(Some("go126"));
+        judge.await_prepared("all_packages");
+        judge.check_memory();
     }
 
     #[test]
@@ -184,6 +191,7 @@ mod conda_forge {
         for name in ["Compact.java", "Inherited.java"] {
             judge.accepts(name);
         }
+        judge.check_memory();
     }
 
     #[test]
@@ -206,7 +214,9 @@ mod conda_forge {
 
     #[test]
     fn javascript() {
-        Judge::new("javascript", Some("node24")).check_verdicts("javascript", "js");
+        let judge = Judge::new("javascript", Some("node24"));
+        judge.check_verdicts("javascript", "js");
+        judge.check_memory();
     }
 
     #[test]

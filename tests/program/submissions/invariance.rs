@@ -3,9 +3,12 @@
 //! The programs are in `testdata/invariance.toml`. `deploy/test --full` tries all of them in every
 //! combination. Otherwise, a disturbed host gets those marked `slice`, in half of the combinations.
 
+mod debian_kernel;
 mod delays;
 mod disturbances;
 mod limits;
+mod memory;
+mod partners;
 mod problems;
 
 use std::time::Duration;
@@ -39,6 +42,13 @@ struct Program {
     max_mib: Option<u64>,
     #[serde(default)]
     slice: bool,
+    /// Whether its verdict depends on how memory is counted. It then also runs on Debian's kernel.
+    #[serde(default)]
+    memory: bool,
+}
+
+fn programs() -> Programs {
+    toml::from_str(include_str!("../../../testdata/invariance.toml")).unwrap()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +91,17 @@ fn submit(server: &Server, program: &Program, prelude: &str) -> String {
     format!("{path}/{}", response.json()["id"].as_str().unwrap())
 }
 
+/// Submits a source to a problem, and returns the path of the submission.
+fn submit_source(server: &Server, problem: &str, language: &str, source: &str) -> String {
+    let body = json!({"problem": problem, "language": language, "source": source});
+    let response = post(server.url(), "/api/v1/submissions", &body, &[]);
+    assert_eq!(response.status, 202, "{response:?}");
+    format!(
+        "/api/v1/submissions/{}",
+        response.json()["id"].as_str().unwrap()
+    )
+}
+
 fn result(server: &Server, path: &str) -> Value {
     let read = || get(server.url(), &format!("{path}?wait=10")).json();
     within("a verdict", Duration::from_secs(900), || {
@@ -91,7 +112,7 @@ fn result(server: &Server, path: &str) -> Value {
 
 /// Judges the programs in one combination, and returns what was wrong.
 fn mistakes(host: Host, backend: &str, is_warm: bool) -> Vec<String> {
-    let all: Programs = toml::from_str(include_str!("../../../testdata/invariance.toml")).unwrap();
+    let all = programs();
     let (dir, quota) = (
         problems::write(),
         (host == Host::Quota).then(Quota::of_half_a_cpu),

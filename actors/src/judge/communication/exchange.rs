@@ -83,6 +83,22 @@ pub(in crate::judge) struct Exchanged {
     pub(super) withheld: Duration,
 }
 
+impl Exchanged {
+    /// Whether the manager ended while a process was still running.
+    pub(super) fn manager_ended_first(&self) -> bool {
+        let last_end = self.processes.iter().map(|process| process.ended_at).max();
+        let manager_end = self.manager.as_ref().map(|manager| manager.ended_at);
+        self.manager_ended_by_itself() && manager_end.ok() < last_end
+    }
+
+    /// Whether the manager ended without being stopped.
+    pub(super) fn manager_ended_by_itself(&self) -> bool {
+        let was_abandoned = self.interruption == Some(Interruption::Abandoned);
+        let manager = self.manager.as_ref();
+        !was_abandoned && manager.is_ok_and(|manager| manager.stop.is_none())
+    }
+}
+
 /// Connects the programs and runs them. The manager's run has the input as its standard input.
 ///
 /// # Errors
@@ -284,7 +300,12 @@ impl<'a> Running<'a> {
             return limit(Stop::Idle);
         }
         if let Some(then) = self.decided_at {
-            let computed = (cpu + self.manager.cpu()).saturating_sub(then);
+            // A manager that cannot notice the failure may still be working towards a rejection.
+            let may_reject = self.rules.keeps_open && self.manager.is_running();
+            let computed = match may_reject && cpu < self.rules.cpu {
+                true => Duration::ZERO,
+                false => (cpu + self.manager.cpu()).saturating_sub(then),
+            };
             let is_over = computed.max(asleep) >= GRACE || waited >= self.rules.wall + GRACE;
             return is_over.then_some(Interruption::Decided);
         }

@@ -52,6 +52,7 @@ pub(super) fn combined(exchanged: &Exchanged, settings: Communication) -> Outcom
         left_over_processes: all.iter().map(|it| it.left_over_processes).sum(),
         withheld: exchanged.withheld,
         may_be_starved: false,
+        stolen: all.iter().map(|it| it.stolen).sum(),
         forked: false,
         not_forked: None,
         ended_at: Duration::ZERO,

@@ -1,6 +1,6 @@
 //! Determines which program of a dialogue decides the verdict. The precedence follows the reference
-//! implementations: a validator that failed, then a validator that rejected before the submission
-//! ended, then a failure of the submission, and last the validator's decision.
+//! implementations: a validator that failed, then a validator that rejected before it could notice
+//! the submission's end, then a failure of the submission, and last the validator's decision.
 
 use judging::rules::RunVerdict;
 use judging::validators::Decision;

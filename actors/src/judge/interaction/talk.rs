@@ -1,5 +1,5 @@
 //! Runs one dialogue between a submission and its validator. It connects them with pipes, enforces
-//! the time limits and records which one ended first.
+//! the time limits and finds out whether the validator's decision depended on the submission's end.
 //!
 //! Each sandbox's worker keeps its program's pipe ends open while the program runs. This module
 //! also holds the read ends of both pipes, which controls what happens when a program writes after
@@ -8,6 +8,9 @@
 //! - A validator never gets a broken pipe. Its output after the submission's end is discarded.
 //! - A submission gets a broken pipe if the validator ended without accepting. If the validator
 //!   accepted, further output is discarded and the submission can end normally.
+//!
+//! **Invariant**: a validator learns that a failed submission has ended only once it waits for
+//! more. A rejection of what the submission wrote therefore comes first, however both are scheduled.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -25,6 +28,8 @@ use crate::sandbox::SandboxHandle;
 const TICK: Duration = Duration::from_millis(20);
 /// If both programs have slept this long, they are deadlocked.
 const DEADLOCK: Duration = Duration::from_secs(1);
+/// A validator that has been blocked this long waits for input. Relays have passed on all data.
+const SETTLED: Duration = Duration::from_millis(20);
 /// How long a submission may keep running after the validator has ended without accepting.
 const GRACE: Duration = Duration::from_millis(100);
 /// How long a validator may sleep after the submission has ended. If the submission was stopped,
@@ -60,7 +65,7 @@ pub(in crate::judge) struct Half<'a> {
 pub(in crate::judge) struct Talked {
     pub(in crate::judge) submission: Result<Outcome, BackendError>,
     pub(in crate::judge) validator: Result<Outcome, BackendError>,
-    /// Whether the validator ended before the submission.
+    /// Whether the validator ended by itself before it could notice the submission's end.
     pub(in crate::judge) validator_first: bool,
     /// Whether the validator was stopped because its decision could not change the verdict.
     pub(in crate::judge) dismissed: bool,
@@ -99,6 +104,7 @@ pub(in crate::judge) async fn talk(
         to_validator,
         to_submission,
         submissions_output,
+        validator_first: false,
         emptied: None,
         clock: DialogueClock::new(limits.wall),
         computed: Duration::ZERO,
@@ -229,10 +235,12 @@ struct Talking<'a> {
     limits: TalkLimits,
     to_validator: Option<Arc<File>>,
     to_submission: Option<Arc<File>>,
-    /// The write end of the submission's output, kept open until the submission has ended.
-    /// Otherwise a submission could close its output and then fail, while the validator sees EOF,
-    /// ends first and decides the verdict.
+    /// The write end of the submission's output. It is kept open until the submission has succeeded,
+    /// or has failed and the validator waits. Otherwise a submission could close its output and then
+    /// fail, while the validator sees EOF, ends first and decides the verdict.
     submissions_output: Option<Arc<File>>,
+    /// See [`Talked::validator_first`].
+    validator_first: bool,
     /// The pipe whose reader has ended. Its data is read and discarded.
     emptied: Option<Receiver>,
     clock: DialogueClock,
@@ -273,24 +281,21 @@ impl Talking<'_> {
             outcome.withheld = self.clock.withheld().min(outcome.wall);
             crate::withheld::record(outcome.withheld, outcome.wall);
         }
-        let validator_first = match (&submission, &validator) {
-            (Ok(submission), Ok(validator)) => validator.ended_at <= submission.ended_at,
-            _ => false,
-        };
         Ok(Talked {
             submission,
             validator,
-            validator_first,
+            validator_first: self.validator_first,
             dismissed: self.dismissed,
             record: None,
         })
     }
 
     async fn submission_ended(&mut self) -> Result<(), BackendError> {
-        self.submissions_output = None;
-        if self.submission.outcome().is_none() {
+        match self.submission.outcome() {
             // It could not be executed, so there is nothing to judge.
-            self.validator.stop(None).await?;
+            None => self.validator.stop(None).await?,
+            Some(outcome) if may_have_failed(outcome, self.limits.idle) => {}
+            Some(_) => self.submissions_output = None,
         }
         if self.validator.is_running() {
             self.emptied = self.to_submission.take().and_then(receiver);
@@ -301,6 +306,7 @@ impl Talking<'_> {
     }
 
     fn validator_ended(&mut self) {
+        self.validator_first = self.submissions_output.is_some() && !self.dismissed;
         let accepts = self.limits.accepts;
         let outcome = self.validator.outcome();
         let accepted = outcome.is_some_and(|outcome| accepted(outcome, accepts));
@@ -324,6 +330,16 @@ impl Talking<'_> {
         } else {
             self.held_up += own;
         }
+    }
+
+    /// Whether the validator has dealt with all that the submission wrote before it ended, which was
+    /// `alone` ago. Only sleep after that end shows it.
+    fn is_validator_waiting(&self, alone: Duration) -> bool {
+        let needed = match self.validator.meter.seen().on_timer {
+            true => DEADLOCK,
+            false => SETTLED,
+        };
+        alone.min(self.validator.asleep()) >= needed
     }
 
     /// Polls both programs and stops one that has exceeded a time limit.
@@ -356,6 +372,9 @@ impl Talking<'_> {
             }
         } else {
             let alone = self.submission.asleep();
+            if self.is_validator_waiting(alone) {
+                self.submissions_output = None;
+            }
             let was_stopped = self
                 .submission
                 .outcome()
@@ -373,6 +392,15 @@ impl Talking<'_> {
         }
         Ok(())
     }
+}
+
+/// Whether a submission's run can give a verdict of its own. A runtime's message about memory or
+/// threads can do that even after the exit code 0.
+fn may_have_failed(outcome: &Outcome, cpu_limit: Duration) -> bool {
+    !accepted(outcome, &[0])
+        || outcome.oom_kills > 0
+        || outcome.cpu > cpu_limit
+        || outcome.markers_found != 0
 }
 
 fn accepted(outcome: &Outcome, codes: &[i32]) -> bool {

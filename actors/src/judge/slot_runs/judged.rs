@@ -31,7 +31,17 @@ impl SlotRuns<'_> {
             first_measurement,
             withheld,
         } = pass;
+        let shortfall = self.prepared.shortfalls.get(&testcase.limits);
         let (verdict, message, feedback, scores, fault) = match ending {
+            PassEnding::Failed(failed) if failed.verdict == Verdict::Mle && shortfall.is_some() => {
+                (
+                    Verdict::Je,
+                    "the judge has less memory than the limit".to_owned(),
+                    Feedback::default(),
+                    Scores::default(),
+                    shortfall.cloned(),
+                )
+            }
             PassEnding::Failed(failed) => {
                 let nothing = (Feedback::default(), Scores::default());
                 (failed.verdict, failed.message, nothing.0, nothing.1, None)

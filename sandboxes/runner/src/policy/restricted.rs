@@ -138,5 +138,10 @@ pub fn rules(landlock_scopes_signals: bool) -> Vec<&'static Rule> {
         .into_iter()
         .flatten()
         .partition(|rule| rule.action == Action::Supervise);
-    decided.into_iter().chain(RULES).chain(supervised).collect()
+    let judging = RULES.iter().chain(super::measuring::RULES);
+    decided
+        .into_iter()
+        .chain(judging)
+        .chain(supervised)
+        .collect()
 }

@@ -45,6 +45,9 @@ pub struct Measured {
     pub withheld_ns: u64,
     /// Whether the host may have withheld more, which this kernel does not show.
     pub may_be_starved: bool,
+    /// An estimate of the time that a hypervisor stole while the program ran, which `cpu_ns` may
+    /// include.
+    pub stolen_ns: u64,
     /// When the first process ended, nanoseconds of the worker's monotonic clock.
     pub ended_ns: u64,
     /// The bytes that a program with [`super::Output::Pipe`] wrote to any file, as counted by the
@@ -94,6 +97,8 @@ pub struct Pulse {
     pub withheld_ns: u64,
     /// Whether all of its threads are sleeping and it has used almost no CPU since the last pulse.
     pub asleep: bool,
+    /// Whether it is asleep for a fixed time, and so will go on by itself.
+    pub on_timer: bool,
 }
 
 /// Returns how much time the host may withhold from a run with this wall time limit, before the run

@@ -65,6 +65,7 @@ impl Arrived {
             wall_ns: 0,
             withheld_ns: 0,
             may_be_starved: false,
+            stolen_ns: 0,
             ended_ns: 0,
             piped_bytes: 0,
             memory_bytes,
@@ -337,7 +338,7 @@ impl RunnerSandbox {
             }
             Err(fault) => {
                 let error = backend_error(fault);
-                if let BackendError::Runner { .. } = error {
+                if let BackendError::Runner { .. } | BackendError::Starved = error {
                     self.lost = Some(error.to_string());
                 }
                 Err(error)
@@ -395,6 +396,7 @@ fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcom
         wall: Duration::from_nanos(measured.wall_ns),
         withheld: Duration::from_nanos(measured.withheld_ns),
         may_be_starved: measured.may_be_starved,
+        stolen: Duration::from_nanos(measured.stolen_ns),
         memory_bytes: measured.memory_bytes,
         oom_kills: measured.oom_kills,
         left_over_processes: measured.left_over,

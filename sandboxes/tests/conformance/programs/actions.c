@@ -275,6 +275,23 @@ int main(int count, char **args) {
   ACTION("touch") return touch(n);
   ACTION("bss") return printf("%p\n", (void *)untouched) < 0;
   ACTION("touch-bss") return memset(untouched, 1, n << 20), 0;
+  ACTION("touch-sparsely") {
+    /* Only a system call filter can refuse this. */
+    if (prctl(PR_GET_SECCOMP)) prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);
+    madvise((void *)((unsigned long)untouched & ~4095UL), n << 20, MADV_HUGEPAGE);
+    for (long at = 0; at < n << 20; at += 1 << 20) ((volatile char *)untouched)[at] = 1;
+    return 0;
+  }
+  ACTION("read-uncached") {
+    if (fcntl(0, F_SETFL, O_DIRECT) == 0 || errno != EINVAL) return 1;
+    if (open("/usr", O_RDONLY | O_DIRECT) >= 0 || errno != EINVAL) return 2;
+    return fcntl(0, F_SETFL, O_NONBLOCK) ? 3 : 0;
+  }
+  ACTION("lower-priority") {
+    int before = getpriority(PRIO_PROCESS, 0);
+    if (setpriority(PRIO_PROCESS, 0, 19) || sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){0})) return 1;
+    return getpriority(PRIO_PROCESS, 0) != before || sched_getscheduler(0) != SCHED_OTHER ? 2 : 0;
+  }
   ACTION("reserve") return mmap(0, 64UL << 30, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0) == MAP_FAILED;
   ACTION("recurse") return recurse(n);
   ACTION("lift-stack") return lift_stack() || recurse(n);

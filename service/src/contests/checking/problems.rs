@@ -121,6 +121,10 @@ impl Check<'_> {
             "no_solution",
             "has no accepted solution of the jury",
         );
+        if let Some(warning) = self.service.memory_warning(package) {
+            let what = format!("cannot have its memory limit, so {warning}");
+            add(true, Warning, "memory_limit_too_high", &what);
+        }
         let what = "has scores, but ICPC rules count only whether it is solved, not partial scores";
         add(kind.scoring && is_icpc, Warning, "scores_ignored", what);
         let what = "prefers lower scores, so it gets all of its points or none";

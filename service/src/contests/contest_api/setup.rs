@@ -141,7 +141,7 @@ fn describe_package(
     data["test_data_count"] = json!(package.testcases.len());
     data["time_limit"] = json!(service.contests.library.time_limit(package).map(seconds));
     if version == Version::V2026 {
-        data["memory_limit"] = json!(package.limits.memory_bytes.div_ceil(1 << 20));
+        data["memory_limit"] = json!(service.shown_memory_bytes(package).div_ceil(1 << 20));
         data["output_limit"] = json!(package.limits.output_bytes.div_ceil(1 << 20));
         data["code_limit"] = json!(source_bytes(Some(package), service.contests.usual) >> 10);
     }

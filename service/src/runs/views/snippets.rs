@@ -42,6 +42,9 @@ pub struct SnippetView {
     withheld_ms: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_bytes: Option<u64>,
+    /// The memory limit that applied. It is the judgehost's own if the request stated none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    memory_limit_bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ended_at: Option<String>,
     #[serde(flatten)]
@@ -168,6 +171,7 @@ impl From<&RunState> for SnippetView {
             wall_ms: run.map(|run| times::millis(run.evidence.wall)),
             withheld_ms: run.and_then(|run| run.withheld()).map(times::millis),
             memory_bytes: run.map(|run| run.evidence.memory_bytes),
+            memory_limit_bytes: run.and(report).map(|it| it.memory_limit_bytes),
             ended_at: report.map(|it| times::iso(it.ended_at)),
             outputs: run.map(Into::into).unwrap_or_default(),
             artifacts: run.map(Into::into).unwrap_or_default(),

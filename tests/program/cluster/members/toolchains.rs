@@ -56,8 +56,8 @@ fn jobs_go_to_the_judgehost_with_the_listed_toolchain_while_it_can_judge_them() 
             .member(role, name)
             .set("languages.only=bash,python3")
     };
-    let small = member("judgehost", "small").set("pools.container.run_memory=256MiB");
-    let mut small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
+    let small = member("judgehost", "small").set("pools.container.run_memory=64MiB");
+    let mut small = fixture.start(small.set("pools.container.max_run_memory=64MiB"));
     let line = "add lib -l python3 --path modules --default";
     env(dir.path(), &small.start.data, line).unwrap();
     within("the environment is listed", WAIT_TIMEOUT, || {
@@ -77,7 +77,8 @@ fn jobs_go_to_the_judgehost_with_the_listed_toolchain_while_it_can_judge_them() 
         "small",
     );
     assert!(bare.metric("gavel_jobs_passed_on_total") > 0.0);
-    check(&gateway, 1, ["roomy", "python3", "print(42)"], "bare");
+    let holding = "held = b'x' * 10**8; print(42)";
+    check(&gateway, 1, ["roomy", "python3", holding], "bare");
     for one in [&gateway, &bare] {
         one.logs("the toolchain of a judgehost differs", WAIT_TIMEOUT);
         within("it is counted", WAIT_TIMEOUT, || {

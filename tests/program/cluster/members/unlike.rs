@@ -29,31 +29,53 @@ fn passed_on(host: &Member) -> f64 {
     host.metric("gavel_jobs_passed_on_total")
 }
 
-/// The first host to pull such a submission must not fail it with a judge error.
+/// Like [`sum`], but it first holds 100 MB.
+fn large_sum(problem: &'static str, mark: &str) -> Program {
+    let mut program = sum(problem, mark);
+    let hold = "head -c 100000000 /dev/zero | tail -c 100000000 >/dev/null\n";
+    program.source.insert_str(0, hold);
+    program
+}
+
+/// The first host to pull such a submission must give it neither `MLE` nor a judge error.
 #[test]
-fn what_one_judgehost_cannot_judge_another_one_does() {
+fn a_program_that_needs_more_memory_than_one_judgehost_has_goes_to_another() {
     let fixture = Fixture::new();
     package(&fixture, "problems", "roomy", 600, "42\n");
     let gateway = fixture.gateway("g1");
     let small = fixture.member("judgehost", "small");
-    let small = small.set("pools.container.run_memory=256MiB");
-    let small = fixture.start(small.set("pools.container.max_run_memory=512MiB"));
+    let small = fixture.start(small.set("pools.container.memory_budget=64MiB"));
     small.ready();
-    let early = fixture.submit(&sum("roomy", "nobody can yet"));
+    within("the problem has a warning", WAIT_TIMEOUT, || {
+        let problem = get(&gateway, "/api/v1/problems/roomy").text;
+        problem.contains("only 64 MiB, because pools.container.memory_budget")
+    });
+    let fitting = fixture.submit(&sum("roomy", "it fits"));
+    assert_eq!(verdict(&gateway, &fitting.id, WAIT_TIMEOUT), "AC");
+    let early = fixture.submit(&large_sum("roomy", "nobody can yet"));
     within("it is passed on", WAIT_TIMEOUT, || passed_on(&small) >= 1.0);
     assert!(view(&gateway, &early.id)["verdict"].is_null());
     let _large = fixture.judgehost("large");
-    let mut taken = vec![early];
-    for round in 0..12 {
-        taken.push(fixture.submit(&sum("roomy", &format!("roomy {round}"))));
+    let mut large = vec![early];
+    let mut taken = vec![fitting];
+    for round in 0..6 {
+        large.push(fixture.submit(&large_sum("roomy", &format!("roomy {round}"))));
         taken.push(fixture.submit(&Program::right(&format!("small {round}"))));
     }
-    let all = fixture.all_agree(&[&gateway], &taken);
-    for one in &taken {
-        if all.submissions[&one.id]["problem"] == "roomy" {
-            assert_eq!(judged_by(&gateway, &one.id), "large");
-        }
+    let large_ids = Vec::from_iter(large.iter().map(|one| one.id.clone()));
+    taken.extend(large);
+    fixture.all_agree(&[&gateway], &taken);
+    let log = small.log();
+    for id in large_ids {
+        assert_eq!(judged_by(&gateway, &id), "large");
+        let is_failed_try = |line: &&str| line.contains("a started job") && line.contains(&id);
+        assert!(log.lines().filter(is_failed_try).count() <= 1, "{log}");
     }
+    assert!(
+        !get(&gateway, "/api/v1/problems/roomy")
+            .text
+            .contains("only 64 MiB")
+    );
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
 }
 

@@ -53,6 +53,13 @@ impl Quota {
         Self(group)
     }
 
+    /// Moves other work into the group.
+    pub(super) fn add(&self, busy: &BusyProcesses) {
+        for child in &busy.0 {
+            fs::write(self.0.join("cgroup.procs"), child.id().to_string()).unwrap();
+        }
+    }
+
     pub(super) fn enclose(&self, mut options: Options) -> Options {
         let enter = format!("echo 0 >{}/cgroup.procs", self.0.display());
         options.env.push(("BEFORE_START".to_owned(), enter));
