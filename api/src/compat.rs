@@ -14,7 +14,6 @@ mod sandboxfusion;
 mod test_frameworks;
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::RETRY_AFTER;
@@ -28,7 +27,7 @@ use gavel_config::judge0::Settings;
 use gavel_config::model::Config;
 use gavel_server::system::System;
 use gavel_service::access::{Credentials, Grant};
-use gavel_service::{Caller, Refusal, RunState, Service, SnippetDraft};
+use gavel_service::{Caller, Deadline, Refusal, RunState, Service, SnippetDraft};
 
 /// A compatible API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,11 +172,11 @@ impl Foreign {
         caller: &Caller,
         draft: SnippetDraft,
         reservation: impl Sized,
-        max_wait: Duration,
+        deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
         let run = |draft| {
             self.service()
-                .run_held(caller, draft, reservation, max_wait)
+                .run_held(caller, draft, reservation, deadline)
         };
         crate::abandoned::watch(request, caller, draft, run).await
     }

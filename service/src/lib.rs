@@ -34,7 +34,7 @@ pub use self::operations::status::StoreView;
 pub use self::parts::{Parts, Service};
 pub use self::problems::statements::{Body, Download, OpenFile, RenderedStatement};
 pub use self::refusal::Refusal;
-pub use self::runs::{RunFile, RunState, SnippetDraft};
+pub use self::runs::{Deadline, RunFile, RunState, SnippetDraft};
 pub use self::submissions::cancelling::Stop;
 pub use self::submissions::draft::Draft;
 pub use self::submissions::languages::{LanguageAvailability, Offered, off_here};

@@ -51,6 +51,15 @@ impl SnippetDraft {
     }
 }
 
+/// How long a request may wait for its run.
+#[derive(Clone, Copy)]
+pub enum Deadline {
+    /// The run must start within this time, and may then finish.
+    Start(Duration),
+    /// The run must finish within this time, because the client stops waiting soon afterwards.
+    Answer(Duration),
+}
+
 fn is_rate_limit(refusal: &Refusal) -> bool {
     let limits = [Code::RateLimited, Code::QuotaMinute, Code::QuotaDay];
     matches!(refusal, Refusal::NotNow(error) if limits.contains(&error.code))
@@ -122,33 +131,29 @@ impl Service {
         }
     }
 
-    /// Executes a run for a client that cannot poll. If the run does not start before the timeout,
-    /// it is cancelled and `None` is returned. `reservation` accounts for the draft's memory, and
-    /// is dropped as soon as the draft is.
+    /// Executes a run for a client that cannot poll. If the run misses the deadline, it is
+    /// cancelled and `None` is returned. `reservation` accounts for the draft's memory, and is
+    /// dropped as soon as the draft is.
     pub async fn run_held(
         &self,
         caller: &Caller,
         draft: SnippetDraft,
         reservation: impl Sized,
-        max_wait: Duration,
+        deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
         caller.needs(Scope::Read)?;
-        let deadline = Instant::now() + max_wait;
+        let (Deadline::Start(max_wait) | Deadline::Answer(max_wait)) = deadline;
+        let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
-        let id = match self.run_with_retries(caller, draft, deadline).await {
+        let id = match self.run_with_retries(caller, draft, until).await {
             Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,
         };
         drop(reservation);
-        let mut ran = self
-            .ran(
-                caller,
-                id,
-                deadline.saturating_duration_since(Instant::now()),
-            )
-            .await?;
-        if ran.status == Status::Judging {
+        let left = until.saturating_duration_since(Instant::now());
+        let mut ran = self.ran(caller, id, left).await?;
+        if ran.status == Status::Judging && matches!(deadline, Deadline::Start(_)) {
             // Compilation may take twice its limit in wall-clock time.
             ran = self.ran(caller, id, self.ceilings().time * 4).await?;
         }

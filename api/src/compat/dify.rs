@@ -11,10 +11,10 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::SnippetDraft;
+use gavel_service::{Deadline, SnippetDraft};
 
 /// Less than Dify's own timeout of one minute.
-const RUN_TIMEOUT: Duration = Duration::from_secs(50);
+const MAX_WAIT: Duration = Duration::from_secs(55);
 
 pub(super) fn routes(all: &mut Routes) {
     all.add("POST /v1/sandbox/run", run);
@@ -78,8 +78,10 @@ async fn run(
     };
     super::launching::adapt(Api::Dify, foreign.service(), &mut body);
     let draft = SnippetDraft::new(body);
+    // An operator who allows longer runs has raised Dify's timeout too.
+    let deadline = Deadline::Answer(MAX_WAIT.max(time * 2));
     let ran = foreign
-        .run_held(&request, &caller, draft, reservation, RUN_TIMEOUT)
+        .run_held(&request, &caller, draft, reservation, deadline)
         .await
         .map_err(|it| Api::Dify.failure(it))?;
     let ran = ran.ok_or_else(|| refused(503, "Too many requests"))?;

@@ -7,7 +7,7 @@ mod parameters;
 mod request;
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
-use gavel_service::SnippetDraft;
+use gavel_service::{Deadline, SnippetDraft};
 
 use self::languages::LANGUAGES;
 use self::outcomes::Outcome;
@@ -80,9 +80,9 @@ async fn execute(
         reports_rate_limit: true,
         ..SnippetDraft::new(spec.body)
     };
-    let max_wait = foreign.config.jobe.max_wait.0;
+    let deadline = Deadline::Start(foreign.config.jobe.max_wait.0);
     let ran = foreign
-        .run_held(request, &caller, draft, reservation, max_wait)
+        .run_held(request, &caller, draft, reservation, deadline)
         .await;
     Ok(match ran.map_err(|it| API.failure(it))? {
         Some(ran) => Outcome::of(&ran, spec.language, spec.stream_bytes),

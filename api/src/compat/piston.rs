@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 
 use self::runtimes::Runtime;
 use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::SnippetDraft;
+use gavel_service::{Deadline, SnippetDraft};
 
 /// Piston has no queue timeout, but no client waits longer than this.
-const RUN_TIMEOUT: Duration = Duration::from_secs(600);
+const DEADLINE: Deadline = Deadline::Start(Duration::from_secs(600));
 
 pub(super) fn routes(all: &mut Routes) {
     for line in [
@@ -75,7 +75,7 @@ async fn execute(
         ..SnippetDraft::new(body)
     };
     let ran = foreign
-        .run_held(&request, &caller, draft, reservation, RUN_TIMEOUT)
+        .run_held(&request, &caller, draft, reservation, DEADLINE)
         .await
         .map_err(|it| Api::Piston.failure(it))?;
     let ran =

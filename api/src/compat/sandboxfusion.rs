@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, launching, results};
-use gavel_service::{RunState, Service, SnippetDraft};
+use gavel_service::{Deadline, RunState, Service, SnippetDraft};
 
 const API: Api = Api::SandboxFusion;
 /// SandboxFusion's languages. Those that Gavel lacks, such as CUDA, return `SandboxError`.
@@ -80,7 +80,7 @@ async fn run_code(
             &caller,
             SnippetDraft::new(body),
             reservation,
-            max_wait,
+            Deadline::Answer(max_wait),
         )
         .await
         .map_err(|it| API.failure(it))?;

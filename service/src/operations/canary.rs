@@ -15,7 +15,7 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
 
-use crate::runs::SnippetDraft;
+use crate::runs::{Deadline, SnippetDraft};
 use crate::{Caller, Role, Service};
 
 /// Languages that are cheap to judge and usually installed.
@@ -61,8 +61,9 @@ impl Service {
         );
         let mut body = program(&offered.language);
         body.snippet.lower_to(self.ceilings());
+        let deadline = Deadline::Start(config.timeout.0);
         let ran = self
-            .run_held(&caller, SnippetDraft::new(body), (), config.timeout.0)
+            .run_held(&caller, SnippetDraft::new(body), (), deadline)
             .await;
         let ran = ran.map_err(|refusal| refusal.in_a_line())?;
         let report = ran

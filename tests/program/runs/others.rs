@@ -148,6 +148,27 @@ fn a_trainer_is_held_where_others_are_refused() {
 }
 
 #[test]
+fn a_run_that_starts_late_is_answered_before_its_client_leaves() {
+    let open = Open::with(&["pools.container.max_concurrent=1"]);
+    let sleep = |seconds: u32, limit: u32| {
+        let body = json!({
+            "language": "bash",
+            "code": format!("sleep {seconds}"),
+            "run_timeout": limit,
+            "compile_timeout": 0.1,
+        });
+        open.post(ROUTES[0], &body)
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| sleep(15, 50));
+        let newest = || open.get("/judge0/submissions")["submissions"][0].clone();
+        until("it runs", || newest()["status"]["id"] == 2);
+        // Its deadline is after 16 s. It starts after 15 s, and would succeed after 22 s.
+        assert_eq!(sleep(7, 8).status, 504);
+    });
+}
+
+#[test]
 fn what_never_runs_is_no_fault_of_the_program() {
     let open = Open::with(&["pools.judging=false"]);
     let late = open.post(
