@@ -7,8 +7,10 @@
 mod dify;
 mod jobe;
 pub mod judge0;
+mod keys;
 mod launching;
 mod piston;
+pub(crate) mod refusals;
 mod results;
 mod sandboxfusion;
 mod test_frameworks;
@@ -17,9 +19,11 @@ use std::net::SocketAddr;
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::RETRY_AFTER;
+use actix_web::middleware::{NormalizePath, from_fn};
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
 use serde_json::Value;
 
+use self::keys::SentKey;
 use super::error::{ApiError, Code};
 use super::routes::Routes;
 use crate::middleware::{bodies, identity, origin};
@@ -30,7 +34,7 @@ use gavel_service::access::{Credentials, Grant};
 use gavel_service::{Caller, Deadline, Refusal, RunState, Service, SnippetDraft};
 
 /// A compatible API.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Api {
     Judge0,
     Piston,
@@ -82,8 +86,12 @@ impl Api {
         };
         let scope = web::scope(prefix)
             .configure(|app| all.mount(app))
-            .default_service(web::to(nothing));
-        app.service(scope.wrap(actix_web::middleware::NormalizePath::trim()));
+            .default_service(web::to(nothing))
+            .wrap(from_fn(move |request, next| {
+                refusals::watch(self, request, next)
+            }))
+            .wrap(NormalizePath::trim());
+        app.service(scope);
     }
 
     /// Converts an error into this API's format.
@@ -98,6 +106,7 @@ impl Api {
         };
         Failure {
             retry_after: error.seconds_to_wait(),
+            cause: Some(error.message().into()),
             ..base
         }
     }
@@ -113,6 +122,8 @@ pub(super) struct Failure {
     /// Null for an empty body.
     body: Value,
     retry_after: Option<u64>,
+    /// The reason for the log, if the body does not state it in full.
+    cause: Option<Box<str>>,
 }
 
 impl Failure {
@@ -121,6 +132,19 @@ impl Failure {
             status,
             body,
             retry_after: None,
+            cause: None,
+        }
+    }
+
+    fn because(mut self, cause: String) -> Self {
+        self.cause = Some(cause.into());
+        self
+    }
+
+    fn reason(&self) -> String {
+        match &self.cause {
+            Some(cause) => cause.to_string(),
+            None => self.body.to_string(),
         }
     }
 }
@@ -181,64 +205,53 @@ impl Foreign {
         crate::abandoned::watch(request, caller, draft, run).await
     }
 
-    /// Authenticates by the API's own key header or by `Authorization`. Falls back to the
-    /// configured account.
+    /// Authenticates by the first valid key of the request. Falls back to the configured account.
     async fn caller(&self, api: Api, request: &HttpRequest) -> Result<Caller, Failure> {
-        let own = match api {
-            Api::Judge0 => judge0::token(request, "X-Auth-Token"),
-            _ => header(request, "X-Api-Key"),
-        };
-        let bearer = || {
-            Some(
-                header(request, "Authorization")?
-                    .rsplit(' ')
-                    .next()?
-                    .to_owned(),
-            )
-        };
-        self.identify(api, request, own.or_else(bearer).as_deref())
+        let keys = keys::sent(api, request);
+        self.identify(api, request, &keys)
             .await
-            .map_err(|error| api.failure(error))
+            .map_err(|error| refused_keys(api, &keys, error))
+    }
+
+    /// Admits a request for a list that needs no key, such as the languages. Gavel's own API shows
+    /// those to everybody too. Some clients test their key on these routes, so a wrong one fails.
+    async fn admit_reader(&self, api: Api, request: &HttpRequest) -> Result<(), Failure> {
+        let keys = keys::sent(api, request);
+        let admit = async {
+            let identified = self.first_valid(request, &keys).await;
+            if self.stands_in(api, &keys, &identified) {
+                return Ok(());
+            }
+            let (_, grant) = identity::counted(&self.system, request, identified)?;
+            if matches!(grant, Grant::Open) {
+                origin::check(request.headers(), &self.system)?;
+            }
+            Ok::<(), ApiError>(())
+        };
+        admit.await.map_err(|error| refused_keys(api, &keys, error))
     }
 
     async fn identify(
         &self,
         api: Api,
         request: &HttpRequest,
-        token: Option<&str>,
+        keys: &[SentKey],
     ) -> Result<Caller, ApiError> {
-        let (system, access) = (&self.system, self.service().access());
-        let account = match api {
-            Api::Judge0 => &self.config.judge0.account,
-            Api::Piston => &self.config.piston.account,
-            Api::SandboxFusion => &self.config.sandboxfusion.account,
-            Api::Dify => "",
-            Api::Jobe => &self.config.jobe.account,
-        };
-        access.catch_up().await?;
-        let identified = access
-            .identify(
-                token.map_or(Credentials::Nothing, Credentials::Bearer),
-                identity::address(system, request),
-            )
-            .await;
-        // Piston clients call from any origin, and send tokens meant for Piston's public server.
-        // CodeRunner comes with a key for a public server too.
-        let is_lenient = matches!(api, Api::Piston | Api::Jobe);
-        if !account.is_empty()
-            && identified
-                .as_ref()
-                .map_or(is_lenient, |(_, grant)| matches!(grant, Grant::Public))
-        {
+        let system = &self.system;
+        let identified = self.first_valid(request, keys).await;
+        if self.stands_in(api, keys, &identified) {
+            // Piston's clients call from any origin.
             if api != Api::Piston {
                 origin::check(request.headers(), system)?;
             }
-            return Ok(access.stand_in(account)?);
+            return Ok(self.service().access().stand_in(self.account(api))?);
         }
         let (mut caller, grant) = identity::counted(system, request, identified)?;
         match grant {
             Grant::Public => {
-                return Err(ApiError::new(Code::Unauthorized, "an API key is required"));
+                let header = keys::own_header(api);
+                let message = format!("an API key is required in {header} or Authorization");
+                return Err(ApiError::new(Code::Unauthorized, message));
             }
             Grant::Open => origin::check(request.headers(), system)?,
             Grant::Key(_) => {}
@@ -247,6 +260,45 @@ impl Foreign {
         }
         caller.count_as_service();
         Ok(caller)
+    }
+
+    /// Tries each key. If none is valid, returns the first one's refusal.
+    async fn first_valid(&self, request: &HttpRequest, keys: &[SentKey]) -> Identified {
+        let access = self.service().access();
+        let address = identity::address(&self.system, request);
+        access.catch_up().await?;
+        let mut first_refusal = None;
+        for SentKey { token, .. } in keys {
+            match access.identify(Credentials::Bearer(token), address).await {
+                Err(refusal) if is_about_key(&refusal) => {
+                    first_refusal.get_or_insert(refusal);
+                }
+                decided => return decided,
+            }
+        }
+        match first_refusal {
+            Some(refusal) => Err(refusal),
+            None => access.identify(Credentials::Nothing, address).await,
+        }
+    }
+
+    /// Whether a request runs as the API's `account`.
+    fn stands_in(&self, api: Api, keys: &[SentKey], identified: &Identified) -> bool {
+        let lacks_key = match identified {
+            Ok((_, grant)) => matches!(grant, Grant::Public),
+            Err(refusal) => is_about_key(refusal) && keys.iter().all(|it| it.may_be_foreign),
+        };
+        lacks_key && !self.account(api).is_empty()
+    }
+
+    fn account(&self, api: Api) -> &str {
+        match api {
+            Api::Judge0 => &self.config.judge0.account,
+            Api::Piston => &self.config.piston.account,
+            Api::SandboxFusion => &self.config.sandboxfusion.account,
+            Api::Dify => "",
+            Api::Jobe => &self.config.jobe.account,
+        }
     }
 
     /// Returns the caller, the JSON body and its share of the body budget.
@@ -270,6 +322,26 @@ impl Foreign {
             .map_err(|error| api.failure(error))?;
         Ok((caller, json, reservation))
     }
+}
+
+type Identified = Result<(Caller, Grant), Refusal>;
+
+/// Whether a token was not accepted, as opposed to a failure of the server.
+fn is_about_key(refusal: &Refusal) -> bool {
+    matches!(
+        refusal,
+        Refusal::Unauthorized(_) | Refusal::InvalidToken(_) | Refusal::IssuerUnavailable(_)
+    )
+}
+
+/// Converts a failed authentication. Its reason names the headers that had a key.
+fn refused_keys(api: Api, keys: &[SentKey], error: ApiError) -> Failure {
+    if keys.is_empty() {
+        return api.failure(error);
+    }
+    let places = Vec::from_iter(keys.iter().map(|it| it.place)).join(", ");
+    let cause = format!("{} (the request has {places})", error.message());
+    api.failure(error).because(cause)
 }
 
 fn header(request: &HttpRequest, name: &str) -> Option<String> {

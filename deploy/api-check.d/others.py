@@ -11,12 +11,14 @@ import requests
 import sandbox_fusion
 from standardwebhooks import Webhook
 
-URL, KEY = os.environ["URL"], os.environ["KEY"]
+URL = os.environ["URL"]
+KEY = os.environ["KEY"]
+SITE_KEY = os.environ["SITE_KEY"]
 DOUBLE = "print(2 * int(input()))"
 
 
 def sdk():
-    client = judge0.Client(endpoint=f"{URL}/judge0", headers={"X-Auth-Token": KEY})
+    client = judge0.Client(endpoint=f"{URL}/judge0", headers={"X-Auth-Token": SITE_KEY})
     one = judge0.run(client=client, source_code=DOUBLE, stdin="4", language=judge0.PYTHON)
     assert (one.stdout, one.status) == ("8\n", judge0.Status.ACCEPTED), one
     cases = [(str(number), str(2 * number + number % 2)) for number in range(84)]
@@ -28,8 +30,16 @@ def sdk():
     assert client.get_language(62).name.startswith("Java") and len(client.get_statuses()) == 14
 
 
+def hosted():
+    """The SDK's clients for the marketplaces send the key in other headers."""
+    for marketplace in (judge0.clients.Rapid, judge0.clients.ATD):
+        client = marketplace(f"{URL}/judge0", "judge0.example", SITE_KEY)
+        one = judge0.run(client=client, source_code=DOUBLE, stdin="4", language=judge0.PYTHON)
+        assert one.stdout == "8\n", one
+
+
 async def asynchronous():
-    async with judge0_client.Judge0Client(f"{URL}/judge0", auth_token=KEY) as client:
+    async with judge0_client.Judge0Client(f"{URL}/judge0", auth_token=SITE_KEY) as client:
         single = judge0_client.SingleFileSubmission(source_code=DOUBLE, language_id=71, stdin="4")
         for request in (single, judge0_client.MultiFileSubmission(additional_files={"run": "echo 8"})):
             made = await client.create_submission(request)
@@ -41,7 +51,7 @@ async def asynchronous():
 
 
 def oldest():
-    client = judge0api.Client(f"{URL}/judge0", auth_token=KEY)
+    client = judge0api.Client(f"{URL}/judge0", auth_token=SITE_KEY)
     made = judge0api.submission.submit(client, DOUBLE.encode(), 71, stdin=b"4")
     assert made.stdout == judge0api.submission.get(client, made.token).stdout == b"8\n"
 
@@ -71,6 +81,7 @@ def signatures():
 
 
 sdk()
+hosted()
 asyncio.run(asynchronous())
 oldest()
 fusion()

@@ -2,6 +2,7 @@
 //! APIs.
 
 mod batches;
+mod hosted;
 mod jobe;
 pub(crate) mod jobe_access;
 mod judge0;
@@ -19,18 +20,32 @@ mod verdicts;
 use base64::Engine;
 use serde_json::{Value, json};
 
-use crate::common::http::{Response, ask};
+use crate::common::http::{Response, post_bytes};
 use crate::common::packages;
+use crate::common::people::{Caller, admin};
 use crate::common::server::{Options, Server};
 
-/// An open server with the problem `sum`.
+/// A server with the problem `sum`, as a site uses it: it has accounts, and each request has the
+/// key of a tenant's service.
 pub(crate) struct Open {
     pub(crate) server: Server,
     dir: tempfile::TempDir,
+    keys: Option<Keys>,
+}
+
+struct Keys {
+    service: String,
+    /// For the routes of Judge0 that need authorisation.
+    admin: String,
 }
 
 impl Open {
     pub(crate) fn with(set: &[&str]) -> Self {
+        Self::without_accounts(set).with_accounts()
+    }
+
+    /// Starts a server for tests whose own clients send no credentials.
+    pub(crate) fn without_accounts(set: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
         packages::sum(dir.path());
         let options = Options {
@@ -41,6 +56,7 @@ impl Open {
         Self {
             server: Server::start(set.fold(options, |all, one| all.with(one))),
             dir,
+            keys: None,
         }
     }
 
@@ -52,10 +68,62 @@ impl Open {
         }
         .with(&format!("languages.only={languages}"))
         .with("admission.user_bucket.burst=1000");
-        Self {
+        let started = Self {
             server: Server::start(set.iter().fold(options, |all, one| all.with(one))),
             dir: tempfile::tempdir().unwrap(),
+            keys: None,
+        };
+        started.with_accounts()
+    }
+
+    fn with_accounts(mut self) -> Self {
+        for line in ["init", "tenant add site"] {
+            admin(&self.server.data(), line);
         }
+        self.keys = Some(Keys {
+            service: self.add_key("--tenant site"),
+            admin: self.add_key("--tenant site --role admin"),
+        });
+        self
+    }
+
+    /// Creates an API key with these options, and returns its token.
+    fn add_key(&self, options: &str) -> String {
+        let made = admin(&self.server.data(), &format!("key add {options}"));
+        made["token"].as_str().unwrap().to_owned()
+    }
+
+    /// Returns the headers with which the clients of the API at `path` authenticate.
+    fn credentials(&self, path: &str) -> Caller {
+        let Some(Keys { service, admin }) = &self.keys else {
+            return Caller::default();
+        };
+        match path.split('/').nth(1) {
+            Some("judge0") => Caller::default()
+                .with("x-auth-token", service)
+                .with("x-auth-user", admin),
+            Some("piston") => Caller::default().with("authorization", service),
+            Some("sandboxfusion" | "dify" | "jobe") => Caller::default().with("x-api-key", service),
+            Some("metrics") => Caller::bearer(&self.add_key("--role operator")),
+            _ => Caller::bearer(service),
+        }
+    }
+
+    /// Sends a request such as `PUT /path`, with a JSON body unless `body` is null.
+    fn send(&self, line: &str, body: &Value) -> Response {
+        let (_, path) = line.split_once(' ').unwrap();
+        self.credentials(path).send(self.server.url(), line, body)
+    }
+
+    fn post_bytes(&self, path: &str, body: &[u8], content_type: &str) -> Response {
+        let caller = self.credentials(path);
+        post_bytes(
+            self.server.url(),
+            path,
+            body,
+            content_type,
+            &caller.headers(),
+        )
     }
 
     /// Returns the finished run, or the error.
@@ -68,11 +136,11 @@ impl Open {
     }
 
     pub(crate) fn post(&self, path: &str, body: &Value) -> Response {
-        ask(self.server.url(), &format!("POST {path}"), &[], body)
+        self.send(&format!("POST {path}"), body)
     }
 
     pub(crate) fn ask(&self, line: &str) -> Response {
-        ask(self.server.url(), line, &[], &Value::Null)
+        self.send(line, &Value::Null)
     }
 
     pub(crate) fn get(&self, path: &str) -> Value {

@@ -47,7 +47,7 @@ fn after_an_outage_each_event_arrives_in_order() {
     let outage =
         Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
     let (open, faults) = (
-        Open::with(&["webhooks.timeout=2s"]),
+        Open::without_accounts(&["webhooks.timeout=2s"]),
         [FAILS, HANGS, BREAKS_OFF, REDIRECTS],
     );
     let timed = || {
@@ -88,7 +88,7 @@ fn after_an_outage_each_event_arrives_in_order() {
 
 #[test]
 fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
-    let mut open = Open::with(&["log.filter=debug"]);
+    let mut open = Open::without_accounts(&["log.filter=debug"]);
     let [sick, well] = [FAILS, OK].map(Receiver::with);
     let made = [&sick, &well].map(|it| subscribe(&open, it));
     let ids = open.batch("runs", vec![bash(""); 5]);
@@ -131,7 +131,7 @@ fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
 #[test]
 fn a_dead_letter_is_listed_and_sent_again() {
     let (open, receiver) = (
-        Open::with(&["webhooks.give_up_after=1s"]),
+        Open::without_accounts(&["webhooks.give_up_after=1s"]),
         Receiver::with(FAILS),
     );
     let more = json!({"problem": "sum", "webhook": {"url": receiver.url(), "fields": ["verdict"]}});
@@ -169,7 +169,10 @@ fn a_dead_letter_is_listed_and_sent_again() {
 
 #[test]
 fn loopback_is_refused_unless_it_is_listed() {
-    let (open, receiver) = (Open::with(&["webhooks.allow="]), Receiver::down());
+    let (open, receiver) = (
+        Open::without_accounts(&["webhooks.allow="]),
+        Receiver::down(),
+    );
     has(
         &subscribe(&open, &receiver),
         &json!({"message": "~webhooks.allow"}),
@@ -183,7 +186,7 @@ fn loopback_is_refused_unless_it_is_listed() {
 
 #[test]
 fn status_410_disables_a_webhook_until_it_is_enabled() {
-    let mut open = Open::with(&[]);
+    let mut open = Open::without_accounts(&[]);
     let [gone, own, well] = [GONE, GONE, OK].map(Receiver::with);
     let id = subscribe(&open, &gone)["id"].take();
     let more = json!({"webhook": {"url": own.url(), "events": ["accepted", "finished"]}});
@@ -218,7 +221,7 @@ fn status_410_disables_a_webhook_until_it_is_enabled() {
 
 #[test]
 fn retry_after_pauses_all_events_for_the_url() {
-    let (open, busy) = (Open::with(&[]), Receiver::with(BUSY));
+    let (open, busy) = (Open::without_accounts(&[]), Receiver::with(BUSY));
     let run = merged(
         bash(""),
         &json!({"webhook": {"url": busy.url(), "events": ["accepted"]}}),

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 pub use self::fields::callback;
 use self::params::Params;
 pub(super) use self::statistics::Statistics;
+use super::keys::SentKey;
 use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, header};
 use crate::middleware::bodies::Reservation;
 use gavel_service::{Caller, Refusal, Scope};
@@ -85,19 +86,49 @@ impl FromRequest for Call {
     }
 }
 
+/// A request for a list that needs no key.
+struct PublicCall {
+    foreign: web::Data<Foreign>,
+}
+
+impl FromRequest for PublicCall {
+    type Error = actix_web::Error;
+    type Future = LocalBoxFuture<'static, actix_web::Result<Self>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        let request = request.clone();
+        Box::pin(async move {
+            let foreign = web::Data::<Foreign>::extract(&request).await?;
+            foreign.admit_reader(Api::Judge0, &request).await?;
+            Ok(Self { foreign })
+        })
+    }
+}
+
 impl Call {
     /// Requires an admin's API key in place of Judge0's authorisation token, in `X-Auth-User` or as
     /// the authentication token.
     async fn authorized(mut self) -> Result<Self, Failure> {
-        let forbidden = || Failure::new(403, Value::Null);
-        if let Some(token) = token(&self.request, "X-Auth-User") {
+        const HEADER: &str = "X-Auth-User";
+        let forbidden = |error: ApiError| {
+            let cause = format!("{HEADER} needs an admin's API key: {}", error.message());
+            Failure::new(403, Value::Null).because(cause)
+        };
+        if let Some(token) = token(&self.request, HEADER) {
+            let key = SentKey {
+                place: HEADER,
+                token,
+                may_be_foreign: false,
+            };
             self.caller = self
                 .foreign
-                .identify(Api::Judge0, &self.request, Some(&token))
+                .identify(Api::Judge0, &self.request, &[key])
                 .await
-                .map_err(|_| forbidden())?;
+                .map_err(forbidden)?;
         }
-        self.caller.needs(Scope::Admin).map_err(|_| forbidden())?;
+        self.caller
+            .needs(Scope::Admin)
+            .map_err(|refusal| forbidden(refusal.into()))?;
         Ok(self)
     }
 

@@ -1,5 +1,6 @@
 //! The Piston 3.1.1 API: `/execute` and `/runtimes`, under each prefix that its clients use.
 
+mod packages;
 mod request;
 mod runtimes;
 
@@ -55,7 +56,7 @@ fn invalid(message: impl Into<String>) -> Failure {
 }
 
 async fn list(foreign: web::Data<Foreign>, request: HttpRequest) -> CompatResult {
-    foreign.caller(Api::Piston, &request).await?;
+    foreign.admit_reader(Api::Piston, &request).await?;
     Ok(HttpResponse::Ok().json(Runtime::all(foreign.service())))
 }
 

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use actix_cors::Cors;
 use actix_web::body::{BoxBody, EitherBody};
 use actix_web::dev::{Service, ServiceRequest, ServiceResponse, Transform, forward_ready};
+use actix_web::http::Method;
 use actix_web::http::header::{ETAG, LOCATION, ORIGIN, RETRY_AFTER};
 use actix_web::{Error, web};
 use futures_util::TryFutureExt;
@@ -12,7 +13,7 @@ use futures_util::future::{Either, LocalBoxFuture, MapOk};
 use gavel_server::system::System;
 
 use super::{guard, origin, rate_limits};
-use crate::compat::Api;
+use crate::compat::{Api, refusals};
 use crate::v1::contests;
 use crate::v1::submissions::create;
 
@@ -85,13 +86,22 @@ fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
         false => Cors::default().supports_credentials(),
     };
     cors.allowed_origin_fn(move |_, head| {
+        let has_prefix = |api: &Api| head.uri.path().starts_with(api.prefix());
+        let Some(api) = only.or_else(|| Api::ALL.into_iter().find(has_prefix)) else {
+            return origin::check(head.headers(), &system).is_ok();
+        };
         // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.
-        let is_foreign = only.is_some()
-            || Api::ALL
-                .iter()
-                .any(|api| head.uri.path().starts_with(api.prefix()));
-        is_foreign && !system.service().access().is_open().unwrap_or(true)
-            || origin::check(head.headers(), &system).is_ok()
+        if !system.service().access().is_open().unwrap_or(true) {
+            return true;
+        }
+        let checked = origin::check(head.headers(), &system);
+        // A refused preflight request never reaches the API, which logs all other refusals.
+        if let Err(error) = &checked
+            && head.method == Method::OPTIONS
+        {
+            refusals::log(api, head, 400, error.message());
+        }
+        checked.is_ok()
     })
     .allowed_methods(["GET", "HEAD", "POST", "PATCH", "DELETE"])
     .allow_any_header()

@@ -7,6 +7,13 @@ use crate::common::people::{Caller, gavel};
 use crate::common::receiver::{OK, Receiver};
 
 const PAGE: &str = "https://elsewhere.test";
+const PUBLIC_LISTS: [&str; 5] = [
+    "GET /judge0/languages",
+    "GET /judge0/languages/all",
+    "GET /judge0/languages/71",
+    "GET /judge0/statuses",
+    "GET /piston/runtimes",
+];
 
 /// Returns a request body that has the fields of every compatible API.
 fn program() -> Value {
@@ -14,7 +21,7 @@ fn program() -> Value {
 }
 
 #[test]
-fn every_route_of_other_judges_asks_for_a_key() {
+fn every_route_of_other_judges_but_the_lists_asks_for_a_key() {
     let site = Site::open(&["pools.judging=false"]);
     let source = include_str!("../../../api/src/compat/judge0.rs")
         .split("all.add(")
@@ -24,6 +31,7 @@ fn every_route_of_other_judges_asks_for_a_key() {
             .nth(1)
             .unwrap()
             .replace(" /", " /judge0/")
+            .replace("{id}", "71")
             .replace(['{', '}'], "")
     });
     let others = [
@@ -44,7 +52,18 @@ fn every_route_of_other_judges_asks_for_a_key() {
     let site = site.closed();
     let (cookie, _) = Caller::signed_in(site.url(), &site.admin("user add a/ada"));
     for route in &routes {
-        for who in [&page, &cookie, &Caller::bearer("wrong")] {
+        let is_list = PUBLIC_LISTS.contains(&route.as_str());
+        for who in [&page, &cookie] {
+            let status = who.send(site.url(), route, &Value::Null).status;
+            assert_eq!(status == 200, is_list, "{route}");
+        }
+        let wrong = Caller::bearer("wrong");
+        let refused = if is_list {
+            vec![&wrong]
+        } else {
+            vec![&page, &cookie, &wrong]
+        };
+        for who in refused {
             let response = who.send(site.url(), route, &Value::Null);
             assert_eq!(
                 (response.status, response.text.is_empty()),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Open, base64, has, merged, rows};
-use crate::common::http::{Response, ask, post_bytes};
+use crate::common::http::Response;
 use crate::common::waiting::until;
 
 const API: &str = "/jobe/index.php/restapi";
@@ -85,12 +85,7 @@ fn run(open: &Open, spec: &Value) -> Response {
 
 fn put(open: &Open, id: &str, contents: impl Into<Value>) -> Response {
     let body = json!({"file_contents": contents.into()});
-    ask(
-        open.server.url(),
-        &format!("PUT {API}/files/{id}"),
-        &[],
-        &body,
-    )
+    open.send(&format!("PUT {API}/files/{id}"), &body)
 }
 
 #[track_caller]
@@ -238,13 +233,7 @@ fn mistakes_overload_and_failures_are_reported_as_in_jobe() {
         400,
         "No run_spec attribute found in post data",
     );
-    let broken = post_bytes(
-        open.server.url(),
-        &format!("{API}/runs"),
-        b"{",
-        "application/json",
-        &[],
-    );
+    let broken = open.post_bytes(&format!("{API}/runs"), b"{", "application/json");
     answers(&broken, 400, "Non-JSON post data received");
     std::thread::scope(|scope| {
         let asking = scope.spawn(|| run(&open, &valid));

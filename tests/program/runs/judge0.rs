@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::{Open, base64, has, merged, rows, zip};
-use crate::common::http::post_bytes;
 use crate::common::receiver::{OK, Receiver};
 use crate::common::waiting::until;
 
@@ -171,12 +170,10 @@ fn the_requests_of_its_pages_work() {
         ("source_code=echo+a", "application/x-www-form-urlencoded"),
         (part, "multipart/form-data; boundary=b"),
     ] {
-        let response = post_bytes(
-            open.server.url(),
+        let response = open.post_bytes(
             "/judge0/submissions?wait=true&language_id=46",
             form.as_bytes(),
             kind,
-            &[],
         );
         has(&response.json(), &json!({"stdout": "a\n"}));
     }
@@ -189,7 +186,7 @@ fn the_requests_of_its_pages_work() {
             .as_array()
             .unwrap()
             .iter()
-            .any(|it| it["id"] == 96)
+            .any(|it| it["id"] == 83)
     };
     assert_eq!(
         (lists("/judge0/languages"), lists("/judge0/languages/all")),

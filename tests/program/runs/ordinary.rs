@@ -94,7 +94,8 @@ print(sum(map(int, input().split())))";
 
 #[test]
 fn runs_get_what_programs_expect_and_submissions_do_not() {
-    let open = Open::with(&["languages.only=bash,python3,javascript,lua,php,typescript"]);
+    let open =
+        Open::without_accounts(&["languages.only=bash,python3,javascript,lua,php,typescript"]);
     for [body, wanted] in rows(FEATURES) {
         has(&run(&open, &body), &wanted);
     }

@@ -82,7 +82,7 @@ fn each_run_has_its_outcome() {
 
 #[test]
 fn a_run_is_followed_and_its_large_output_expires() {
-    let open = Open::with(&[
+    let open = Open::without_accounts(&[
         "retention.keep_output_seconds=5",
         "retention.every_seconds=1",
     ]);
@@ -127,7 +127,7 @@ fn who_waits_goes_first_or_is_refused_early() {
 
 #[test]
 fn the_command_passes_on_bytes_and_the_exit_code() {
-    let open = Open::with(&[]);
+    let open = Open::without_accounts(&[]);
     let [source, input] = ["a.sh", "in"].map(|it| open.dir.path().join(it));
     std::fs::write(&source, "cat; echo $1 >&2; exit 7").unwrap();
     std::fs::write(&input, b"\xff\0").unwrap();
@@ -150,6 +150,7 @@ fn the_command_passes_on_bytes_and_the_exit_code() {
 #[test]
 fn no_token_is_lost_by_kills_at_seeded_moments() {
     let mut open = Open::with(&[]);
+    let site = open.credentials("/judge0");
     for seed in 1..=8_u64 {
         let client = crate::common::http::Client::new(open.server.url());
         let submit_run = |number: usize| {
@@ -158,7 +159,7 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
             let response = client.try_post(
                 "/judge0/submissions",
                 &json!({"language_id": 46, "source_code": "cat", "stdin": stdin}),
-                &[],
+                &site.headers(),
             )?;
             Some((response.json()["token"].as_str().unwrap().to_owned(), stdin))
         };
@@ -181,7 +182,7 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
 /// The first program of a sandbox has the lowest process id.
 #[test]
 fn only_one_users_same_program_follows_itself_in_a_sandbox() {
-    let open = Open::with(&[FREE]);
+    let open = Open::without_accounts(&[FREE]);
     let source = "cat left /tmp/left; echo x | tee left >/tmp/left; echo $$";
     let pid = |run: serde_json::Value| {
         run["stdout"]

@@ -46,9 +46,13 @@ fn begin(open: &Open, path: &str, headers: &str, body: &Value) -> (TcpStream, St
     let (before, body) = (newest(), body.to_string());
     let address = open.server.url().trim_start_matches("http://");
     let mut stream = TcpStream::connect(address).unwrap();
+    let credentials = open.credentials(path).0.into_iter();
+    let credentials: String = credentials
+        .flat_map(|(name, value)| [name.to_owned(), ": ".to_owned(), value, "\r\n".to_owned()])
+        .collect();
     let request = format!(
         "POST {path} HTTP/1.1\r\nHost: {address}\r\nContent-Type: application/json\r\n\
-         Connection: close\r\n{headers}Content-Length: {}\r\n\r\n{body}",
+         Connection: close\r\n{credentials}{headers}Content-Length: {}\r\n\r\n{body}",
         body.len()
     );
     stream.write_all(request.as_bytes()).unwrap();

@@ -80,7 +80,7 @@ fn judge0_and_piston_make_debug_builds() {
 
 #[test]
 fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
-    let open = Open::with(&[]);
+    let open = Open::without_accounts(&[]);
     let source = "#include <cstdio>\nint main() { int a, b; scanf(\"%d %d\", &a, &b);\n\
         printf(\"%d\\n\", __cplusplus == 201402 ? a + b : 0); }";
     let files = json!([{"name": "Lösung [neu] (1).cpp", "content": source}]);

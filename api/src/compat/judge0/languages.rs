@@ -6,14 +6,15 @@ use std::collections::BTreeSet;
 use actix_web::{HttpResponse, web};
 use serde_json::{Value, json};
 
-use super::{Call, CompatResult, not_found};
+use super::{CompatResult, PublicCall, not_found};
 use crate::compat::launching;
 use gavel_service::{Offered, Service};
 
 pub(super) const PLAIN_TEXT: u64 = 43;
 pub(super) const MULTI_FILE: u64 = 89;
 
-/// Judge0's ids, Gavel's id, and the name with `@` for the version.
+/// Judge0's ids, Gavel's id, and the name with `@` for the version. An id with two rows has the
+/// first language that is installed.
 const KNOWN: &[(&[u64], &str, &str)] = &[
     (&[MULTI_FILE], "project", "Multi-file program"),
     (&[44], "scripts", "Executable"),
@@ -31,7 +32,8 @@ const KNOWN: &[(&[u64], &str, &str)] = &[
     (&[59], "fortran", "Fortran (GFortran @)"),
     (&[60, 95, 106, 107], "go", "Go (@)"),
     (&[61], "haskell", "Haskell (GHC @)"),
-    (&[62, 91], "java", "Java (OpenJDK @)"),
+    (&[96], "javafx", "JavaFX (@)"),
+    (&[62, 91, 96], "java", "Java (OpenJDK @)"),
     (&[63, 93, 97, 102], "javascript", "JavaScript (Node.js @)"),
     (&[64], "lua", "Lua (@)"),
     (&[65], "ocaml", "OCaml (@)"),
@@ -57,7 +59,6 @@ const KNOWN: &[(&[u64], &str, &str)] = &[
     (&[87], "fsharp", "F# (@)"),
     (&[88], "groovy", "Groovy (@)"),
     (&[90], "dart", "Dart (@)"),
-    (&[96], "javafx", "JavaFX (@)"),
 ];
 
 pub(super) struct Language {
@@ -96,7 +97,8 @@ impl Language {
     }
 
     fn known(service: &Service, id: u64) -> Option<Self> {
-        let (_, own, name) = KNOWN.iter().find(|(ids, ..)| ids.contains(&id))?;
+        let rows = KNOWN.iter().filter(|(ids, ..)| ids.contains(&id));
+        let (_, own, name) = rows.min_by_key(|(_, own, _)| service.offered(own).is_none())?;
         let ours = service.offered(own);
         // Without a version the two Pythons would have one name.
         let name = match ours
@@ -150,7 +152,7 @@ impl Language {
     }
 }
 
-pub(super) async fn active(call: Call) -> web::Json<Value> {
+pub(super) async fn active(call: PublicCall) -> web::Json<Value> {
     web::Json(
         Language::all(call.foreign.service())
             .iter()
@@ -160,7 +162,7 @@ pub(super) async fn active(call: Call) -> web::Json<Value> {
     )
 }
 
-pub(super) async fn all(call: Call) -> web::Json<Value> {
+pub(super) async fn all(call: PublicCall) -> web::Json<Value> {
     web::Json(
         Language::all(call.foreign.service())
             .iter()
@@ -169,7 +171,7 @@ pub(super) async fn all(call: Call) -> web::Json<Value> {
     )
 }
 
-pub(super) async fn one(call: Call, id: web::Path<String>) -> CompatResult {
+pub(super) async fn one(call: PublicCall, id: web::Path<String>) -> CompatResult {
     let found = id
         .parse()
         .ok()

@@ -9,7 +9,7 @@ use judging::outputs::{Kept, STDERR, STDOUT};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
-use super::Call;
+use super::PublicCall;
 
 const DESCRIPTIONS: [&str; 14] = [
     "In Queue",
@@ -114,7 +114,7 @@ pub(super) fn message(ran: &RunState, run: Option<&RunReport>) -> Option<String>
     })
 }
 
-pub(super) async fn list(_: Call) -> web::Json<Value> {
+pub(super) async fn list(_: PublicCall) -> web::Json<Value> {
     web::Json(
         (1..=DESCRIPTIONS.len())
             .map(|id| Status(id).view())

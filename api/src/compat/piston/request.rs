@@ -120,6 +120,18 @@ fn name_sources(files: &mut [File], language: &Language) -> Result<Launch, Failu
     Ok(launch)
 }
 
+fn above_limit(field: &str, limit: Duration) -> Failure {
+    let limit_ms = limit.as_millis();
+    let message = format!("{field} cannot exceed the configured limit of {limit_ms}");
+    let setting = if field.starts_with("run") {
+        "piston.run_timeout"
+    } else {
+        "piston.compile_timeout"
+    };
+    let cause = format!("{message}; raise {setting}");
+    invalid(message).because(cause)
+}
+
 fn limits(json: &Value, config: &Piston) -> Result<Limits, Failure> {
     let number = |name: &str| match &json[name] {
         Value::Null => Ok(0.0),
@@ -130,10 +142,7 @@ fn limits(json: &Value, config: &Piston) -> Result<Limits, Failure> {
     let time = |name, most: Duration| match number(name)? {
         0.0 => Ok(most),
         ms if ms < 0.0 => Err(invalid(format!("{name} must be non-negative"))),
-        ms if ms > most.as_millis() as f64 => Err(invalid(format!(
-            "{name} cannot exceed the configured limit of {}",
-            most.as_millis()
-        ))),
+        ms if ms > most.as_millis() as f64 => Err(above_limit(name, most)),
         ms => Ok(Duration::from_millis(ms as u64)),
     };
     let (run, compile) = (config.run_timeout.0, config.compile_timeout.0);
