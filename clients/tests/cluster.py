@@ -16,6 +16,9 @@ from gavel_client import ApiError, AsyncGavel
 
 GAVEL, AMQP = sys.argv[1:]
 PREFIX = f"clients-{uuid.uuid4().hex[:8]}"
+# The key that the guide creates for its examples, and one that may also manage contests.
+GUIDE_KEY = "--scopes read,submit,upload"
+ADMIN_KEY = "--role admin --burst 20 --per-second 10"
 SCENARIOS = {
     "blocking": [sys.executable, "scenario.py"],
     "asyncio": [sys.executable, "scenario.py", "asyncio"],
@@ -155,19 +158,17 @@ async def retries_extend_once(gateways: list[Member], key: str) -> None:
 
 
 async def main(gateways: list[Member]) -> None:
-    async def key_of(tenant: str) -> str:
+    async def key_of(tenant: str, options: str = ADMIN_KEY) -> str:
         await asyncio.wait_for(asyncio.gather(*(it.ready() for it in gateways)), 120)
         if tenant == "guide":
             gateways[0].admin("init")
         gateways[0].admin(f"tenant add {tenant}")
-        return gateways[0].admin(
-            f"key add --tenant {tenant} --role admin --burst 20 --per-second 10"
-        )
+        return gateways[0].admin(f"key add --tenant {tenant} {options}")
 
-    key = await key_of("guide")
+    key = await key_of("guide", GUIDE_KEY)
     for command in [sys.executable, "guide.py"], ["node", "guide.mjs"]:
         assert (await run(command, gateways[0].url, key)).lower().startswith("ac true")
-    await retries_extend_once(gateways, key)
+    await retries_extend_once(gateways, await key_of("retries"))
     for name, command in SCENARIOS.items():
         key, proxy = await key_of(name), Proxy(gateways)
         async with await asyncio.start_server(proxy.serve, "127.0.0.1", 0) as server:

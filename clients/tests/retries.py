@@ -1,4 +1,4 @@
-"""Checks how each client treats 429, Retry-After and timeouts, against a mock on loopback.
+"""Checks how each client treats 429, Retry-After, timeouts and its options, against a mock.
 
 The TypeScript library must have been compiled into its directory `dist`.
 """
@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from email.message import Message
 from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -24,10 +25,21 @@ import { Gavel } from "./dist/index.js";
 const sent = new Gavel(process.argv[1]).request("POST", process.argv[2], { n: 1 });
 console.log(JSON.stringify(await sent.catch((it) => [it.status, it.code, it.retryAfter])));
 """
+NODE_OPTIONS_SCRIPT = """
+import { rejects, throws } from "node:assert";
+import { Gavel } from "./dist/index.js";
+const [url, path, traceparent] = process.argv.slice(1);
+const gavel = new Gavel(url);
+await gavel.request("POST", path, {}, { user: 42, idempotencyKey: 0, traceparent });
+await rejects(gavel.judge({}, { idempotency_key: "a" }), /unknown options: idempotency_key/);
+throws(() => new Gavel(url, "key", { timeout: 1 }), /unknown options: timeout/);
+"""
+TRACEPARENT = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"
 # The shortest pause before the retry. A client's own first pause is 0.1 to 0.3 s.
 PAUSES = {"seconds": 1, "date": 1, "invalid": 0.09, "absent": 0.09}
 
 attempts: dict[str, list[tuple[float, str, bytes]]] = defaultdict(list)
+last_headers: dict[str, Message] = {}
 
 
 class Mock(BaseHTTPRequestHandler):
@@ -36,6 +48,7 @@ class Mock(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         body, seen = self.rfile.read(int(self.headers["Content-Length"])), attempts[self.path]
         seen.append((time.monotonic(), self.headers["Idempotency-Key"], body))
+        last_headers[self.path] = self.headers
         self.send_response(429 if len(seen) == 1 else 200)
         if len(seen) == 1:
             body, date = b'{"code": "rate_limited"}', formatdate(time.time() + 2, usegmt=True)
@@ -63,10 +76,14 @@ def asynchronous(url: str, path: str) -> object:
     return asyncio.run(send())
 
 
-def typescript(url: str, path: str) -> object:
-    command = ["node", "--input-type=module", "--eval", NODE_SCRIPT, url, path]
+def node(script: str, *args: str) -> bytes:
+    command = ["node", "--input-type=module", "--eval", script, *args]
     library = Path(__file__).parent.parent / "typescript"
-    return json.loads(subprocess.check_output(command, cwd=library, timeout=60))
+    return subprocess.check_output(command, cwd=library, timeout=60)
+
+
+def typescript(url: str, path: str) -> object:
+    return json.loads(node(NODE_SCRIPT, url, path))
 
 
 def check(url: str, client: Callable[[str, str], object], case: str) -> None:
@@ -84,6 +101,17 @@ def check(url: str, client: Callable[[str, str], object], case: str) -> None:
     assert key, path
     assert repeated == [key, body], (path, seen)
     assert second - first >= PAUSES[case], (path, seen)
+
+
+def check_options(url: str) -> None:
+    """A platform's ids are often numbers, and its first row may have the key 0."""
+    with Gavel(url) as gavel:
+        gavel.request("POST", "python", {}, user=42, idempotency_key=0, traceparent=TRACEPARENT)
+    node(NODE_OPTIONS_SCRIPT, url, "node", TRACEPARENT)
+    for path in "python", "node":
+        headers = last_headers[f"/api/v1/{path}"]
+        sent = [headers[it] for it in ("X-Gavel-User", "Idempotency-Key", "traceparent")]
+        assert sent == ["42", "0", TRACEPARENT], (path, sent)
 
 
 def check_timeouts(is_listening: bool) -> None:
@@ -111,6 +139,7 @@ def main() -> None:
     with ThreadPoolExecutor(6) as pool:
         checks = [pool.submit(check, url, it, case) for case in [*PAUSES, "long"] for it in clients]
         checks += [pool.submit(check_timeouts, it) for it in (False, True)]
+        checks.append(pool.submit(check_options, url))
     for done in checks:
         done.result()
 

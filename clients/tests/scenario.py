@@ -50,7 +50,7 @@ def is_final(standings: StandingsView) -> bool:
 
 def judge_blocking() -> tuple[StandingsView, list[SubmissionView]]:
     with ThreadPoolExecutor(25) as pool:
-        results = pool.map(lambda n: gavel.judge(attempt(n)), VERDICTS)
+        results = pool.map(lambda n: gavel.judge(attempt(n), idempotency_key=n), VERDICTS)
         return next(filter(is_final, gavel.watch_scoreboard(contest))), list(results)
 
 
@@ -74,6 +74,13 @@ assert gavel.add_testcase("one", {"input": "2", "output": "1"}, if_match=tag)["t
 with raises(ApiError) as refused:
     gavel.submit({"problem": "one", "language": "none", "source": ""})
 assert (refused.exception.code, refused.exception.field) == ("unknown_language", "/language")
+with raises(ApiError) as refused:
+    gavel.submit({"problem": "one", "language": "bash", "source": "", "metadata": {"a": 0.5}})
+assert refused.exception.field == "/metadata"
+assert "ignored" not in refused.exception.message
+with raises(ApiError) as refused:
+    Gavel(SERVER[0]).run({"language": "bash", "source": ""})
+assert refused.exception.status == 401
 with raises(ApiError):
     next(gavel.watch_scoreboard("none"))
 

@@ -20,12 +20,14 @@ RETRIES_OF_500 = 2
 class Options(TypedDict, total=False):
     """The keyword arguments of a request."""
 
-    idempotency_key: str
+    idempotency_key: str | int | uuid.UUID
     """Your id for a write, which makes it safe to repeat after your own crash."""
-    user: str
+    user: str | int | uuid.UUID
     """The user on whose behalf a service acts."""
     if_match: str
     """The ETag that the resource must still have."""
+    traceparent: str
+    """A W3C trace context, whose trace id the server logs with the request."""
     query: Mapping[str, QueryValue]
 
 
@@ -88,18 +90,22 @@ def arguments(method: str, url: str, body: object, options: Options) -> dict[str
     """Returns the arguments for httpx, which are the same for each attempt."""
     if unknown := options.keys() - Options.__optional_keys__:
         raise TypeError(f"unknown options: {', '.join(sorted(unknown))}")
-    is_file, key = isinstance(body, bytes), options.get("idempotency_key") or str(uuid.uuid4())
+    is_file = isinstance(body, bytes)
+    key = options.get("idempotency_key")
+    if key in (None, ""):
+        key = uuid.uuid4()
     headers = {
         "Content-Type": "application/octet-stream" if is_file else "application/json",
         "Idempotency-Key": None if method in ("GET", "HEAD") else key,
         "If-Match": options.get("if_match"),
         "Prefer": "handling=strict",
+        "traceparent": options.get("traceparent"),
         "X-Gavel-User": options.get("user"),
     }
     return {
         "method": method,
         "url": httpx.URL(url).copy_merge_params(present(options.get("query", {}))),
-        "headers": present(headers),
+        "headers": {name: str(value) for name, value in present(headers).items()},
         "content" if is_file else "json": body,
     }
 

@@ -8,15 +8,27 @@ type Query = Record<string, string | number | boolean | null | undefined>;
 
 export interface RequestOptions {
   /** Your id for this write, which makes it safe to repeat after your own crash. The default is random. */
-  idempotencyKey?: string | null;
+  idempotencyKey?: string | number | null;
   /** The user on whose behalf a service acts. */
-  user?: string | null;
+  user?: string | number | null;
   /** The ETag that the resource must still have. */
   ifMatch?: string | null;
+  /** A W3C trace context, whose trace id the server logs with the request. */
+  traceparent?: string | null;
   query?: Query;
   /** Ends retries and waiting, for example `AbortSignal.timeout(60_000)`. */
   signal?: AbortSignal;
 }
+
+const REQUEST_OPTIONS: (keyof RequestOptions)[] = [
+  "idempotencyKey",
+  "user",
+  "ifMatch",
+  "traceparent",
+  "query",
+  "signal",
+];
+const TRANSPORT_OPTIONS: (keyof TransportOptions)[] = ["retryMs", "timeoutMs"];
 
 const PAGE_SIZE = 100;
 /** How long one request waits for a result. Proxies often allow 30 s. */
@@ -32,6 +44,7 @@ export class Gavel {
 
   /** `token` is an API key or a JWT. */
   constructor(url: string, token?: string, options: TransportOptions = {}) {
+    refuseUnknown(options, TRANSPORT_OPTIONS);
     this.#url = url.replace(/\/+$/, "");
     this.#token = token;
     this.#transport = new Transport(options);
@@ -183,6 +196,7 @@ export class Gavel {
 
   /** Sends JSON or a file to a path below `/api/v1/`. Returns a successful response, or throws an `ApiError`. */
   async send(method: string, path: string, body?: unknown, options: RequestOptions = {}): Promise<Response> {
+    refuseUnknown(options, REQUEST_OPTIONS);
     const url = new URL(`${this.#url}/api/v1/${path}`);
     for (const [name, value] of defined(options.query ?? {})) url.searchParams.set(name, value);
     const isFile = body instanceof Blob || ArrayBuffer.isView(body);
@@ -192,6 +206,7 @@ export class Gavel {
       "Idempotency-Key": options.idempotencyKey,
       "If-Match": options.ifMatch,
       Prefer: "handling=strict",
+      traceparent: options.traceparent,
       "X-Gavel-User": options.user,
     });
     const init = { method, headers, body: isFile ? (body as BodyInit) : JSON.stringify(body), signal: options.signal };
@@ -216,6 +231,12 @@ export class Gavel {
       await sleep(POLL_PAUSE_MS, options?.signal);
     }
   }
+}
+
+/** JavaScript has no type check, and a misspelt `idempotencyKey` would let a write happen twice. */
+function refuseUnknown(options: object, known: string[]): void {
+  const unknown = Object.keys(options).filter((name) => !known.includes(name));
+  if (unknown.length) throw new TypeError(`unknown options: ${unknown.join(", ")}; use ${known.join(", ")}`);
 }
 
 function segment(id: string): string {
