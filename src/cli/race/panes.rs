@@ -24,6 +24,8 @@ struct Pane {
     view: WorkspaceView,
     screen: avt::Terminal,
     line: String,
+    /// The notices that have been printed into a pipe.
+    printed_notices: Vec<String>,
 }
 
 impl<'a> Panes<'a> {
@@ -35,6 +37,7 @@ impl<'a> Panes<'a> {
                 view,
                 screen: avt::Terminal::new(80, 24)?,
                 line: String::new(),
+                printed_notices: Vec::new(),
             })
         };
         Ok(Self {
@@ -99,6 +102,17 @@ impl<'a> Panes<'a> {
 }
 
 impl Pane {
+    /// Prints new notices, such as the reason why a build is silent. The table at the end has those
+    /// of a workspace that has ended.
+    fn print_notices(&mut self) {
+        for notice in &self.view.notices {
+            if self.view.reason.is_none() && !self.printed_notices.contains(notice) {
+                anstream::eprintln!("note: {}: {notice}", self.view.profile);
+                self.printed_notices.push(notice.clone());
+            }
+        }
+    }
+
     fn print(&mut self, text: &str) {
         self.line += &anstream::adapter::strip_str(text).to_string();
         while let Some(end) = self
@@ -143,6 +157,9 @@ impl Viewer for Panes<'_> {
                 pane.screen.feed(data);
             }
             _ => {}
+        }
+        if self.size.is_none() {
+            self.panes.iter_mut().for_each(Pane::print_notices);
         }
         Ok(ControlFlow::Continue(self.draw()?))
     }

@@ -1,6 +1,11 @@
 //! `gavel workspace`, `race` and `app`, in pipes and in a tmux terminal.
 
+use std::process::Stdio;
+
+use serde_json::json;
+
 use super::{WorkspaceFixture, shell};
+use crate::common::http::post;
 use crate::common::server::GAVEL;
 use crate::common::waiting::until;
 
@@ -94,6 +99,30 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
             && (piped.ends_with(" wins") || piped.ends_with("tie between elide and standard")),
         "{piped}"
     );
+}
+
+#[test]
+fn piped_race_says_at_once_that_it_is_throttled() {
+    let files = [super::races::ELIDE, ("repo/build.sh", "sleep 600")];
+    let yard = WorkspaceFixture::with(&files, &[]);
+    let run = json!({"language": "bash", "source": "sleep 60", "wallTimeLimitMs": 60_000});
+    for _ in actors::pool::resources::allowed_cpus() {
+        assert_eq!(post(yard.url(), "/api/v1/runs", &run, &[]).status, 202);
+    }
+    let notes = yard.dir.path().join("notes");
+    let mut race = crate::common::people::gavel(&format!("race repo --url {}", yard.url()))
+        .current_dir(&yard.dir)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(std::fs::File::create(&notes).unwrap())
+        .spawn()
+        .unwrap();
+    until("the race names the setting", || {
+        let printed = std::fs::read_to_string(&notes).unwrap();
+        printed.contains("note: standard: this workspace is throttled")
+    });
+    race.kill().unwrap();
+    race.wait().unwrap();
 }
 
 #[test]
