@@ -77,7 +77,9 @@ services:
       - ./rabbitmq.d/load-definitions.conf:/etc/rabbitmq/conf.d/30-definitions.conf:ro
     secrets: [definitions.json]
     healthcheck:
-      test: ["CMD", "rabbitmq-diagnostics", "-q", "check_port_connectivity"]
+      # The broker opens this port when it is ready. rabbitmq-diagnostics would take almost a second
+      # of CPU time for each check.
+      test: ["CMD", "bash", "-c", ": </dev/tcp/127.0.0.1/5672"]
       interval: 5s
       timeout: 10s
       retries: 24

@@ -1,6 +1,7 @@
 //! The lists of languages that people and scripts read agree with the definitions.
 
 use std::fs;
+use std::process::Command;
 use std::sync::Arc;
 
 use sandboxes::languages::{Catalogue, Language};
@@ -77,4 +78,16 @@ fn definitions_keep_to_one_line_what_scripts_read() {
             );
         }
     }
+}
+
+#[test]
+fn install_script_fails_for_an_unknown_name_among_known_ones() {
+    let list = |names: [&str; 3]| {
+        let mut script = Command::new(root().join("deploy/languages"));
+        script.arg("--list").args(names).output().unwrap()
+    };
+    assert!(list(["c", "python3", "java"]).status.success());
+    let mistyped = list(["c", "python", "java"]);
+    assert!(!mistyped.status.success(), "{mistyped:?}");
+    assert!(String::from_utf8_lossy(&mistyped.stderr).contains("unknown language python"));
 }
