@@ -49,7 +49,11 @@ fn each_input_has_its_result_and_its_files() {
         "run a.sh -i x -i y --return *.txt --url {}",
         open.server.url()
     );
-    let ended = gavel(&line).current_dir(dir).output().unwrap();
+    let ended = gavel(&line)
+        .env("GAVEL_KEY", open.add_key("--tenant site"))
+        .current_dir(dir)
+        .output()
+        .unwrap();
     assert!(
         ended.status.success() && ended.stdout == b"1\n2\n",
         "{ended:?}"
