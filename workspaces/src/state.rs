@@ -102,6 +102,22 @@ pub struct Workspace {
     pub status: Status,
 }
 
+impl Workspace {
+    /// Returns the times at which it used its owner's quota: its creation and each follow-up
+    /// prompt. A race counts once.
+    pub fn quota_uses(&self) -> Vec<Timestamp> {
+        let Self { head, status } = self;
+        if head.job.is_some_and(|job| contender(job, 0) != head.id) {
+            return Vec::new();
+        }
+        // A prompt whose time an older member did not keep counts as sent at the creation.
+        let prompts = status.change.as_ref().map_or(0, |it| it.number as usize);
+        let mut uses = status.prompted_at.clone();
+        uses.resize(prompts + 1, head.created_at);
+        uses
+    }
+}
+
 /// The properties that are fixed when a workspace is created.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Head {
@@ -159,6 +175,8 @@ pub struct Status {
     pub changeable: bool,
     /// The latest follow-up prompt.
     pub change: Option<AppChange>,
+    /// When the follow-up prompts were accepted. Older hosts report none.
+    pub prompted_at: Vec<Timestamp>,
     /// The result of a contender's tests. Older hosts report none.
     pub check: Option<Check>,
     /// How long the check took that Gavel ran after the contender's claim.

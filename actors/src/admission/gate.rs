@@ -174,7 +174,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
                 .iter()
                 .enumerate()
                 .for_each(|(number, at)| log.note(*at, id(number), quota.depth()));
-            super::clients::beyond(&log, &quota, at.wall, "workspaces")
+            super::clients::beyond(&log, &quota, at.wall, "workspaces and follow-up prompts")
         });
         let mut checks = self.checks.lock();
         let refusal = beyond

@@ -38,8 +38,9 @@ impl Service {
         if !is_prompt(&prompt) {
             return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
         }
-        self.order_once(&found.head, HostOrder::Change(id, prompt))
-            .await?;
+        let head = &found.head;
+        self.check_workspace_limits(caller, &caller.limits, (&head.tenant, &head.user))?;
+        self.order_once(head, HostOrder::Change(id, prompt)).await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))
     }

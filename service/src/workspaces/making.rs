@@ -2,11 +2,12 @@
 //! order.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use actors::admission;
+use actors::admission::{self, Client, Rule};
 use judging::codes::Code;
-use judging::ids::ContentHash;
+use judging::ids::{ContentHash, TenantId, UserId};
 use judging::snippets::{MOST_FILE_BYTES, check_path};
 use uuid::Uuid;
 use workspaces::link::{Refused, StartOptions};
@@ -54,7 +55,8 @@ impl Service {
             _ => vec!["shell".to_owned()],
         });
         check(&profiles, &asked.wish)?;
-        let id = retrying(|| self.start_workspaces(caller, &profiles, &asked)).await?;
+        let has_token = AtomicBool::new(false);
+        let id = retrying(|| self.start_workspaces(caller, &profiles, &asked, &has_token)).await?;
         self.own(caller, id, Scope::Submit)
             .map(|it| self.workspace_view(it))
     }
@@ -65,6 +67,7 @@ impl Service {
         caller: &Caller,
         profiles: &[String],
         asked: &WorkspaceRequest,
+        has_token: &AtomicBool,
     ) -> Result<Uuid, Refusal> {
         let tx = self.directory().begin_start(&caller.tenant).await?;
         let heads = self.heads(caller, profiles, asked)?;
@@ -72,6 +75,13 @@ impl Service {
             return Ok(id);
         }
         self.admit_workspaces(caller, heads.len())?;
+        // A commit that lost against another one is retried, and must not take a second token.
+        let mut limits = caller.limits.clone();
+        if has_token.load(Ordering::Relaxed) {
+            limits.bucket = Rule::Off;
+        }
+        self.check_workspace_limits(caller, &limits, (&caller.tenant, &caller.user))?;
+        has_token.store(true, Ordering::Relaxed);
         let (id, mut wish) = (heads[0].id, asked.wish.clone());
         wish.app_host = self.workspaces.state.addresses.get().map(|it| it.host(id));
         let started = self.directory().start(tx, heads, wish).await;
@@ -203,21 +213,23 @@ impl Service {
                 .into());
             }
         }
-        // A race counts once.
-        let earlier = directory.select(|it| {
-            (of_user(&it.head)
-                && it
-                    .head
-                    .job
-                    .is_none_or(|job| contender(job, 0) == it.head.id))
-            .then_some(it.head.created_at)
+        Ok(())
+    }
+
+    /// Applies the caller's rate limit and quota to a new workspace or a follow-up prompt of
+    /// `owner`.
+    pub(super) fn check_workspace_limits(
+        &self,
+        caller: &Caller,
+        limits: &Client,
+        (tenant, owner): (&TenantId, &UserId),
+    ) -> Result<(), Refusal> {
+        let earlier = self.directory().select(|it| {
+            let is_owned = it.head.tenant == *tenant && it.head.user == *owner;
+            is_owned.then(|| it.quota_uses())
         });
-        Ok(self.workspaces.reception.gate().check_other(
-            &caller.tenant,
-            &caller.user,
-            &caller.limits,
-            &earlier,
-        )?)
+        let gate = self.workspaces.reception.gate();
+        Ok(gate.check_other(&caller.tenant, &caller.user, limits, &earlier.concat())?)
     }
 }
 

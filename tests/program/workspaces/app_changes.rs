@@ -156,3 +156,31 @@ web: cat /tmp/gavel/app-venv/package >package || true; node server.js
     assert!(outcome(&mock, &id).contains("applied"));
     assert_eq!(page(&app, "/note"), "rxr");
 }
+
+#[test]
+fn each_prompt_counts_once_towards_the_quota() {
+    let quota = ["http.quotas=true", "admission.quota.per_day=3"];
+    let mut mock = Mock::with(&[&quota[..], &["apps.model=m", &own_cpu()]].concat());
+    let id = mock.prompt("a page");
+    mock.call().reply(PAGE);
+    mock.ready(&id);
+    let path = format!("{ALL}/{id}/change");
+    for title in ["second", "third"] {
+        for _ in 0..2 {
+            let key = [("idempotency-key", title)];
+            let accepted = post(mock.yard.url(), &path, &json!({"prompt": title}), &key);
+            assert_eq!(accepted.status, 202, "{accepted:?}");
+        }
+        assert_eq!(ask(&mock, &id, "too early").status, 409);
+        mock.call().reply(&PAGE.replace("Café", title));
+        assert!(outcome(&mock, &id).contains("applied"));
+    }
+    mock.yard.server.terminate();
+    mock.yard.server.start_again();
+    until("the app runs again", || {
+        let app = mock.ready(&id);
+        app["restarting"] == false && ask(&mock, &id, "fourth").status != 409
+    });
+    ask(&mock, &id, "fourth").refused(429, "quota_day");
+    post(mock.yard.url(), ALL, &json!({"prompt": "another"}), &[]).refused(429, "quota_day");
+}

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use hyper::body::Bytes;
+use supervision::clock::wall_now;
 
 use super::failure::Failure;
 use super::life::Life;
@@ -51,6 +52,7 @@ impl Running {
                     state: ChangeState::Running,
                     message: None,
                 });
+                status.prompted_at.push(wall_now());
                 self.next_prompt.send_replace(Some(prompt));
                 accepted = Ok(());
             }
