@@ -39,7 +39,7 @@ mod storage;
 mod tasks;
 mod workspaces;
 
-pub use self::workspaces::workspace_profiles;
+pub use self::workspaces::{workspace_profiles, workspace_program};
 pub use connections::ConnectionLimits;
 pub use judging::Judging;
 use judging::SubsystemBuilder;

@@ -7,6 +7,8 @@ import subprocess
 import sys
 import urllib.request
 
+if "--version" in sys.argv:
+    sys.exit()
 system = sys.argv[sys.argv.index("--append-system-prompt") + 1]
 for line in sys.stdin:
     body = json.dumps({"system": system, "messages": [json.loads(line)["message"]]}).encode()

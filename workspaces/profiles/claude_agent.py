@@ -8,9 +8,12 @@ import hashlib
 import json
 import os
 import queue
+import signal
 import subprocess
 import sys
 import threading
+import time
+import uuid
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -33,6 +36,9 @@ CHANGE_TASK = (
 )
 NOT_SOURCES = {".git", ".claude", ".venv", "node_modules", "__pycache__", "package-lock.json"}
 ANSWER_SECONDS = float(os.environ.get("GAVEL_AGENT_WAIT", "60"))
+# How long an agent that has reported gets to exit by itself, and then to obey SIGINT.
+EXIT_SECONDS = 1
+INTERRUPT_SECONDS = 5
 RESULT_LINES = 8
 
 Event = dict[str, Any]
@@ -81,18 +87,27 @@ class Display:
 
 
 class Session:
-    """One run of the agent. Closing its input makes it finish its messages and exit."""
+    """One run of the agent. Closing its input makes it finish its messages and exit.
+
+    It also waits for its background commands, which may never end. So an agent that has reported
+    its result is interrupted.
+    """
 
     def __init__(self) -> None:
         self.files_before = checksums() if is_app() else {}
         pipe, command = subprocess.PIPE, COMMAND + sys.argv[1:]
         if (instructions := Path(os.environ["GAVEL_INSTRUCTIONS_FILE"])).exists():
             command += ["--append-system-prompt", instructions.read_text(encoding="utf-8")]
-        self.agent = subprocess.Popen(command, stdin=pipe, stdout=pipe)
+        # Its commands inherit this variable, also those that leave its process group.
+        self.marker = f"GAVEL_AGENT_{uuid.uuid4().hex}"
+        environment = os.environ | {self.marker: "1"}
+        self.agent = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=environment)
         assert self.agent.stdin and self.agent.stdout
         self.input = self.agent.stdin
         self.error = ""
         self.has_result = False
+        # Whether a user's message may still be waiting for its own turn.
+        self.has_queued_message = False
         self.lines: queue.Queue[tuple[str, bytes]] = queue.Queue(100)
         # A buffered standard input would be locked by its thread when Python exits.
         keyboard = os.fdopen(0, "rb", buffering=0, closefd=False)
@@ -120,41 +135,90 @@ class Session:
         return checksums() != self.files_before if is_app() else BUILT.exists()
 
     def end_turn(self, result: Event) -> float | None:
-        """Returns how long to wait for a user's answer, if the task is not done."""
+        """Returns until when to wait for the agent's exit, or for a user's answer."""
         self.has_result = True
         failure = result.get("result") or result.get("subtype")
         self.error = str(failure) if result.get("is_error") else ""
-        if self.error or self.is_done() or self.input.closed:
+        if self.error or self.is_done():
             self.close()
+            seconds = ANSWER_SECONDS if self.has_queued_message else EXIT_SECONDS
+            self.has_queued_message = False
+            return time.monotonic() + seconds
+        # The end of a background command, such as a long build, starts another turn.
+        if self.input.closed:
             return None
         announce(f"The agent is waiting. Type an answer within {ANSWER_SECONDS:.0f} s.")
-        return ANSWER_SECONDS
+        return time.monotonic() + ANSWER_SECONDS
+
+    def next_line(self, deadline: float | None) -> tuple[str, bytes] | None:
+        """Returns None at the deadline, also if lines keep arriving."""
+        seconds = None if deadline is None else deadline - time.monotonic()
+        if seconds is None or seconds > 0:
+            with contextlib.suppress(queue.Empty):
+                return self.lines.get(timeout=seconds)
+        return None
 
     def follow(self) -> int:
-        """Handles both sides until the agent exits, and returns its exit code."""
-        display, wait = Display(), None
+        """Handles both sides until the agent is done, and returns its exit code."""
+        display = Display()
+        deadline = None
         while True:
-            try:
-                source, line = self.lines.get(timeout=wait)
-            except queue.Empty:
+            if (received := self.next_line(deadline)) is None:
+                if self.error or self.is_done():
+                    self.interrupt()
+                    return 0
                 self.close()
-                wait = None
+                deadline = None
                 continue
+            source, line = received
             text = line.decode(errors="replace")
             if source == "user":
                 if text.strip():
+                    if not self.input.closed:
+                        self.has_queued_message |= deadline is None
+                        deadline = None
                     self.send(text.strip())
-                    wait = None
             elif not line:
                 return self.agent.wait()
             elif (event := parse(text)) is None:
                 show(text)
             elif event.get("type") == "result":
-                wait = self.end_turn(event)
+                deadline = self.end_turn(event)
             else:
-                if event.get("type") == "assistant":
-                    wait, self.has_result = None, False
+                if is_of_a_turn(event):
+                    deadline = None
+                    self.has_result = False
                 display.event(event)
+
+    def interrupt(self) -> None:
+        self.agent.send_signal(signal.SIGINT)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.agent.wait(INTERRUPT_SECONDS)
+        self.agent.kill()
+
+    def end_leftovers(self) -> None:
+        """Kills what the agent has left running. A test server could hold the app's port."""
+        deadline = time.monotonic() + INTERRUPT_SECONDS
+        while (pids := processes_with(self.marker)) and time.monotonic() < deadline:
+            for pid in pids:
+                with contextlib.suppress(OSError):
+                    os.kill(pid, signal.SIGKILL)
+            time.sleep(0.02)
+
+
+def is_of_a_turn(event: Event) -> bool:
+    """Whether the agent itself is working. A subagent may go on in the background."""
+    is_from_model = event.get("type") in ("assistant", "stream_event")
+    return is_from_model and not event.get("parent_tool_use_id")
+
+
+def processes_with(variable: str) -> list[int]:
+    found = []
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            if variable.encode() in Path("/proc", pid, "environ").read_bytes():
+                found.append(int(pid))
+    return found
 
 
 def parse(line: str) -> Event | None:
@@ -188,6 +252,7 @@ def main() -> None:
     session = Session()
     session.send(task)
     code = session.follow()
+    session.end_leftovers()
     if session.error or code != 0:
         fail(f"the agent failed: {session.error or f'exit code {code}'}")
     if not session.has_result:

@@ -149,6 +149,30 @@ pub fn offers(config: &HostConfig, catalogue: &Catalogue) -> Result<Vec<Offer>, 
     Ok(offers_of(&profiles, config, catalogue))
 }
 
+/// A program on the host, and the profiles that need it.
+pub struct NeededProgram {
+    /// Its path on the host.
+    pub path: PathBuf,
+    /// The names of the profiles.
+    pub profiles: Vec<String>,
+}
+
+/// Finds the program `name`, if it is installed and a profile without an image needs it.
+pub fn needed_program(
+    config: &HostConfig,
+    catalogue: &Catalogue,
+    name: &str,
+) -> Result<Option<NeededProgram>, ProfileError> {
+    let mut profiles = profiles::load(config.profiles.as_deref())?;
+    profiles.retain(|_, it| it.image.is_none() && it.needs.iter().any(|needed| needed == name));
+    let path = tools::find(name, &tools::on_host(&config.tools, catalogue));
+    let needed = path.filter(|_| !profiles.is_empty());
+    Ok(needed.map(|path| NeededProgram {
+        path,
+        profiles: profiles.into_keys().collect(),
+    }))
+}
+
 fn offers_of(
     profiles: &BTreeMap<String, Arc<Profile>>,
     config: &HostConfig,

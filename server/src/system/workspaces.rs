@@ -79,6 +79,16 @@ pub fn workspace_profiles(config: &Config) -> anyhow::Result<Vec<Offer>> {
     Ok(workspaces::host::offers(&host, &super::catalogue(config)?)?)
 }
 
+/// Finds a program that profiles need, as a host with this configuration would.
+pub fn workspace_program(
+    config: &Config,
+    name: &str,
+) -> anyhow::Result<Option<workspaces::host::NeededProgram>> {
+    let host = host_config(config, String::new())?;
+    let catalogue = super::catalogue(config)?;
+    Ok(workspaces::host::needed_program(&host, &catalogue, name)?)
+}
+
 fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
     let (keys, machine) = (config.workspaces.clone(), Machine::this());
     Ok(HostConfig {

@@ -72,18 +72,25 @@ fn programs_of(bind: &Bind) -> Option<PathBuf> {
 
 /// Returns the host directories that correspond to the `PATH` of a native sandbox.
 pub(super) fn on_host(tools: &[PathBuf], catalogue: &Catalogue) -> Vec<PathBuf> {
-    let mut all = Host::this().program_directories(catalogue);
-    all.extend(tools.iter().flat_map(|it| [it.clone(), it.join("bin")]));
+    let mut all = Vec::from_iter(tools.iter().flat_map(|it| [it.clone(), it.join("bin")]));
+    all.extend(Host::this().program_directories(catalogue));
     all
+}
+
+/// Returns the path of a program in the first directory that has it.
+pub(super) fn find(name: &str, directories: &[PathBuf]) -> Option<PathBuf> {
+    directories
+        .iter()
+        .map(|it| it.join(name))
+        .find(|it| it.is_file())
 }
 
 /// Returns the programs that a profile lacks. The contents of an image are unknown until it runs.
 pub(super) fn missing(profile: &Profile, directories: &[PathBuf]) -> Vec<String> {
-    let is_installed = |name: &str| directories.iter().any(|it| it.join(name).is_file());
     profile
         .needs
         .iter()
-        .filter(|name| profile.image.is_none() && !is_installed(name))
+        .filter(|name| profile.image.is_none() && find(name, directories).is_none())
         .cloned()
         .collect()
 }
