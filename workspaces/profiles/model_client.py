@@ -5,6 +5,7 @@ import email.utils
 import http.client
 import json
 import os
+import signal
 import time
 import urllib.error
 import urllib.request
@@ -25,6 +26,8 @@ CONNECTION_ERRORS = (OSError, http.client.HTTPException)
 FORMAT_ERRORS = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
 # The finish reasons with which providers say that the model ended its reply by itself.
 NORMAL_ENDS = {"stop", "stop_sequence", "eos", "eos_token", "end_turn", "complete", "normal"}
+# How long the token counts may take to arrive after the end of a reply.
+USAGE_SECONDS = 10
 HINTS = {401: "; check apps.model_key_file", 404: "; check apps.model_url and apps.model"}
 
 
@@ -33,6 +36,8 @@ class Reply:
     text: str = ""
     # The finish reason. It is empty if the provider gave none, and None after a lost connection.
     finish: str | None = None
+    # How many tokens of the prompt the model has read, if the provider says so.
+    prompt_tokens: int | None = None
 
 
 def retry_delay(header: str, attempt: int) -> float:
@@ -53,7 +58,7 @@ def error_text(body: str) -> str:
     return body.strip()[:250]
 
 
-def send(path: str, body: object = None) -> http.client.HTTPResponse:
+def send(path: str, body: dict[str, object] | None = None) -> http.client.HTTPResponse:
     """Sends a request, and repeats it while the API is busy or unreachable."""
     request = urllib.request.Request(
         os.environ["OPENAI_BASE_URL"].rstrip("/") + path,
@@ -68,9 +73,13 @@ def send(path: str, body: object = None) -> http.client.HTTPResponse:
             return response
         except urllib.error.HTTPError as error:
             problem = f"returned {error.code}"
+            text = error.read(65536).decode(errors="replace")
+            # Some providers refuse every parameter that they do not know.
+            if body and "stream_options" in body and "stream_options" in text:
+                return send(path, {key: it for key, it in body.items() if key != "stream_options"})
             # The text of a 401 often quotes the key.
             if error.code != 401:
-                problem += f" ({error_text(error.read(65536).decode(errors='replace'))})"
+                problem += f" ({error_text(text)})"
             delay = retry_delay(error.headers.get("Retry-After", ""), attempt)
             if error.code not in RETRIED_STATUSES or delay > LONGEST_WAIT_SECONDS:
                 fail(f"the model's API {problem}{HINTS.get(error.code, '')}")
@@ -144,16 +153,44 @@ def parse(event: str) -> tuple[str, str, str]:
         fail(f"the reply is not a chat completion; check apps.model_url: {event[:100]}")
 
 
+def prompt_tokens(event: str) -> int | None:
+    with contextlib.suppress(*FORMAT_ERRORS, OverflowError):
+        return int(json.loads(event)["usage"]["prompt_tokens"])
+    return None
+
+
+def late_prompt_tokens(rest: Iterator[str]) -> int | None:
+    """Reads the count from the events after the finish reason, where most providers put it."""
+
+    def give_up(*_: object) -> None:
+        raise TimeoutError
+
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(USAGE_SECONDS)
+    try:
+        for event in rest:
+            if (count := prompt_tokens(event)) or event == "[DONE]":
+                return count
+        return None
+    finally:
+        signal.alarm(0)
+
+
 def complete(request: dict[str, object], grown: Callable[[int], None]) -> Reply:
     """Shows the reply as it arrives, and calls `grown` with its length so far."""
     reply, length = Reply(), 0
-    response = send("/chat/completions", {"stream": True} | request)
+    request = {"stream": True} | request
+    if request["stream"]:
+        request.setdefault("stream_options", {"include_usage": True})
+    response = send("/chat/completions", request)
+    received = events(response)
     with response, contextlib.suppress(*CONNECTION_ERRORS):
-        for event in events(response):
+        for event in received:
             if event == "[DONE]":
                 reply.finish = ""
                 break
             reasoning, text, finish = parse(event)
+            reply.prompt_tokens = prompt_tokens(event) or reply.prompt_tokens
             show(reasoning + text)
             reply.text += text
             length += len(reasoning + text)
@@ -164,6 +201,7 @@ def complete(request: dict[str, object], grown: Callable[[int], None]) -> Reply:
                 fail("the provider's content filter stopped the reply")
             if finish:
                 reply.finish = finish
+                reply.prompt_tokens = reply.prompt_tokens or late_prompt_tokens(received)
                 break
     show("\n")
     return reply

@@ -20,6 +20,10 @@ UNSENT = {"node_modules", "__pycache__", "venv"}
 # Lock files are large, and the others are what a running app keeps for itself.
 ONLY_NAMED = re.compile(r"(?i)(-lock\.\w+|\.(lock|key|pem|db|sqlite3?|log))$|secret|credential")
 MOST_NAMED = 50
+# Tokenizers first split a text into pieces like these, and need at least one token for each.
+TOKEN_PIECES = re.compile(r"[^\w\n]?[^\W\d]{1,12}|\d{1,3}|[^\w\s]+")
+# No model has a smaller context. Proxies that do not count report numbers such as 0 or 1.
+SMALLEST_CONTEXT_TOKENS = 200
 
 INSTRUCTIONS = """\
 You write small, complete web apps. Reply only with files.
@@ -105,6 +109,17 @@ def save(files: dict[str, str], known: set[Path]) -> tuple[list[str], list[str]]
     return saved, unseen
 
 
+def check_whole_prompt(messages: list[dict[str, str]], tokens_read: int | None) -> None:
+    """Fails if the server has cut the prompt to its context. Ollama does so without an error."""
+    text = "\n".join(it["content"] for it in messages)
+    fewest_tokens = min(len(TOKEN_PIECES.findall(text)), len(text) // 5) * 9 // 10
+    if tokens_read and SMALLEST_CONTEXT_TOKENS <= tokens_read < fewest_tokens:
+        fail(
+            f"the model's server cut the prompt to {tokens_read} of more than {fewest_tokens} "
+            "tokens; raise its context length (OLLAMA_CONTEXT_LENGTH in Ollama)"
+        )
+
+
 def absent_files() -> set[str]:
     """Returns what a static page lacks. A server can provide such paths in other ways."""
     is_static = list(filter(os.path.isfile, ENTRIES)) == ["index.html"]
@@ -125,6 +140,7 @@ def main() -> None:
     for _ in range(REPLIES):
         request = options() | {"model": model, "messages": messages}
         reply = model_client.complete(request, Progress())
+        check_whole_prompt(messages, reply.prompt_tokens)
         is_complete = reply.finish in model_client.NORMAL_ENDS
         files, cut = model_files.extract(reply.text, is_complete)
         new, unseen = save(files, known)

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::app_failures::{file_names, page};
 use super::{WorkspaceFixture, races, shell};
 use crate::common::http::get;
+use crate::common::server::GAVEL;
 use crate::common::workspaces::{TerminalClient, make, when};
 
 const KEY: &str = "sk-made-up";
@@ -115,6 +116,13 @@ impl Call {
 
     fn finish(self, reason: &str) {
         self.event(&json!({"delta": {}, "finish_reason": reason}));
+    }
+
+    /// Ends a stream as OpenAI and Ollama do, with the token counts after the finish reason.
+    fn finish_with_usage(self, prompt_tokens: usize) {
+        let usage = json!({"choices": [], "usage": {"prompt_tokens": prompt_tokens}});
+        self.event(&json!({"delta": {}, "finish_reason": "stop"}))
+            .send(&format!("data: {usage}\n\ndata: [DONE]\n\n"));
     }
 
     fn event(self, choice: &Value) -> Self {
@@ -296,6 +304,38 @@ fn loosely_formatted_replies_are_understood() {
     assert_eq!(page(&app, "/README.md"), "```sh\nls\n```\nEnd\n");
 }
 
+#[test]
+fn reply_to_a_cut_prompt_replaces_no_file() {
+    let mock = Mock::with(&["apps.model=m", &super::builders::own_cpu()]);
+    let old = "<p class=\"note\">One more line of the old page.</p>\n".repeat(800);
+    let files = json!([{"name": "index.html", "content": old}]);
+    let change = |prompt: &str| make(mock.yard.url(), &json!({"prompt": prompt, "files": files}));
+
+    let id = change("streamed");
+    let call = mock.call();
+    assert!(call.body.contains(r#""include_usage": true"#));
+    call.begin(PAGE).finish_with_usage(4096);
+    let end = mock.check_failure(&id, "OLLAMA_CONTEXT_LENGTH");
+    assert!(!end["logs"].to_string().contains("Wrote"), "{end}");
+
+    // This provider knows neither the option nor streaming.
+    let id = change("at once");
+    let refusal = json!({"detail": [{"loc": ["body", "stream_options"], "msg": "not permitted"}]});
+    mock.call().json("422 Invalid", &refusal);
+    let call = mock.call();
+    assert!(!call.body.contains("stream_options"));
+    let choice = json!({"message": {"content": PAGE}, "finish_reason": "stop"});
+    let whole = json!({"choices": [choice], "usage": {"prompt_tokens": 4096}});
+    call.json("200 OK", &whole);
+    mock.check_failure(&id, "cut the prompt to 4096");
+
+    for (prompt, tokens) in [("whole", old.len() / 4), ("not counted", 0)] {
+        let id = change(prompt);
+        mock.call().begin(PAGE).finish_with_usage(tokens);
+        assert_eq!(page(&mock.ready(&id), "/"), "<h1>Café</h1>\n");
+    }
+}
+
 /// Speaks Claude Code's `stream-json`: it asks a question, and builds if the answer is right.
 const AGENT: &str = r#"#!/bin/sh
 read -r task
@@ -315,7 +355,22 @@ case $answer in
 esac
 cat"#;
 
+/// Reports its result, and then waits for a server that it has left on the app's port. It ignores
+/// SIGINT if the prompt says so.
+const LINGERING_AGENT: &str = r#"#!/bin/sh
+read -r task
+case $task in *stubborn*) trap '' INT ;; esac
+mkdir /tmp/test; echo left behind >/tmp/test/index.html
+setsid python3 -m http.server -b 127.0.0.1 -d /tmp/test "${PORT:-3000}" 2>/dev/null &
+echo written >index.html; touch /tmp/built
+echo '{"type":"result","is_error":false}'
+while sleep 0.2; do echo '{"type":"system","subtype":"task_progress"}'; done"#;
+
 fn with_agent() -> (WorkspaceFixture, TcpListener) {
+    with_agent_script(AGENT)
+}
+
+fn with_agent_script(script: &str) -> (WorkspaceFixture, TcpListener) {
     let unused = TcpListener::bind("127.0.0.1:0").unwrap();
     let config = format!(
         "[[workspaces.secrets]]\nname = 'claude'\nurl = 'http://{}'\nheader = 'x-api-key'\nfile = 'key'",
@@ -324,7 +379,7 @@ fn with_agent() -> (WorkspaceFixture, TcpListener) {
     let files = [
         ("gavel.toml", &*config),
         ("key", KEY),
-        ("tools/claude", AGENT),
+        ("tools/claude", script),
     ];
     (
         WorkspaceFixture::with(&files, &[&super::builders::own_cpu()]),
@@ -369,4 +424,34 @@ fn the_agent_shows_its_work_and_takes_input_in_a_race() {
         terminal.types(answer);
         assert_eq!(races::result(&mut feed)["winner"], winner);
     }
+}
+
+#[test]
+fn agent_that_has_reported_is_done_although_its_command_still_runs() {
+    let (yard, _api) = with_agent_script(LINGERING_AGENT);
+    for prompt in ["polite", "stubborn"] {
+        let body = json!({"profile": "claude-code", "prompt": prompt});
+        let app = when(yard.url(), &make(yard.url(), &body), "ready");
+        assert_eq!(page(&app, "/"), "written\n");
+    }
+    let (_, mut feed) = races::start(&yard, &["claude-code"]);
+    assert_eq!(races::result(&mut feed)["winner"], "claude-code");
+}
+
+#[test]
+fn doctor_names_an_agent_that_does_not_start() {
+    let (yard, _api) = with_agent_script("#!/bin/sh\necho 'no native binary' >&2; exit 1");
+    let doctor = || {
+        let settings = "GAVEL_WORKSPACES_TOOLS=tools GAVEL_LANGUAGES_ONLY=bash";
+        let line = format!("{settings} {GAVEL} doctor --quick | grep 'profile claude-standard'");
+        shell(yard.dir.path(), &line)
+    };
+    let broken = doctor();
+    assert!(
+        broken.starts_with("off") && broken.contains("no native binary"),
+        "{broken}"
+    );
+    let agent = yard.dir.path().join("tools/claude");
+    std::fs::write(agent, "#!/bin/sh\ntest \"$1\" = --version").unwrap();
+    assert!(doctor().starts_with("ok"));
 }
