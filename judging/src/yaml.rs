@@ -7,6 +7,8 @@
 //! Readers of settings convert values with [`read`] or [`convert`], and add the file and the key to
 //! the error.
 
+mod errors;
+
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -27,7 +29,7 @@ pub struct InvalidValue {
 /// # Errors
 /// Returns the position and cause if the text is not valid YAML or not a map.
 pub fn parse(text: &str) -> Result<Map<String, Value>, String> {
-    parse_with(text, options())
+    parse_with(text, options(), Scalars::AsSpelled)
 }
 
 /// Like [`parse`], for a file of a problem package, which a client may have uploaded. A node takes
@@ -40,19 +42,23 @@ pub fn parse_untrusted(text: &str) -> Result<Map<String, Value>, String> {
         max_total_scalar_bytes: 8 << 20,
         max_recorded_anchor_bytes: 8 << 20,
     };
-    parse_with(text, options)
+    parse_with(text, options, Scalars::AsSpelled)
 }
 
-fn parse_with(text: &str, options: serde_saphyr::Options) -> Result<Map<String, Value>, String> {
-    let node: Spanned<Node> =
-        serde_saphyr::from_str_with_options(text, options).map_err(|error| error.to_string())?;
-    map(as_typed(node, text))
-}
-
-/// Like `parse`, but every value has the type that YAML assigns to it.
+/// Like `parse`, but every value has the type that YAML assigns to it. A number that is not finite
+/// stays text.
 pub fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
-    let value = serde_saphyr::from_str_with_options(text, options());
-    map(value.map_err(|error| error.to_string())?)
+    parse_with(text, options(), Scalars::Typed)
+}
+
+fn parse_with(
+    text: &str,
+    options: serde_saphyr::Options,
+    scalars: Scalars,
+) -> Result<Map<String, Value>, String> {
+    let node = serde_saphyr::from_str_with_options(text, options);
+    let node = node.map_err(|error| errors::describe(&error))?;
+    map(to_value(node, text, scalars))
 }
 
 /// Parses a YAML document that is a list of maps.
@@ -60,11 +66,10 @@ pub fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
 /// # Errors
 /// Fails if the text is not valid YAML or not a list of maps. The message does not quote the text.
 pub fn parse_list(text: &str) -> Result<Vec<Map<String, Value>>, String> {
-    let node = serde_saphyr::from_str_with_options(text, options()).map_err(|error| {
-        let line = error.location().map_or(1, |at| at.line());
-        format!("not valid YAML in line {line}")
-    })?;
-    serde_json::from_value(as_typed(node, text)).map_err(|_| "not a list of maps".to_owned())
+    let node = serde_saphyr::from_str_with_options(text, options());
+    let node = node.map_err(|error| format!("not valid YAML in {}", errors::describe(&error)))?;
+    let list = to_value(node, text, Scalars::AsSpelled);
+    serde_json::from_value(list).map_err(|_| "not a list of maps".to_owned())
 }
 
 fn map(value: Value) -> Result<Map<String, Value>, String> {
@@ -80,14 +85,23 @@ enum Node {
     Null,
     Flag(bool),
     Number(Number),
+    /// A number that no float can hold, such as `40e81735`, or an infinity.
+    NotFinite(f64),
     Text(String),
     List(Vec<Spanned<Self>>),
     Map(Vec<(String, Spanned<Self>)>),
 }
 
-/// Converts a node to a value. A scalar that would print differently from its source text becomes a
-/// string.
-fn as_typed(node: Spanned<Node>, source: &str) -> Value {
+/// What becomes of a scalar that would print differently from its source text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scalars {
+    /// It becomes a string.
+    AsSpelled,
+    /// It keeps its type.
+    Typed,
+}
+
+fn to_value(node: Spanned<Node>, source: &str, scalars: Scalars) -> Value {
     let place = node.defined.span();
     let spelled = || {
         let begin = usize::try_from(place.byte_offset()?).ok()?;
@@ -96,12 +110,13 @@ fn as_typed(node: Spanned<Node>, source: &str) -> Value {
         let text = source.get(begin..end)?.trim();
         (!text.is_empty() && !text.starts_with('!')).then(|| text.to_owned())
     };
-    let unless_spelled = |value: Value, printed: &str| match spelled() {
+    let kept_spelling = || spelled().filter(|_| scalars == Scalars::AsSpelled);
+    let unless_spelled = |value: Value, printed: &str| match kept_spelling() {
         Some(text) if text != printed => Value::String(text),
         _ => value,
     };
     match node.value {
-        Node::Null => match spelled() {
+        Node::Null => match kept_spelling() {
             Some(text) if ["Null", "NULL"].contains(&text.as_str()) => Value::String(text),
             _ => Value::Null,
         },
@@ -110,16 +125,17 @@ fn as_typed(node: Spanned<Node>, source: &str) -> Value {
             let printed = number.to_string();
             unless_spelled(Value::Number(number), &printed)
         }
+        Node::NotFinite(number) => Value::String(spelled().unwrap_or_else(|| number.to_string())),
         Node::Text(text) => Value::String(text),
         Node::List(nodes) => nodes
             .into_iter()
-            .map(|node| as_typed(node, source))
+            .map(|node| to_value(node, source, scalars))
             .collect(),
         Node::Map(entries) => {
             let entries = entries.into_iter();
             Value::Object(
                 entries
-                    .map(|(key, node)| (key, as_typed(node, source)))
+                    .map(|(key, node)| (key, to_value(node, source, scalars)))
                     .collect(),
             )
         }
@@ -154,7 +170,7 @@ impl<'de> Deserialize<'de> for Node {
             }
 
             fn visit_f64<E>(self, number: f64) -> Result<Node, E> {
-                Ok(Number::from_f64(number).map_or(Node::Null, Node::Number))
+                Ok(Number::from_f64(number).map_or(Node::NotFinite(number), Node::Number))
             }
 
             fn visit_str<E>(self, text: &str) -> Result<Node, E> {
@@ -191,16 +207,18 @@ impl<'de> Deserialize<'de> for Node {
 /// # Errors
 /// Returns the position of a duplicate key, or the reason why the text is not valid YAML.
 pub fn parse_strict(text: &str) -> Result<(), String> {
-    let options = serde_saphyr::options! { with_snippet: false };
+    let mut options = options();
+    options.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::Error;
     match serde_saphyr::from_str_with_options::<Value>(text, options) {
         Ok(_) => Ok(()),
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(errors::describe(&error)),
     }
 }
 
 fn options() -> serde_saphyr::Options {
     serde_saphyr::options! {
         duplicate_keys: serde_saphyr::options::DuplicateKeyPolicy::LastWins,
+        non_finite_float_policy: serde_saphyr::NonFiniteFloatPolicy::PassThrough,
         with_snippet: false,
     }
 }
@@ -275,7 +293,10 @@ pub fn number(value: &Value) -> Option<f64> {
         Value::Number(number) => number.as_f64(),
         Value::String(text) => {
             let text = text.trim();
-            let plain = text.parse().ok();
+            // `inf` is meant to be infinite, but `1e999` is too large.
+            let has_digits = text.contains(|letter: char| letter.is_ascii_digit());
+            let plain = text.parse::<f64>().ok();
+            let plain = plain.filter(|number| number.is_finite() || !has_digits);
             plain.or_else(|| {
                 serde_saphyr::from_str::<u64>(text)
                     .ok()
@@ -390,6 +411,11 @@ mod tests {
             "1.10",
             "0x3f3f3f3f",
             "1e9",
+            "40e81735",
+            "-1e999",
+            "1e-999",
+            ".inf",
+            ".NaN",
             "No",
             "N",
             "True",
@@ -447,5 +473,14 @@ mod tests {
         assert_eq!((list("a"), list("z")), (Ok(None), Ok(None)));
         assert_eq!(list("b").unwrap().unwrap(), ["x", "007"]);
         assert_eq!(list("c").unwrap_err(), "must be a list, found [[]]");
+    }
+
+    #[test]
+    fn text_like_a_huge_number_is_no_error_and_no_number() {
+        let text = "name: 40e81735";
+        assert_eq!(parse_strict(text), Ok(()));
+        assert_eq!(parse_typed(text).unwrap()["name"], "40e81735");
+        assert_eq!(parse_list("- name: 1e999").unwrap()[0]["name"], "1e999");
+        assert_eq!(number(&parse(text).unwrap()["name"]), None);
     }
 }
