@@ -101,7 +101,7 @@ pub fn parse_local_time(text: &str, default_zone: Option<&str>) -> Result<Timest
     };
     let named = named.filter(|(_, zone)| zone.starts_with(|it: char| it.is_ascii_alphabetic()));
     let (local, zone) = named.map_or((text, default_zone), |(local, zone)| (local, Some(zone)));
-    let local = local.trim();
+    let local = with_padded_hour(local.trim());
     // YAML allows a space before the offset.
     if let Some(time) = parse_time(&local.replace(" +", "+").replace(" -", "-")) {
         return Ok(time);
@@ -110,12 +110,34 @@ pub fn parse_local_time(text: &str, default_zone: Option<&str>) -> Result<Timest
     let as_utc = parse_time(&format!("{local}Z"));
     let as_utc = as_utc.ok_or_else(|| format!("must be like {example}"))?;
     let zone = zone.ok_or_else(|| format!("needs an offset or a time zone, like {example}"))?;
-    let zone = TimeZone::get(if zone == "Z" { "UTC" } else { zone });
-    let zone = zone.map_err(|_| "has an unknown time zone; use a name like Europe/Berlin")?;
+    if let Some(offset) = parse_offset_zone(zone) {
+        return Ok(Timestamp(as_utc.0 - offset));
+    }
+    let zone = TimeZone::get(zone);
+    let zone = zone.map_err(|_| "has an unknown time zone; use one like Europe/Berlin or UTC+8")?;
     let local = EPOCH.saturating_add(SignedDuration::from_millis(as_utc.0));
     let time = zone.to_ambiguous_timestamp(local).unambiguous();
     let time = time.map_err(|_| "is skipped or repeated when the clocks change; give an offset")?;
     Ok(Timestamp(time.as_millisecond()))
+}
+
+/// Turns `2027-01-09 9:00` into `2027-01-09 09:00`.
+fn with_padded_hour(text: &str) -> String {
+    match text.split_once(['T', 't', ' ']) {
+        Some((date, clock)) if clock.find(':') == Some(1) => format!("{date} 0{clock}"),
+        _ => text.to_owned(),
+    }
+}
+
+/// Returns the milliseconds by which a zone like `UTC+8`, `GMT-3:30` or `+08:00` is ahead of UTC.
+fn parse_offset_zone(zone: &str) -> Option<i64> {
+    let zone = zone.trim().to_ascii_uppercase();
+    let offset = zone.strip_prefix("UTC").or(zone.strip_prefix("GMT"));
+    let offset = offset.unwrap_or(&zone);
+    let (sign, clock) = offset.split_at_checked(1)?;
+    let has_short_hour = clock.find(':').unwrap_or(clock.len()) == 1;
+    let padding = if has_short_hour { "0" } else { "" };
+    parse_zone(&format!("{sign}{padding}{clock}"))
 }
 
 /// Parses a length as organisers write it: RELTIME, or whole numbers with units such as `1h30m`.
@@ -248,6 +270,13 @@ mod tests {
         check("2027-01-09 09:00 Mars/Olympus", None, "has an unknown");
         check("2027-03-28 02:30 Europe/Berlin", None, "is skipped");
         check("2027-10-31 02:30 Europe/Berlin", None, "is skipped");
+        check("2027-07-01 9:00 Europe/Berlin", None, "2027-07-01T07:00");
+        check("2027-07-01T9:00:00+02:00", None, "2027-07-01T07:00");
+        check("2027-07-01 9:00 UTC+8", None, "2027-07-01T01:00");
+        check("2027-07-01 09:00", Some("gmt-3:30"), "2027-07-01T12:30");
+        check("2027-07-01 09:00", Some("+08:00"), "2027-07-01T01:00");
+        check("2027-07-01 09:00 Z", None, "2027-07-01T09:00");
+        check("2027-07-01 09:00 UTC+25", None, "has an unknown");
         check("tomorrow", None, "must be like");
     }
 
