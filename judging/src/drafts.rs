@@ -11,6 +11,7 @@ use crate::answers::is_packed;
 use crate::bytes::from_base64;
 use crate::codes::Code;
 use crate::submissions::{SourceFile, is_file_name};
+use crate::text;
 
 /// The reason why a draft is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -174,7 +175,7 @@ pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), DraftErro
     check_size(files.iter().map(|file| file.content.len()).sum(), bounds)
 }
 
-/// Rejects files that are not text.
+/// Rejects sources that are not text. They may be UTF-16, which is converted for the compiler.
 ///
 /// # Errors
 /// [`Code::InvalidSource`].
@@ -182,9 +183,24 @@ pub fn check_texts(files: &[SourceFile]) -> Result<(), DraftError> {
     files.iter().try_for_each(check_text)
 }
 
+/// Like [`check_texts`], for answers. They are compared as they are, so UTF-16 is rejected.
+///
+/// # Errors
+/// [`Code::InvalidSource`].
+pub fn check_answers(files: &[SourceFile]) -> Result<(), DraftError> {
+    if let Some(file) = files.iter().find(|file| text::is_utf16(&file.content)) {
+        let sentence = format!("{:?} is UTF-16: save it as UTF-8", file.name);
+        return Err(DraftError::new(Code::InvalidSource, sentence));
+    }
+    check_texts(files)
+}
+
 fn check_text(file: &SourceFile) -> Result<(), DraftError> {
-    if file.content.contains(&0) {
-        let sentence = format!("{:?} is not text: it contains a NUL byte", file.name);
+    if text::as_utf8(&file.content).contains(&0) {
+        let sentence = format!(
+            "{:?} is not text: it contains a NUL byte; if it is a source, save it as UTF-8",
+            file.name
+        );
         return Err(DraftError::new(Code::InvalidSource, sentence));
     }
     Ok(())
@@ -208,4 +224,29 @@ fn check_name(name: &str) -> Result<(), DraftError> {
         "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters or a leading '.'"
     );
     Err(DraftError::new(Code::InvalidFileName, sentence))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn files(content: &[u8]) -> [SourceFile; 1] {
+        [SourceFile {
+            name: "a.py".to_owned(),
+            content: content.to_vec(),
+        }]
+    }
+
+    #[test]
+    fn a_source_may_be_utf16_but_an_answer_may_not() {
+        for content in [b"\xff\xfe1\0", b"\xfe\xff\x001"] {
+            assert_eq!(check_texts(&files(content)), Ok(()));
+            let refused = check_answers(&files(content)).unwrap_err();
+            assert_eq!(refused.sentence, "\"a.py\" is UTF-16: save it as UTF-8");
+        }
+        for content in [&b"1\0"[..], b"\xff\xfe\0\0", b"\xff\xfe1\0\0"] {
+            let refused = check_texts(&files(content)).unwrap_err();
+            assert!(refused.sentence.contains("NUL"), "{refused}");
+        }
+    }
 }

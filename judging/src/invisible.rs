@@ -3,6 +3,8 @@
 
 use std::fmt;
 
+use crate::text::is_utf16;
+
 /// How much of a text is searched, in bytes.
 pub const SEARCHED_BYTES: usize = 64 << 10;
 
@@ -14,7 +16,8 @@ pub struct Invisible {
 }
 
 impl Invisible {
-    fn of(character: char) -> Option<Self> {
+    /// Returns `None` for a character that is visible, or ordinary white space.
+    pub(crate) fn of(character: char) -> Option<Self> {
         let name = match character {
             '\u{feff}' => "a byte order mark",
             '\0' => "a NUL character",
@@ -38,7 +41,6 @@ impl Invisible {
     /// Returns the first invisible character near the start of `text` that `other` does not have.
     #[must_use]
     pub fn only_in(text: &[u8], other: &[u8]) -> Option<Self> {
-        let is_utf16 = |it: &[u8]| it.starts_with(b"\xff\xfe") || it.starts_with(b"\xfe\xff");
         if is_utf16(text) && !is_utf16(other) {
             return Some(Self {
                 character: '\u{feff}',

@@ -1,6 +1,7 @@
 //! Decodes text files in common encodings: UTF-8 with or without a byte-order mark, and UTF-16,
 //! which Windows calls "Unicode".
 
+use std::borrow::Cow;
 use std::path::Path;
 use std::{fmt, fs, io};
 
@@ -50,13 +51,27 @@ pub fn strip_bom(bytes: &[u8]) -> &[u8] {
 /// of the program, and none reads UTF-16.
 #[must_use]
 pub fn for_compilers(source: Vec<u8>) -> Vec<u8> {
-    let has_mark = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"]
-        .iter()
-        .any(|mark| source.starts_with(mark));
-    match has_mark.then(|| decode(&source)) {
-        Some(Ok((text, _))) => text.into_bytes(),
-        _ => source,
+    match as_utf8(&source) {
+        Cow::Borrowed(rest) if rest.len() == source.len() => source,
+        converted => converted.into_owned(),
     }
+}
+
+/// Converts UTF-16 to UTF-8, and removes a byte-order mark. Any other bytes stay as they are.
+#[must_use]
+pub fn as_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
+    if is_utf16(bytes)
+        && let Ok((text, _)) = decode(bytes)
+    {
+        return text.into_bytes().into();
+    }
+    strip_bom(bytes).into()
+}
+
+/// Returns whether the bytes begin with the byte-order mark of UTF-16.
+#[must_use]
+pub fn is_utf16(bytes: &[u8]) -> bool {
+    matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..])
 }
 
 /// Decodes a text, removes its byte-order mark, and also returns the detected encoding.

@@ -158,19 +158,18 @@ pub(super) fn by_extension(api: &Api, files: &[PathBuf]) -> anyhow::Result<Strin
     let Languages { languages } = api
         .get("/api/v1/languages")?
         .context("the server does not list its languages")?;
-    let fits = |language: &&Language| {
-        language.detected
-            && files.iter().any(|file| {
-                let extension = file
-                    .extension()
-                    .and_then(|extension| extension.to_str())
-                    .unwrap_or_default();
-                language
-                    .extensions
-                    .iter()
-                    .any(|known| known.trim_start_matches('.') == extension)
-            })
+    let is_for = |language: &Language, extension: &str| {
+        let mut known = language.extensions.iter();
+        language.detected && known.any(|known| known.trim_start_matches('.') == extension)
     };
+    // `.C` is C++, but `.PY` is only `.py` in capitals.
+    let usual = |written: &str| match languages.iter().any(|it| is_for(it, written)) {
+        true => written.to_owned(),
+        false => written.to_lowercase(),
+    };
+    let written = files.iter().filter_map(|file| file.extension()?.to_str());
+    let extensions = Vec::from_iter(written.map(usual));
+    let fits = |language: &&Language| extensions.iter().any(|it| is_for(language, it));
     let found: Vec<&str> = languages
         .iter()
         .filter(fits)

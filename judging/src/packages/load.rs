@@ -1,7 +1,5 @@
 //! Loads a package by calling the module for each of its parts in turn.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 use super::context::Context;
@@ -10,13 +8,14 @@ use super::groups::Grader;
 use super::ini::Ini;
 use super::metadata::{self, Metadata};
 use super::package::ProgramSource;
-use super::package::{ProblemPackage, Testcase, Validation};
+use super::package::{ProblemPackage, Validation};
 use super::programs::{self};
 use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{Dir, Entry, Leniency, Tree};
 use super::{
-    communication, function, hash, jury, named_files, program_settings, scoring, statements,
+    communication, encodings, function, hash, jury, named_files, program_settings, scoring,
+    statements,
 };
 use crate::ids::ProblemId;
 
@@ -52,7 +51,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
         has_static_validator: static_validator.is_some(),
     };
     let (mut groups, mut testcases) = testdata::read(&context)?;
-    warn_of_encodings(&tree, &testcases);
+    encodings::warn(&tree, &testcases);
     let scoring = scoring::read(&context, &mut groups, &mut testcases)?;
     let uses_grader = groups
         .iter()
@@ -144,43 +143,6 @@ fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
     package.warnings = warnings;
     package.misnamed = misnamed.into_iter().collect();
     package
-}
-
-/// Warns about byte-order marks and Windows line endings in test data. Programs read the data
-/// unchanged, so a mark becomes part of the first word, and a carriage return part of each line.
-fn warn_of_encodings(tree: &Tree, testcases: &[Testcase]) {
-    let mut from_windows = Vec::new();
-    let files = testcases
-        .iter()
-        .flat_map(|testcase| [(&testcase.input, true), (&testcase.answer, false)]);
-    for (path, is_input) in files {
-        let mut first = [0; 4096];
-        let read = File::open(path).and_then(|mut file| file.read(&mut first));
-        // Devices and unreadable files are reported elsewhere.
-        let first = &first[..read.unwrap_or(0)];
-        let shown = path.strip_prefix(tree.root()).unwrap_or(path);
-        match first {
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-                tree.warn(shown, "is UTF-16: programs cannot read it");
-            }
-            [0xef, 0xbb, 0xbf, ..] => tree.warn(
-                shown,
-                "begins with a byte-order mark, which programs read as a part of the first word",
-            ),
-            _ if is_input && first.windows(2).any(|pair| pair == b"\r\n") => {
-                from_windows.push(shown);
-            }
-            _ => {}
-        }
-    }
-    if let Some((first, others)) = from_windows.split_first() {
-        let others = match others.len() {
-            0 => String::new(),
-            many => format!("; other inputs affected: {many}"),
-        };
-        let what = "has Windows line endings, which programs read as a part of each line";
-        tree.warn(first, format!("{what}{others}"));
-    }
 }
 
 /// Returns whether a directory is a problem package. A legacy package needs no settings.

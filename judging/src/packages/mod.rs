@@ -14,6 +14,7 @@ pub mod constants;
 mod context;
 mod conventions;
 mod default_grader;
+mod encodings;
 mod error;
 mod expectations;
 mod extended;

@@ -326,13 +326,45 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
     }))
 }
 
-/// The beginning of `bytes` as printable ASCII: other bytes as `\n` or `\x07`, cut after 64 bytes
-/// with `...`.
+/// Returns the beginning of `bytes` as text, cut after 64 bytes with `...`. Invisible characters
+/// and bytes that are not UTF-8 are escaped, as in `\n` or `\x07`.
 pub(super) fn excerpt(bytes: &[u8]) -> String {
     const CAP: usize = 64;
-    let mut text: String = bytes[..bytes.len().min(CAP)].escape_ascii().to_string();
-    if bytes.len() > CAP {
+    // A character that begins before the cut is shown whole.
+    let after = bytes.iter().skip(CAP).take(3);
+    let continuation = after.take_while(|byte| (0x80..0xc0).contains(*byte));
+    let end = bytes.len().min(CAP) + continuation.count();
+    let mut text = String::new();
+    for chunk in bytes[..end].utf8_chunks() {
+        for letter in chunk.valid().chars() {
+            if letter.is_ascii() || Invisible::of(letter).is_some() {
+                let mut buffer = [0; 4];
+                let encoded = letter.encode_utf8(&mut buffer).as_bytes();
+                text.extend(encoded.escape_ascii().map(char::from));
+            } else {
+                text.push(letter);
+            }
+        }
+        text.extend(chunk.invalid().escape_ascii().map(char::from));
+    }
+    if bytes.len() > end {
         text.push_str("...");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::excerpt;
+
+    #[test]
+    fn excerpts_show_utf8_as_text() {
+        assert_eq!(excerpt("Да 正确\n".as_bytes()), r"Да 正确\n");
+        assert_eq!(excerpt(b"\xc4\xe0\x07"), r"\xc4\xe0\x07");
+        assert_eq!(
+            excerpt("1\u{a0}2\u{202e}".as_bytes()),
+            r"1\xc2\xa02\xe2\x80\xae"
+        );
+        assert_eq!(excerpt("正".repeat(30).as_bytes()), "正".repeat(22) + "...");
+    }
 }

@@ -63,7 +63,7 @@ pub struct Language {
     pub packages: Packages,
     /// Host paths needed in the sandbox besides `/usr/bin`, `/usr/lib*` and `/usr/include`.
     pub host: HostNeeds,
-    /// Naming rules for source files.
+    /// Rules for the names and the content of source files.
     pub source: SourceRules,
     /// How the entry file or main class is found.
     pub entry: EntryRule,
@@ -176,6 +176,10 @@ pub struct SourceRules {
     /// The compiler derives a module name from the file name, so that has to be an identifier.
     #[serde(default)]
     pub identifier: bool,
+    /// Whether the compiler refuses `//` and `/* */` comments that are not UTF-8, so that their
+    /// other bytes have to be replaced.
+    #[serde(default)]
+    pub repair_comments: bool,
 }
 
 /// The kind of entry point that a language has.

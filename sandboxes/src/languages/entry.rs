@@ -193,14 +193,15 @@ fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'$' || byte >= 0x80
 }
 
-fn length_until(rest: &[u8], end: &[u8], from: usize) -> usize {
+/// Returns the length through the first `end` after `from` bytes, or all of `rest` without one.
+pub(super) fn length_until(rest: &[u8], end: &[u8], from: usize) -> usize {
     rest.get(from..)
         .and_then(|tail| tail.windows(end.len()).position(|window| window == end))
         .map_or(rest.len(), |found| from + found + end.len())
 }
 
 /// Returns the length of a literal. An unterminated literal ends at the end of the line.
-fn literal_length(rest: &[u8], quote: u8) -> usize {
+pub(super) fn literal_length(rest: &[u8], quote: u8) -> usize {
     let mut at = 1;
     while at < rest.len() {
         match rest[at] {

@@ -13,6 +13,7 @@ mod architecture;
 mod artifact;
 mod catalogue;
 mod class_file;
+mod comments;
 mod compile;
 mod content_rule;
 mod definition;

@@ -7,8 +7,8 @@
 //! character that a shell interprets.
 
 use super::definition::Language;
-use super::entry;
 use super::sources::{SourceFile, Sources};
+use super::{comments, entry};
 
 /// File stems that are scripts even without a `#!` line, in languages that run a directory.
 const SCRIPTS: [&str; 3] = ["build", "compile", "run"];
@@ -29,7 +29,7 @@ pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec
     let mut sources = sources.clone();
     for file in sources.files.iter_mut().chain(&mut sources.beside) {
         if is_code(language, file) {
-            remove_carriage_returns(&mut file.content);
+            clean(language, &mut file.content);
         }
     }
     if language.internal {
@@ -82,6 +82,13 @@ fn is_code(language: &Language, file: &SourceFile) -> bool {
         false => language.owns(&file.name),
     };
     (is_source || file.content.starts_with(b"#!")) && !file.content.contains(&0)
+}
+
+fn clean(language: &Language, content: &mut Vec<u8>) {
+    remove_carriage_returns(content);
+    if language.source.repair_comments {
+        comments::repair(content);
+    }
 }
 
 fn remove_carriage_returns(content: &mut Vec<u8>) {
@@ -151,7 +158,7 @@ fn rename(language: &Language, sources: &mut Sources, index: usize, to: &str) ->
     let moved = &mut sources.files[index];
     to.clone_into(&mut moved.name);
     // The file may only now count as a source, because of its new extension.
-    remove_carriage_returns(&mut moved.content);
+    clean(language, &mut moved.content);
     copy_neighbours(language, sources, directory);
     file.name
 }

@@ -376,5 +376,5 @@ fn text(path: &Path) -> Option<String> {
     let is_small = path
         .metadata()
         .is_ok_and(|it| it.len() <= MAX_STATEMENT_BYTES);
-    is_small.then(|| std::fs::read_to_string(path).ok())?
+    is_small.then(|| judging::text::read(path).ok())?
 }

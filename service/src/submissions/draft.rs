@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use judging::answers;
 use judging::codes::Code;
-use judging::drafts::{self, Body, Bounds, check_files, check_texts};
+use judging::drafts::{self, Body, Bounds, check_answers, check_files, check_texts};
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::submissions::{Extras, SourceFile, Submission};
@@ -212,10 +212,13 @@ fn validate_files(
             return Ok(files);
         }
         check_files(&unpacked, bounds)?;
-        check_texts(&unpacked)?;
+        check_answers(&unpacked)?;
         return Ok(unpacked);
     }
     check_files(&files, bounds)?;
-    check_texts(&files)?;
+    match answered {
+        Some(_) => check_answers(&files)?,
+        None => check_texts(&files)?,
+    }
     Ok(files)
 }
