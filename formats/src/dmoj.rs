@@ -9,6 +9,7 @@ mod linecount;
 mod patterns;
 mod programs;
 mod solutions;
+mod statements;
 #[cfg(test)]
 mod tests;
 
@@ -66,6 +67,7 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
     }
     problem.solutions = solutions::read(source, &problem)?;
     linecount::adapt(source, &mut problem);
+    statements::read(source, &mut problem)?;
     warn_about_omissions(&root)?;
     Ok(problem)
 }

@@ -153,6 +153,22 @@ impl Source {
 
     /// Reads `content` as text. Bytes that are neither UTF-8 nor UTF-16 are replaced.
     pub fn text_of(&self, content: &Content) -> Result<String, PackageError> {
+        Ok(self.decode(content)?.0)
+    }
+
+    /// Like [`Self::text_of`], for a text that people will read. It warns of replaced bytes.
+    pub fn shown_text_of(&self, content: &Content) -> Result<String, PackageError> {
+        let (text, fault) = self.decode(content)?;
+        if let Some(fault) = fault {
+            self.warn(content.path(), format!("{fault}; some letters are lost"));
+        }
+        Ok(text)
+    }
+
+    fn decode(
+        &self,
+        content: &Content,
+    ) -> Result<(String, Option<text::InvalidEncoding>), PackageError> {
         self.mark_used(content);
         let path = Path::new(content.path());
         let bytes = content.start(MAX_TEXT_BYTES + 1);
@@ -164,14 +180,20 @@ impl Source {
         if self.text_bytes.get() > MAX_TOTAL_TEXT_BYTES {
             return Err(self.too_many("", "bytes of settings and sources", MAX_TOTAL_TEXT_BYTES));
         }
-        let lossy = |_| String::from_utf8_lossy(text::strip_bom(&bytes)).into_owned();
-        let text = text::decode(&bytes).map_or_else(lossy, |(text, _)| text);
-        Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+        let (text, fault) = match text::decode(&bytes) {
+            Ok((text, _)) => (text, None),
+            Err(fault) => {
+                let text = String::from_utf8_lossy(text::strip_bom(&bytes));
+                (text.into_owned(), Some(fault))
+            }
+        };
+        Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
     }
 
     /// Reads a YAML map. Convert its scalars with the functions of [`judging::yaml`].
     pub fn yaml(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        yaml::parse_untrusted(&self.text(path)?).map_err(|reason| PackageError::Yaml {
+        let text = self.shown_text_of(&self.file(path)?)?;
+        yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
             path: self.shown(path),
             reason,
         })
@@ -179,7 +201,7 @@ impl Source {
 
     /// Reads a JSON object.
     pub fn json(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        serde_json::from_str(&self.text(path)?)
+        serde_json::from_str(&self.shown_text_of(&self.file(path)?)?)
             .map_err(|cause| self.error(path, format!("is not a valid JSON object: {cause}")))
     }
 

@@ -7,6 +7,7 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use judging::bytes::from_base64;
 use judging::ids::ContentHash;
 
 use crate::comments::{self, Stripped};
@@ -20,6 +21,8 @@ const MOST_FILE: u64 = 32 << 20;
 const MOST_FILES: usize = 64;
 /// The maximum total size of the images that are kept in memory.
 const MOST_MADE: usize = 32 << 20;
+/// The file in which a package names the notation of its Markdown statements.
+const NOTATION_FILE: &str = "notation.txt";
 const PDF: &str = "application/pdf";
 const SVG: &str = "image/svg+xml";
 /// The supported extensions, in the order in which they are tried for a name without one.
@@ -100,8 +103,44 @@ impl Directory<'_, '_> {
         find(self.root, self.path, name)
     }
 
+    /// Reads a source file, and records if its letters may be shown wrongly.
+    pub(crate) fn text(&mut self, path: &Path) -> io::Result<String> {
+        let (text, fault) = read(path)?;
+        if let Some(fault) = fault {
+            let name = path.file_name().unwrap_or_default().display();
+            self.record_missing(&format!("{name} {fault}"));
+        }
+        Ok(text)
+    }
+
+    /// Whether formulas may be written as `~x~`.
+    pub(crate) fn has_dmoj_notation(&self) -> bool {
+        let notation = self.find(NOTATION_FILE).and_then(|path| text(&path).ok());
+        notation.is_some_and(|name| name.trim().eq_ignore_ascii_case("dmoj"))
+    }
+
+    /// Attaches the image of a `data:` URL, and returns its name for [`Self::picture`]. If it is
+    /// not a supported image in base64, that function reports the name.
+    pub(crate) fn embed(&mut self, data: &str) -> String {
+        let mut attach = || {
+            let (media_type, encoded) = data.split_once(";base64,")?;
+            let kind = KINDS.iter().find(|it| it.1 == media_type && it.1 != PDF)?;
+            let bytes = from_base64(encoded).ok()?;
+            let make = |_: &mut Jobs<'_>, bytes: Vec<u8>| match media_type {
+                SVG => Ok(Content::Made(comments::of_svg(&bytes).into())),
+                _ => Ok(Content::Made(bytes.into())),
+            };
+            self.link(bytes, *kind, make).ok()
+        };
+        // The colon is escaped, because the sanitiser removes URLs with other schemes.
+        attach().unwrap_or_else(|| format!("data%3A{data:.30}"))
+    }
+
     /// Attaches an image and returns its URL. The name may be URL-encoded.
     pub(crate) fn picture(&mut self, name: &str) -> Option<String> {
+        if self.linked.contains_key(name) {
+            return Some(format!("{}/{name}", self.url));
+        }
         let decoded: String = url::form_urlencoded::parse(name.as_bytes())
             .map(|it| it.0)
             .collect();
@@ -111,7 +150,7 @@ impl Directory<'_, '_> {
                 format!("{name}.{}", it.to_uppercase()),
             ]
         });
-        let found = [name.to_owned(), decoded]
+        let found = [name.to_owned(), decoded.clone()]
             .into_iter()
             .chain(longer)
             .find_map(|name| {
@@ -128,10 +167,14 @@ impl Directory<'_, '_> {
             Some(((_, PDF), path)) => self.attach(&path, ("svg", SVG), drawn),
             Some((kind @ (_, SVG), path)) => self.attach(&path, *kind, uncommented),
             Some((kind, path)) => self.attach(&path, *kind, kept),
-            None => Err("is not in the statement's directory".to_owned()),
+            None if decoded.starts_with("data:") => {
+                Err("is not a supported image in base64, or exceeds a limit".to_owned())
+            }
+            None => Err("is not in the statement's directory; add it as an image".to_owned()),
         };
+        let shown = name.replacen("%3A", ":", 1);
         attached
-            .map_err(|why| self.record_missing(&format!("the picture {name} {why}")))
+            .map_err(|why| self.record_missing(&format!("the picture {shown:.100} {why}")))
             .ok()
     }
 
@@ -145,16 +188,27 @@ impl Directory<'_, '_> {
             .ok()
     }
 
-    /// Attaches a file under a name derived from its content, so that all gateways use the same
-    /// name.
+    /// Attaches a file and returns its URL.
     fn attach(
         &mut self,
         path: &Path,
-        (extension, media_type): (&str, &'static str),
+        kind: (&str, &'static str),
         make: fn(&mut Jobs<'_>, &Path, Vec<u8>) -> Result<Content, String>,
     ) -> Result<String, String> {
         let bytes =
             beginning(path, MOST_FILE + 1).map_err(|error| format!("cannot be read: {error}"))?;
+        let name = self.link(bytes, kind, |jobs, bytes| make(jobs, path, bytes))?;
+        Ok(format!("{}/{name}", self.url))
+    }
+
+    /// Adds a linked file and returns its name. That is derived from the content, so that all
+    /// gateways use the same one.
+    fn link(
+        &mut self,
+        bytes: Vec<u8>,
+        (extension, media_type): (&str, &'static str),
+        make: impl FnOnce(&mut Jobs<'_>, Vec<u8>) -> Result<Content, String>,
+    ) -> Result<String, String> {
         let name = format!("{:.24}.{extension}", ContentHash::of(&bytes).to_string());
         if !self.linked.contains_key(&name) {
             if bytes.len() as u64 > MOST_FILE || self.linked.len() >= MOST_FILES {
@@ -163,7 +217,7 @@ impl Directory<'_, '_> {
                     MOST_FILE >> 20
                 ));
             }
-            let content = make(self.jobs, path, bytes)?;
+            let content = make(self.jobs, bytes)?;
             let all = self.linked.values().map(|it| &it.content).chain([&content]);
             if all.map(Content::memory_bytes).sum::<usize>() > MOST_MADE {
                 let mib = MOST_MADE >> 20;
@@ -177,7 +231,7 @@ impl Directory<'_, '_> {
             };
             self.linked.insert(name.clone(), file);
         }
-        Ok(format!("{}/{name}", self.url))
+        Ok(name)
     }
 }
 
@@ -250,8 +304,13 @@ pub(crate) fn check_expanded(source: &[u8]) -> Result<(), String> {
     }
 }
 
-/// Reads a source file. Text that is not UTF-8 or UTF-16 is decoded as Latin-1.
+/// Reads a source file without reporting its encoding.
 pub(crate) fn text(path: &Path) -> io::Result<String> {
+    read(path).map(|(text, _)| text)
+}
+
+/// Returns the text of a file, and what is wrong with it if it is not UTF-8 or UTF-16.
+fn read(path: &Path) -> io::Result<(String, Option<String>)> {
     let bytes = beginning(path, MOST_SOURCE as u64 + 1)?;
     if bytes.len() > MOST_SOURCE {
         return Err(io::Error::other(format!(
@@ -259,9 +318,22 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
             MOST_SOURCE >> 10
         )));
     }
-    let text = judging::text::decode(&bytes).map_or_else(
-        |_| bytes.iter().copied().map(char::from).collect(),
-        |it| it.0,
-    );
-    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+    let (text, fault) = match judging::text::decode(&bytes) {
+        Ok((text, _)) => {
+            let fault = text
+                .contains('\0')
+                .then_some("has NUL bytes: save it as UTF-8");
+            (text, fault.map(str::to_owned))
+        }
+        Err(error) => {
+            // Old packages are in Latin-1. Windows has signs in place of its invisible characters.
+            let letter = |byte: &u8| match byte {
+                0x80..0xa0 => char::REPLACEMENT_CHARACTER,
+                _ => char::from(*byte),
+            };
+            let fault = format!("{error}; until then, it is shown as Latin-1");
+            (bytes.iter().map(letter).collect(), Some(fault))
+        }
+    };
+    Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
 }

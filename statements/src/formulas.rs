@@ -51,7 +51,7 @@ const SPELLINGS: [(&str, &str); 15] = [
     (r"\second", "s"),
 ];
 
-pub(crate) fn convert(html: &str, directory: &mut Directory<'_, '_>) -> String {
+fn converter() -> LatexToMathML {
     let macros = MACROS
         .map(|(name, body)| (name.to_owned(), body.to_owned()))
         .into();
@@ -60,7 +60,18 @@ pub(crate) fn convert(html: &str, directory: &mut Directory<'_, '_>) -> String {
         allow_unreliable_rendering: true,
         ..MathCoreConfig::default()
     };
-    let mut converter = LatexToMathML::new(config).expect("the macros are constants");
+    LatexToMathML::new(config).expect("the macros are constants")
+}
+
+/// Returns whether formulas know a command such as `\le`.
+pub(crate) fn is_command(name: &str) -> bool {
+    let tex = format!("{name}{{a}}{{b}}");
+    let converted = converter().convert_with_local_state(&tex, MathDisplay::Inline);
+    converted.is_ok() || [r"\left", r"\right"].contains(&name)
+}
+
+pub(crate) fn convert(html: &str, directory: &mut Directory<'_, '_>) -> String {
+    let mut converter = converter();
     // The converter does not escape the names of operators.
     let mut cleaner = ammonia::Builder::empty();
     cleaner

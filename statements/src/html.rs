@@ -104,7 +104,8 @@ fn clean(html: &str) -> String {
     cleaner
         .add_allowed_classes("div", CLASSES)
         .add_allowed_classes("span", CLASSES)
-        .add_tag_attributes("ol", ["type"]);
+        .add_tag_attributes("ol", ["type"])
+        .add_tag_attributes("li", ["value"]);
     cleaner.attribute_filter(|_, name, value| match (name, value.strip_prefix('#')) {
         ("href", Some(id)) => Some(format!("#{PREFIX}{id}").into()),
         ("href", None) => url::Url::parse(value).is_ok().then_some(value.into()),

@@ -158,7 +158,7 @@ fn render<'a>(
     let (mut html, mut text) = (None::<String>, None);
     if let Some((format, path)) = file("md").or_else(|| file("tex")) {
         directory.path = Path::parent(path).unwrap_or(directory.root);
-        let source = directory::text(path).map_err(|error| error.to_string());
+        let source = directory.text(path).map_err(|error| error.to_string());
         let made = source.as_ref().map_err(String::clone);
         match made.and_then(|it| to_html(package, language, format, it, &mut directory)) {
             Ok(made) => html = Some(made),

@@ -219,7 +219,7 @@ fn include(source: &str, directory: &mut Directory<'_, '_>, room: &mut usize) ->
             .or_else(|| directory.find(name));
         // Each file costs an extra kilobyte, which stops a file that includes itself.
         let text = path
-            .and_then(|path| directory::text(&path).ok())
+            .and_then(|path| directory.text(&path).ok())
             .filter(|text| text.len() + 1024 <= *room);
         let Some(text) = text else {
             directory.record_missing(&format!(

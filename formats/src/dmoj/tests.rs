@@ -234,3 +234,16 @@ fn a_generator_reads_generator_in() {
     assert_eq!(call.stdin.as_ref().unwrap().path(), "d.zip/seed");
     assert!(!call.falls_back_to_stdin && warnings == "[]", "{warnings}");
 }
+
+#[test]
+fn a_statement_beside_the_settings_comes_with_its_images_and_notation() {
+    let files = [
+        ("statement.md", "~n~ ![](img/a.png) g.c"),
+        ("img/a.png", ""),
+        ("img/hint.png", ""),
+    ];
+    let (problem, _) = read("test_cases: [{}]", &[], &files).unwrap();
+    assert_eq!(problem.statements[0].content.path(), "statement.md");
+    let names = Vec::from_iter(problem.statement_files.iter().map(|it| it.name.as_str()));
+    assert_eq!(names, ["notation.txt", "img/a.png"]);
+}

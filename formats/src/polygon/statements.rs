@@ -77,7 +77,7 @@ fn statements(
     let (source, code) = (package.source, code(language));
     let dir = format!("statement-sections/{language}");
     if let Some(name) = source.find(&format!("{dir}/name.tex"))? {
-        let name = source.text_of(&name)?.trim().to_owned();
+        let name = source.shown_text_of(&name)?.trim().to_owned();
         problem.names.entry(code.clone()).or_insert(name);
     }
     let mut texts = vec![("tex", sections(source, &dir)?, dir)];

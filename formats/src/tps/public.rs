@@ -118,7 +118,7 @@ fn public_grader(source: &Source, path: &str) -> Result<Option<Content>> {
         return Ok(None);
     };
     let (mut kept, mut is_secret) = (String::new(), false);
-    for line in source.text_of(&content)?.split_inclusive('\n') {
+    for line in source.shown_text_of(&content)?.split_inclusive('\n') {
         match (line.trim().trim_start_matches(['/', '#', ' ']), is_secret) {
             ("BEGIN SECRET", false) => is_secret = true,
             ("END SECRET", true) => is_secret = false,

@@ -110,6 +110,7 @@ impl Service {
         let is_paged = page.limit.is_some() || pager.after.is_some();
         self.once_arrived(|| self.check_arrived(&contest)).await?;
         let doubts = self.doubts_in(&contest).await?;
+        let statement_faults = self.statement_faults(caller, &contest).await;
         let (service, caller) = (Arc::clone(self), caller.clone());
         blocking(move || {
             let mut check = Check {
@@ -121,7 +122,7 @@ impl Service {
             };
             check.file();
             check.times();
-            check.problems();
+            check.problems(&statement_faults);
             check.results(&doubts);
             check.scoring_version();
             check.judging();

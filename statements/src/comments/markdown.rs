@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag};
 
 use super::Stripped;
 use crate::markdown::OPTIONS;
@@ -32,7 +32,7 @@ pub(crate) fn strip(source: &str) -> Stripped {
 }
 
 fn code_in(text: &str) -> Vec<Range<usize>> {
-    let events = Parser::new_ext(text, OPTIONS).into_offset_iter();
+    let events = Parser::new_ext(text, OPTIONS | Options::ENABLE_MATH).into_offset_iter();
     let code = events.filter(|(event, _)| {
         matches!(
             event,

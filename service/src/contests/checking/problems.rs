@@ -4,29 +4,75 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use contests::{Contest, ContestProblem, Phase, Scoring};
+use futures_util::future::join_all;
 use judging::definitions::Visibility;
 use judging::ids::{ProblemId, TenantId};
 use judging::packages::ProblemPackage;
 
 use super::Severity::{Error, Warning};
 use super::{Check, Finding, Severity};
-use crate::{Caller, Rights, Role};
+use crate::{Caller, Rights, Role, Service};
 
 /// The severity, code and the rest of a sentence that starts with a problem.
 type Fault = (Severity, &'static str, String);
 
+/// The most faults of one problem's statements that a finding quotes.
+const QUOTED_FAULTS: usize = 3;
+
+impl Service {
+    /// Says for each problem of a contest why contestants do not get its whole statement.
+    pub(super) async fn statement_faults(
+        &self,
+        caller: &Caller,
+        contest: &Contest,
+    ) -> Vec<Option<String>> {
+        let ids = contest.problems.iter();
+        let ids = ids.map(|listed| self.listed_problem(contest, &listed.id));
+        let ids = Vec::from_iter(ids);
+        join_all(ids.iter().map(|id| self.statement_fault(caller, id))).await
+    }
+
+    async fn statement_fault(&self, caller: &Caller, id: &ProblemId) -> Option<String> {
+        let package = self.package(caller, id)?;
+        let Ok(statements) = self.statements(&package).await else {
+            return Some("has a statement that could not be checked; try again".to_owned());
+        };
+        let warnings = Vec::from_iter(statements.warnings());
+        if warnings.is_empty() {
+            return None;
+        }
+        let what = "has a statement that is not shown in full";
+        // The details can quote text that only the problem's staff may read.
+        if !self.is_problem_staff(caller, id) {
+            return Some(what.to_owned());
+        }
+        let (quoted, others) = warnings.split_at(warnings.len().min(QUOTED_FAULTS));
+        let more = match others.len() {
+            0 => String::new(),
+            count => format!("; and {count} more"),
+        };
+        Some(format!("{what}: {}{more}", quoted.join("; ")))
+    }
+}
+
 impl Check<'_> {
-    pub(super) fn problems(&mut self) {
+    /// `statement_faults` has an entry for each problem.
+    pub(super) fn problems(&mut self, statement_faults: &[Option<String>]) {
         let (service, contest) = (self.service, self.contest);
         if contest.problems.is_empty() {
             self.add(Error, "no_problems", "the contest has no problems");
         }
-        for listed in &contest.problems {
+        for (listed, statement_fault) in contest.problems.iter().zip(statement_faults) {
             let id = service.listed_problem(contest, &listed.id);
-            let faults = match service.package(self.caller, &id) {
+            let mut faults = match service.package(self.caller, &id) {
                 Some(package) => [self.package(&package), self.secrecy(&id)].concat(),
                 None => vec![(Error, "problem_missing", self.why_missing(&id))],
             };
+            faults.extend(
+                statement_fault
+                    .clone()
+                    .map(|it| (Warning, "statement_incomplete", it)),
+            );
             for (severity, code, what) in faults {
                 self.findings.push(Finding {
                     severity,

@@ -1,0 +1,42 @@
+//! Imports a statement that is kept beside `init.yml`. DMOJ itself has it only on its site.
+
+use crate::model::{Content, NamedFile, Problem, Statement};
+use crate::nodes::Result;
+use crate::source::Source;
+
+/// The names of a statement without the extension, in the order of preference.
+const STEMS: [&str; 3] = ["statement", "problem", "description"];
+const IMAGES: [&str; 6] = ["png", "jpg", "jpeg", "gif", "webp", "svg"];
+
+pub(super) fn read(source: &Source, problem: &mut Problem) -> Result<()> {
+    // It also applies to a statement that is copied from the site later.
+    let notation = NamedFile::new("notation.txt", Content::bytes("dmoj\n"));
+    problem.statement_files.push(notation);
+    let files = source.files("")?;
+    for extension in ["md", "pdf"] {
+        let find = |stem: &&str| {
+            let name = format!("{stem}.{extension}");
+            files.iter().find(|it| it.name.eq_ignore_ascii_case(&name))
+        };
+        let Some(file) = STEMS.iter().find_map(find) else {
+            continue;
+        };
+        if extension == "md" {
+            let text = source.text_of(&file.content)?;
+            let images = source.files_below("")?.into_iter();
+            let images = images.filter(|it| is_image(&it.name) && text.contains(&it.name));
+            problem.statement_files.extend(images);
+        }
+        problem.statements.push(Statement {
+            language: "en".to_owned(),
+            extension,
+            content: file.content.clone(),
+        });
+    }
+    Ok(())
+}
+
+fn is_image(name: &str) -> bool {
+    let extension = name.rsplit('.').next().unwrap_or_default();
+    IMAGES.contains(&extension.to_ascii_lowercase().as_str())
+}
