@@ -20,6 +20,9 @@ PROBLEM: ProblemBody = {
     "id": "one",
     "timeLimitMs": 5000,
     "testcases": [{"input": "", "output": "1"}],
+    "fixLineEndings": True,
+    "statement": "![](dot.svg)",
+    "statementImages": [{"name": "dot.svg", "contentBase64": base64.b64encode(b"<svg/>").decode()}],
 }
 VERDICTS = {n: "AC" if n % 2 else "WA" for n in range(100)}
 raises = TestCase().assertRaises

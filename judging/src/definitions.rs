@@ -9,17 +9,19 @@ mod comparison;
 mod editor;
 mod effects;
 mod error;
+mod line_endings;
 mod programs;
 mod reading;
 mod rewriting;
 mod settings;
+mod statements;
 mod testcases;
 #[cfg(test)]
 mod tests;
 
 pub use body::{
     Checker, CheckerConvention, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody,
-    Solution, TestcaseBody, Visibility, parse, read_json,
+    Solution, StatementImage, TestcaseBody, Visibility, parse, read_json,
 };
 pub use editor::{Edit, Editor, SourceName};
 pub use effects::Requested;

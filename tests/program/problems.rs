@@ -11,6 +11,7 @@ pub(crate) mod plain_folders;
 pub(crate) mod problem_imports;
 pub(crate) mod statements;
 pub(crate) mod subtasks;
+pub(crate) mod texts;
 pub(crate) mod uploads;
 pub(crate) mod verify;
 pub(crate) mod versions;

@@ -286,9 +286,15 @@ class Solution(TypedDict):
     verdict: NotRequired[ExpectedVerdict | None]
 
 
+class StatementImage(TypedDict):
+    contentBase64: NotRequired[str | None]
+    name: str
+
+
 class TestcaseBody(TypedDict):
     args: NotRequired[list[Any] | None]
     expected: NotRequired[Any]
+    fixLineEndings: NotRequired[bool | None]
     group: NotRequired[str | None]
     input: NotRequired[str | None]
     output: NotRequired[str | None]
@@ -301,6 +307,7 @@ ProblemVisibility: TypeAlias = Literal["private", "tenant", "public"]
 class ProblemBody(TypedDict):
     checker: NotRequired[Checker | None]
     comparison: NotRequired[Comparison | None]
+    fixLineEndings: NotRequired[bool | None]
     forkServer: NotRequired[bool | None]
     function: NotRequired[FunctionSignature | None]
     groups: NotRequired[list[TestcaseGroup] | None]
@@ -315,6 +322,8 @@ class ProblemBody(TypedDict):
     removeFunction: NotRequired[bool | None]
     solutions: NotRequired[list[Solution] | None]
     statement: NotRequired[str | None]
+    statementImages: NotRequired[list[StatementImage] | None]
+    statementPdf: NotRequired[str | None]
     testcases: NotRequired[list[TestcaseBody] | None]
     timeLimitMs: NotRequired[int | None]
     tolerance: NotRequired[float | None]

@@ -368,9 +368,14 @@ export type Solution = {
   source: string;
   verdict?: ExpectedVerdict | null;
 };
+export type StatementImage = {
+  contentBase64?: string | null;
+  name: string;
+};
 export type TestcaseBody = {
   args?: Array<unknown> | null;
   expected?: unknown;
+  fixLineEndings?: boolean | null;
   group?: string | null;
   input?: string | null;
   output?: string | null;
@@ -380,6 +385,7 @@ export type ProblemVisibility = "private" | "tenant" | "public";
 export type ProblemBody = {
   checker?: Checker | null;
   comparison?: Comparison | null;
+  fixLineEndings?: boolean | null;
   forkServer?: boolean | null;
   function?: FunctionSignature | null;
   groups?: Array<TestcaseGroup> | null;
@@ -394,6 +400,8 @@ export type ProblemBody = {
   removeFunction?: boolean | null;
   solutions?: Array<Solution> | null;
   statement?: string | null;
+  statementImages?: Array<StatementImage> | null;
+  statementPdf?: string | null;
   testcases?: Array<TestcaseBody> | null;
   timeLimitMs?: number | null;
   tolerance?: number | null;

@@ -35,6 +35,11 @@ pub struct ProblemBody {
     pub output_limit_bytes: Option<u64>,
     /// The statement in Markdown, with formulas between dollar signs.
     pub statement: Option<String>,
+    /// The statement as a PDF, in base64. Empty: no PDF. A PDF and a text replace each other, unless
+    /// both are given.
+    pub statement_pdf: Option<String>,
+    /// All images that the statements refer to, at most 64.
+    pub statement_images: Option<Vec<StatementImage>>,
     /// How output is compared with the answer. Defaults to `tokens`.
     pub comparison: Option<Comparison>,
     /// The absolute or relative error that numbers may have. It is 1e-6 by default if `comparison`
@@ -63,8 +68,20 @@ pub struct ProblemBody {
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.
     pub testcases: Option<Vec<TestcaseBody>>,
+    /// Turns CRLF and CR in these `testcases` into LF, and adds a missing last line break.
+    pub fix_line_endings: Option<bool>,
     /// Reference solutions, which verifying the problem judges.
     pub solutions: Option<Vec<Solution>>,
+}
+
+/// An image of a statement.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct StatementImage {
+    /// The file name, as in `![](fence.png)`. The formats are PNG, JPEG, GIF, WebP, SVG and PDF.
+    pub name: String,
+    /// The content in base64. Without it, the problem keeps its image of this name.
+    pub content_base64: Option<String>,
 }
 
 /// Who may read a problem and submit to it, besides its owner's staff and its contests.
@@ -143,7 +160,7 @@ pub enum GroupScoring {
 
 /// One testcase.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TestcaseBody {
     /// The input.
     pub input: Option<String>,
@@ -160,6 +177,8 @@ pub struct TestcaseBody {
     pub sample: Option<bool>,
     /// The name of its group, if the problem has groups.
     pub group: Option<String>,
+    /// Turns CRLF and CR into LF, and adds a missing last line break.
+    pub fix_line_endings: Option<bool>,
 }
 
 /// A reference solution.
@@ -202,13 +221,14 @@ impl ExpectedVerdict {
     }
 }
 
-/// Reads the text of a body. `args` and `expected` stay JSON text, because a tree of their numbers
-/// would take 30 times their size.
+/// Reads the text of a body, which may be a file in UTF-16. `args` and `expected` stay JSON text,
+/// because a tree of their numbers would take 30 times their size.
 ///
 /// # Errors
 /// [`JsonError`].
 pub fn read_json(text: &[u8]) -> Result<Parsed<Value>, JsonError> {
-    json::parse_with_texts(text, JSON_ALLOWANCE, &["args", "expected"])
+    let text = crate::text::as_utf8(text);
+    json::parse_with_texts(&text, JSON_ALLOWANCE, &["args", "expected"])
 }
 
 /// Converts the result of [`read_json`] into a body.

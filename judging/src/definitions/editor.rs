@@ -41,6 +41,8 @@ pub struct Editor<'a> {
     pub(super) is_legacy: bool,
     /// The size of the largest answer that was written.
     pub(super) largest_answer: u64,
+    /// The default of each testcase's `fixLineEndings`.
+    pub(super) fixes_line_endings: bool,
 }
 
 impl<'a> Editor<'a> {
@@ -68,6 +70,7 @@ impl<'a> Editor<'a> {
             metadata: Map::from_iter([("problem_format_version".into(), "2025-09".into())]),
             is_legacy: false,
             largest_answer: 0,
+            fixes_line_endings: false,
         };
         editor.set_fields(&body, None)?;
         editor.finish()
@@ -90,6 +93,7 @@ impl<'a> Editor<'a> {
             metadata: read_yaml(&root.join(METADATA))?,
             is_legacy: package.format.is_legacy(),
             largest_answer: 0,
+            fixes_line_endings: false,
         };
         let testcase = |number: &usize| {
             let found = package.testcases.get(number.wrapping_sub(1));
@@ -124,6 +128,7 @@ impl<'a> Editor<'a> {
             metadata: read_yaml(&root.join(METADATA))?,
             is_legacy: false,
             largest_answer: 0,
+            fixes_line_endings: false,
         };
         if yaml::get(&editor.metadata, QUEUE_KEY).is_some() {
             return Ok(());
@@ -173,6 +178,7 @@ impl<'a> Editor<'a> {
             self.remove(FUNCTION_FILE)?;
         }
         self.set_settings(body)?;
+        self.set_statement(body)?;
         self.set_testcases_and_groups(body)?;
         self.set_validation(body, stored)?;
         body.solutions

@@ -1,28 +1,59 @@
 //! Compares the settings of a request with the package that it made, and warns of those that have
 //! no effect or that changed something else.
 
-use super::body::{Comparison, ProblemBody};
+use super::body::{Comparison, ProblemBody, TestcaseBody};
 use super::editor::SourceName;
+use super::{line_endings, reading, statements};
 use crate::packages::{ProblemPackage, Validation};
 use crate::validation::{Flags, Tolerance};
 
 /// The settings of a request, without its testcases and programs.
-pub struct Requested(ProblemBody);
+#[derive(Default)]
+pub struct Requested {
+    settings: ProblemBody,
+    /// The warnings about the line endings of its testcases.
+    line_endings: Vec<String>,
+    /// The names of the images that it adds.
+    new_images: Vec<String>,
+    has_text: bool,
+    has_pdf: bool,
+}
 
 impl Requested {
     /// Copies the settings of a body.
     #[must_use]
     pub fn of(body: &ProblemBody) -> Self {
-        Self(ProblemBody {
-            time_limit_ms: body.time_limit_ms,
-            memory_limit_bytes: body.memory_limit_bytes,
-            output_limit_bytes: body.output_limit_bytes,
-            comparison: body.comparison,
-            tolerance: body.tolerance,
-            languages: body.languages.clone(),
-            fork_server: body.fork_server,
-            ..ProblemBody::default()
-        })
+        let testcases = body.testcases.as_deref().unwrap_or_default();
+        let fixes_all = body.fix_line_endings == Some(true);
+        let path = |index| format!("testcases[{index}].");
+        let images = body.statement_images.iter().flatten();
+        let new_images = images.filter(|image| image.content_base64.is_some());
+        Self {
+            settings: ProblemBody {
+                time_limit_ms: body.time_limit_ms,
+                memory_limit_bytes: body.memory_limit_bytes,
+                output_limit_bytes: body.output_limit_bytes,
+                comparison: body.comparison,
+                tolerance: body.tolerance,
+                languages: body.languages.clone(),
+                fork_server: body.fork_server,
+                ..ProblemBody::default()
+            },
+            line_endings: line_endings::warnings(testcases, fixes_all, path),
+            new_images: new_images.map(|image| image.name.clone()).collect(),
+            has_text: body.statement.is_some(),
+            has_pdf: body.statement_pdf.is_some(),
+        }
+    }
+
+    /// Describes a request that adds or changes one testcase.
+    #[must_use]
+    pub fn of_testcase(body: &TestcaseBody) -> Self {
+        let testcases = std::slice::from_ref(body);
+        Self {
+            line_endings: line_endings::warnings(testcases, false, |_| String::new()),
+            ..Self::default()
+        }
     }
 
     /// Returns the warnings about the `new` package. `old` is the version that was edited.
@@ -35,17 +66,54 @@ impl Requested {
     ) -> Vec<String> {
         let mut all = self.of_runs(new);
         all.extend(self.of_comparison(old, new));
+        all.extend(self.of_statement(old, new));
+        // The testcases of a function are JSON, in which line endings mean nothing.
+        if new.function.is_none() {
+            all.extend_from_slice(&self.line_endings);
+        }
         let drivers = new.function.iter().flat_map(|it| it.drivers.keys());
         let unknown = drivers.filter(|it| source_name(it).is_none());
         all.extend(unknown.map(|it| format!("function.drivers: this server does not know {it}")));
-        let languages = self.0.languages.iter().flatten();
+        let languages = self.settings.languages.iter().flatten();
         let unknown = languages.filter(|it| source_name(it).is_none());
         all.extend(unknown.map(|it| format!("languages: this server does not know {it}")));
         all
     }
 
+    fn of_statement(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
+        let loses = |extensions: &[&str]| {
+            old.is_some_and(|old| statements::has_english(old, extensions))
+                && !statements::has_english(new, extensions)
+        };
+        let mut all = applying([
+            (
+                !self.has_pdf && loses(&["pdf"]),
+                "statement: replaces the PDF",
+            ),
+            (
+                !self.has_text && loses(&["md", "tex"]),
+                "statementPdf: replaces the text",
+            ),
+        ]);
+        if self.new_images.is_empty() {
+            return all;
+        }
+        let mut unused = Vec::from_iter(&self.new_images);
+        for text in new
+            .statements
+            .iter()
+            .filter_map(|it| reading::source_text(&it.path))
+        {
+            // A statement may leave out the extension.
+            unused.retain(|name| !text.contains(name.rsplit_once('.').unwrap_or_default().0));
+        }
+        let warning = |name| format!("statementImages: no statement refers to {name}");
+        all.extend(unused.into_iter().map(warning));
+        all
+    }
+
     fn of_runs(&self, new: &ProblemPackage) -> Vec<String> {
-        let body = &self.0;
+        let body = &self.settings;
         if new.kind.submit_answer {
             let fields = applying([
                 (body.time_limit_ms.is_some(), "timeLimitMs"),
@@ -78,7 +146,7 @@ impl Requested {
     }
 
     fn of_comparison(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
-        let (wanted, tolerance) = (self.0.comparison, self.0.tolerance);
+        let (wanted, tolerance) = (self.settings.comparison, self.settings.tolerance);
         let is_in_force = |flags: &Flags| {
             let own = flags.absolute.as_ref().or(flags.relative.as_ref());
             let is_wanted = |it| {

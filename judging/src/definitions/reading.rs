@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 use super::body::{Comparison, Group, GroupScoring, Solution};
 use super::rewriting::{self, CheckerSource};
+use super::statements;
 use super::testcases::{group_name, group_of};
 use crate::functions::Signature;
 use crate::packages::{ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit, Validation};
@@ -28,6 +29,12 @@ pub struct Definition {
     output_limit_bytes: u64,
     /// The English statement. Null unless it is in Markdown.
     statement: Option<String>,
+    /// Whether there is an English statement as a PDF.
+    #[schema(required = false)]
+    has_statement_pdf: bool,
+    /// The names of the images beside the statements.
+    #[schema(required = false)]
+    statement_images: Vec<String>,
     /// The comparison of the first testcase. Null if the problem has a checker.
     comparison: Option<Comparison>,
     tolerance: Option<f64>,
@@ -132,7 +139,9 @@ impl Definition {
             },
             memory_limit_bytes: package.limits.memory_bytes,
             output_limit_bytes: package.limits.output_bytes,
-            statement: markdown.and_then(|it| text(&it.path)),
+            statement: markdown.and_then(|it| source_text(&it.path)),
+            has_statement_pdf: statements::has_english(package, &["pdf"]),
+            statement_images: statements::images_of(package),
             comparison: flags.filter(|it| it.preset.is_none()).map(comparison),
             tolerance: flags.and_then(|it| {
                 it.absolute
@@ -169,8 +178,8 @@ impl TestcaseContent {
         let testcase = package.testcases.get(number.checked_sub(1)?)?;
         Some(Self {
             summary: summary((number, testcase)),
-            input: text(&testcase.input),
-            output: text(&testcase.answer),
+            input: exact_text(&testcase.input),
+            output: exact_text(&testcase.answer),
         })
     }
 }
@@ -230,7 +239,16 @@ fn groups(package: &ProblemPackage) -> Vec<Group> {
     groups.collect()
 }
 
-pub(super) fn text(path: &Path) -> Option<String> {
-    let is_small = path.metadata().is_ok_and(|it| it.len() <= MAX_TEXT_BYTES);
-    is_small.then(|| std::fs::read_to_string(path).ok())?
+/// Reads a statement or a program, which may be UTF-16.
+pub(super) fn source_text(path: &Path) -> Option<String> {
+    is_small(path).then(|| crate::text::read(path).ok())?
+}
+
+/// Reads a testcase. Its text has the same bytes, so that writing it again changes nothing.
+fn exact_text(path: &Path) -> Option<String> {
+    is_small(path).then(|| std::fs::read_to_string(path).ok())?
+}
+
+fn is_small(path: &Path) -> bool {
+    path.metadata().is_ok_and(|it| it.len() <= MAX_TEXT_BYTES)
 }

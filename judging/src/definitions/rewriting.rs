@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use super::body::{CheckerConvention, ExpectedVerdict, Solution};
 use super::editor::{METADATA, read_yaml};
 use super::programs::{MAX_SOLUTION_BYTES, MAX_SOLUTIONS};
-use super::reading::text;
+use super::reading::source_text;
 use super::testcases::{SAMPLE, SECRET, SETTINGS};
 use crate::packages::{JurySubmission, ProblemPackage, ProgramSource};
 
@@ -97,5 +97,5 @@ fn all_entries(dir: &Path, is_plain: impl Fn(&Path) -> bool) -> bool {
 fn only_source(program: &ProgramSource) -> Option<String> {
     let path = &program.files.first()?.path;
     let is_alone = program.files.len() == 1 && all_entries(path.parent()?, |it| it == path);
-    text(path).filter(|_| is_alone && !program.has_run)
+    source_text(path).filter(|_| is_alone && !program.has_run)
 }

@@ -1,4 +1,4 @@
-//! Writes the name, limits, file names and statement of a problem.
+//! Writes the name, limits and file names of a problem.
 
 use serde_json::{Map, Value, json};
 
@@ -12,8 +12,6 @@ const MIB: u64 = 1 << 20;
 /// The default output limit of the package format.
 const OUTPUT_BYTES: u64 = 8 * MIB;
 const MAX_NAME_BYTES: usize = 200;
-/// The size of the largest source that is converted to HTML.
-const MAX_STATEMENT_BYTES: usize = 256 << 10;
 
 impl Editor<'_> {
     pub(super) fn set_settings(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
@@ -69,9 +67,7 @@ impl Editor<'_> {
             }
             None => {}
         }
-        body.statement
-            .iter()
-            .try_for_each(|text| self.set_statement(text))
+        Ok(())
     }
 
     /// Raises the output limit to twice the largest answer that was written.
@@ -118,30 +114,6 @@ impl Editor<'_> {
             Some(Value::Object(translations)) => translations.insert("en".into(), name.into()),
             _ => self.metadata.insert("name".into(), name.into()),
         };
-        Ok(())
-    }
-
-    /// Replaces the English statement, whatever its format. Translations stay.
-    fn set_statement(&self, text: &str) -> Result<(), DefinitionError> {
-        if text.len() > MAX_STATEMENT_BYTES {
-            return Err(invalid("statement", "must be at most 256 KiB"));
-        }
-        for dir in ["statement", "problem_statement"] {
-            for stem in ["problem", "problem.en"] {
-                for extension in ["tex", "md", "pdf"] {
-                    self.remove(&format!("{dir}/{stem}.{extension}"))?;
-                }
-            }
-        }
-        self.remove("problem.pdf")?;
-        let dir = if self.is_legacy {
-            "problem_statement"
-        } else {
-            "statement"
-        };
-        if !text.is_empty() {
-            self.write(&format!("{dir}/problem.en.md"), text)?;
-        }
         Ok(())
     }
 }

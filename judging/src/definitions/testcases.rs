@@ -3,6 +3,7 @@
 //! Packages are judged in lexicographic order, so testcases are named `0001`, `0002` and so on, and
 //! the directory of a group is its number and its name: `01-small`.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -10,6 +11,7 @@ use serde_json::{Value, json};
 use super::body::{Group, GroupScoring, ProblemBody, TestcaseBody};
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use super::line_endings;
 use crate::packages::{FUNCTION_FILE, Testcase};
 
 pub(super) const SAMPLE: &str = "data/sample";
@@ -66,6 +68,7 @@ impl Editor<'_> {
             ));
         }
         self.clear(body.groups.as_deref())?;
+        self.fixes_line_endings = body.fix_line_endings == Some(true);
         let (groups, mut counts) = (self.groups()?, BTreeMap::<String, usize>::new());
         for (index, testcase) in testcases.iter().enumerate() {
             let at = format!("testcases[{index}].");
@@ -273,14 +276,19 @@ impl Editor<'_> {
             args.as_ref().or(body.input.as_ref()),
             expected.as_ref().or(body.output.as_ref()),
         ];
+        let fixes_line_endings = body.fix_line_endings.unwrap_or(self.fixes_line_endings);
+        let contents = contents.map(|content| match fixes_line_endings {
+            true => content.map(|text| line_endings::fixed(text)),
+            false => content.map(Cow::from),
+        });
+        let answer_bytes = contents[1].as_ref().map_or(0, |it| it.len() as u64);
         for ((name, extension), content) in names.into_iter().zip(["in", "ans"]).zip(contents) {
             match content {
-                Some(content) => self.write(&format!("{stem}.{extension}"), content)?,
+                Some(content) => self.write(&format!("{stem}.{extension}"), &*content)?,
                 None if is_new => return Err(invalid(format!("{at}{name}"), "is missing")),
                 None => {}
             }
         }
-        let answer_bytes = contents[1].map_or(0, |it| it.len() as u64);
         self.largest_answer = self.largest_answer.max(answer_bytes);
         Ok(())
     }

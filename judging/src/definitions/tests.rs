@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 mod forms;
 mod patches;
+mod texts;
 
 use super::*;
 use crate::packages::{self, ProblemPackage, Validation};

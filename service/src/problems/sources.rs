@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use actors::problems::Incoming;
-use judging::definitions::{Edit, Editor, ProblemBody, Visibility};
+use judging::definitions::{Edit, Editor, ProblemBody, Requested, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::Origin;
 use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
@@ -51,6 +51,17 @@ impl Source {
 
     pub(super) fn visibility(&self) -> Option<Visibility> {
         self.settings()?.visibility
+    }
+
+    /// Returns what is compared with the new version, to warn of unintended effects.
+    pub(super) fn requested(&self) -> Option<Requested> {
+        match self {
+            Self::Edit {
+                edit: Edit::AddTestcase(body) | Edit::ReplaceTestcase(_, body),
+                ..
+            } => Some(Requested::of_testcase(body)),
+            _ => self.settings().map(Requested::of),
+        }
     }
 
     pub(super) fn settings(&self) -> Option<&ProblemBody> {
@@ -269,6 +280,7 @@ pub(super) fn changes_files(body: &ProblemBody) -> bool {
     let bare = ProblemBody {
         id: body.id.clone(),
         visibility: body.visibility,
+        fix_line_endings: body.fix_line_endings,
         tolerance: body.tolerance.filter(Option::is_none),
         ..ProblemBody::default()
     };

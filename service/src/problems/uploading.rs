@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actors::problems::{Incoming, Staged};
-use judging::definitions::{Edit, Requested, Visibility};
+use judging::definitions::{Edit, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::{Origin, ProblemReport};
 use judging::packages::{Format, ProblemPackage};
@@ -125,7 +125,7 @@ impl Service {
         let service = Arc::clone(self);
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
-            let requested = source.settings().map(Requested::of);
+            let requested = source.requested();
             let incoming = service.problems.library.incoming()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();

@@ -1,0 +1,155 @@
+//! Line endings of testcases, and statements with images or as a PDF.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use super::{create, edit, fields, inputs, source_name};
+use crate::definitions::{Definition, Edit, Requested, parse, read_json};
+use crate::packages::ProblemPackage;
+
+const PNG: &[u8] = b"\x89PNG\r\n\x1a\n";
+
+fn warnings(body: &Value, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
+    Requested::of(&parse(body.clone()).unwrap()).warnings(old, new, &source_name)
+}
+
+fn problem(mut body: Value) -> Value {
+    body["testcases"] = json!([{"input": "1\n", "output": "1\n"}]);
+    body
+}
+
+fn image(name: &str, content: &[u8]) -> Value {
+    json!({"name": name, "contentBase64": STANDARD.encode(content)})
+}
+
+#[test]
+fn testcases_keep_their_bytes_with_a_warning_unless_a_fix_is_asked_for() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut body = json!({"testcases": [
+        {"input": "", "output": "0\n"}, {"input": "3\r\n1 2 3", "output": "6"}]});
+    let kept = create(&dir.path().join("kept"), body.clone()).unwrap();
+    assert_eq!(inputs(&kept), ["", "3\r\n1 2 3"]);
+    let found = warnings(&body, None, &kept);
+    assert_eq!(found.len(), 2);
+    assert!(found[0].starts_with("testcases[1].input and 1 more: does not end with a line break"));
+    assert!(found[1].starts_with("testcases[1].input: has CRLF"));
+
+    body["fixLineEndings"] = json!(true);
+    let fixed = create(&dir.path().join("fixed"), body.clone()).unwrap();
+    assert_eq!(inputs(&fixed), ["", "3\n1 2 3\n"]);
+    assert_eq!(std::fs::read(&fixed.testcases[1].answer).unwrap(), b"6\n");
+    assert_eq!(warnings(&body, None, &fixed), [""; 0]);
+}
+
+#[test]
+fn a_single_testcase_is_fixed_or_warned_of_too() {
+    let dir = tempfile::tempdir().unwrap();
+    let package = create(&dir.path().join("p"), problem(json!({}))).unwrap();
+    for (fixes, stored, count) in [(false, "a\rb", 2), (true, "a\nb\n", 0)] {
+        let body = parse(json!({"input": "a\rb", "fixLineEndings": fixes})).unwrap();
+        let requested = Requested::of_testcase(&body);
+        let edited = edit(&package, &Edit::ReplaceTestcase(1, body)).unwrap();
+        assert_eq!(inputs(&edited), [stored]);
+        let found = requested.warnings(Some(&package), &edited, &source_name);
+        assert_eq!(found.len(), count, "{found:?}");
+    }
+}
+
+#[test]
+fn images_are_added_kept_and_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let body = problem(json!({"statement": "![](fence.png)",
+        "statementImages": [image("fence.png", PNG), image("spare.svg", b"<svg/>")]}));
+    let package = create(&dir.path().join("p"), body.clone()).unwrap();
+    assert_eq!(
+        warnings(&body, None, &package),
+        ["statementImages: no statement refers to spare.svg"]
+    );
+    let names = |package| json!(Definition::of(package))["statementImages"].clone();
+    let retyped = edit(&package, &fields(json!({"statement": "New"}))).unwrap();
+    assert_eq!(names(&retyped), json!(["fence.png", "spare.svg"]));
+    let listed = json!({"statementImages": [{"name": "fence.png"}, image("gate.PNG", PNG)]});
+    let edited = edit(&package, &fields(listed)).unwrap();
+    assert_eq!(names(&edited), json!(["fence.png", "gate.PNG"]));
+    let kept = std::fs::read(edited.root.join("statement/fence.png")).unwrap();
+    assert_eq!(kept, PNG);
+}
+
+#[test]
+fn a_pdf_and_a_text_replace_each_other_with_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut package = create(&dir.path().join("p"), problem(json!({"statement": "A"}))).unwrap();
+    let pdf = STANDARD.encode("%PDF-1.4");
+    for (body, text, has_pdf, warning) in [
+        (
+            json!({"statementPdf": pdf}),
+            None,
+            true,
+            "statementPdf: replaces the text",
+        ),
+        (
+            json!({"statement": "B"}),
+            Some("B"),
+            false,
+            "statement: replaces the PDF",
+        ),
+        (
+            json!({"statement": "C", "statementPdf": pdf}),
+            Some("C"),
+            true,
+            "",
+        ),
+        (json!({"statementPdf": ""}), Some("C"), false, ""),
+    ] {
+        let edited = edit(&package, &fields(body.clone())).unwrap();
+        let definition = json!(Definition::of(&edited));
+        assert_eq!(definition["statement"], json!(text));
+        assert_eq!(definition["hasStatementPdf"], has_pdf);
+        assert_eq!(warnings(&body, Some(&package), &edited).concat(), warning);
+        package = edited;
+    }
+}
+
+#[test]
+fn unusable_images_and_pdfs_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let package = create(&dir.path().join("p"), problem(json!({}))).unwrap();
+    let many = Vec::from_iter((0..65).map(|number| image(&format!("{number}.png"), PNG)));
+    for (images, expected) in [
+        (json!([image("../data/a.png", PNG)]), "[0].name: must"),
+        (json!([image("a.html", PNG)]), "[0].name: must"),
+        (json!([image("problem.de.pdf", b"%PDF")]), "[0].name: must"),
+        (
+            json!([image("a.png", PNG), image("a.png", PNG)]),
+            "[1].name: an earlier",
+        ),
+        (json!([image("a.png", b"text")]), "is not a PNG"),
+        (
+            json!([{"name": "a.png", "contentBase64": "?"}]),
+            "is not base64",
+        ),
+        (json!([{"name": "a.png"}]), "no image of this name"),
+        (json!(many), "at most 64"),
+    ] {
+        let refused = edit(&package, &fields(json!({"statementImages": images}))).unwrap_err();
+        assert!(refused.contains(expected), "{refused}");
+    }
+    let body = json!({"statementPdf": STANDARD.encode(PNG)});
+    let refused = edit(&package, &fields(body)).unwrap_err();
+    assert_eq!(refused, "statementPdf: is not a PDF");
+}
+
+#[test]
+fn a_body_and_a_stored_statement_may_be_utf16() {
+    let utf16 = |text: &str| {
+        let marked = format!("\u{feff}{text}");
+        Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes))
+    };
+    let body = read_json(&utf16(r#"{"statement": "Да"}"#)).unwrap().value;
+    assert_eq!(body["statement"], "Да");
+    let dir = tempfile::tempdir().unwrap();
+    let package = create(&dir.path().join("p"), problem(body)).unwrap();
+    std::fs::write(&package.statements[0].path, utf16("Нет")).unwrap();
+    assert_eq!(json!(Definition::of(&package))["statement"], "Нет");
+}
