@@ -11,12 +11,12 @@
   import IdField from "./IdField.svelte";
   import LimitFields from "./LimitFields.svelte";
   import { claimId, remember, save } from "./managed.svelte";
-  import { changedFields, hasChanges, LABELS, settingsOf, type Settings } from "./settings";
+  import { changedFields, hasChanges, settingsOf, type Settings } from "./settings";
   import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
+  import StatementFields from "./StatementFields.svelte";
   import TestcaseFields from "./TestcaseFields.svelte";
   import { bodiesOf, filled, located, newTestcase } from "./testcases";
-  import TextField from "./TextField.svelte";
   import VisibilityField from "./VisibilityField.svelte";
 
   const { onsaved }: { onsaved: (problem: Schemas["UploadedView"]) => Promise<void> } = $props();
@@ -51,13 +51,7 @@
     <IdField bind:value={id} bind:prefix />
     <VisibilityField bind:value={visibility} />
     <LimitFields bind:settings />
-    <TextField
-      label={LABELS.statement}
-      field="statement"
-      rows={10}
-      placeholder="Write formulas between dollar signs: $a + b$"
-      bind:value={settings.statement}
-    />
+    <StatementFields bind:settings rows={10} />
     <ComparisonFields bind:settings isFunction={Boolean(settings.signature)} />
   </div>
   <SignatureFields bind:signature={settings.signature} />

@@ -15,9 +15,9 @@
   import { changedFields, hasChanges, LABELS, merge, settingsOf, type Settings } from "./settings";
   import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
+  import StatementFields from "./StatementFields.svelte";
   import TestcaseFields from "./TestcaseFields.svelte";
   import { bodiesOf, faultyFile, fitsInForm, located, readTestcases, type Testcase } from "./testcases";
-  import TextField from "./TextField.svelte";
 
   interface Props {
     problem: ManagedProblem;
@@ -103,8 +103,8 @@
 <form class="stack" aria-label="Settings" onsubmit={(event) => saving.run(save, event)}>
   <div class="card stack">
     <LimitFields bind:settings {saved} />
-    <TextField label={LABELS.statement} field="statement" rows={12} bind:value={settings.statement} />
-    {#if definition.statement == null && view.statements?.some(({ language }) => language === "en")}
+    <StatementFields bind:settings rows={12} />
+    {#if definition.statement == null && view.statements?.some((one) => one.language === "en" && one.format !== "pdf")}
       <small>
         The current statement cannot be edited here. Leave this field empty to keep it, or enter a replacement.
       </small>

@@ -11,7 +11,7 @@
   import { Reading } from "../server/requests.svelte";
   import EditFailure from "./EditFailure.svelte";
   import { EditAction, type ManagedProblem } from "./managed.svelte";
-  import { faultyFile } from "./testcases";
+  import { asTextFile, faultyFile } from "./testcases";
   import TextField from "./TextField.svelte";
 
   interface Props {
@@ -59,12 +59,12 @@
 
   async function save() {
     if (!existing) {
-      const body = { ...texts, ...place };
+      const body = { input: asTextFile(texts.input), output: asTextFile(texts.output), ...place };
       return problem.edit((params) => api.POST("/api/v1/problems/{id}/testcases", { params, body }), onsaved);
     }
     if (!isChanged()) return onsaved();
     const { number } = existing;
-    const edited = FILES.filter(([file]) => isEdited(file)).map(([file]) => [file, texts[file]] as const);
+    const edited = FILES.filter(([file]) => isEdited(file)).map(([file]) => [file, asTextFile(texts[file])] as const);
     const body = { ...Object.fromEntries(edited), ...(isMoved && place) };
     await problem.edit(
       ({ path, header }) =>

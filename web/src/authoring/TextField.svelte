@@ -1,6 +1,6 @@
 <!-- A labelled text area that can be filled from a file. -->
 <script lang="ts">
-  import { decode } from "../parts/encoding";
+  import { readText } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import FieldError from "../parts/FieldError.svelte";
   import { Action } from "../server/requests.svelte";
@@ -26,8 +26,9 @@
     chooser.value = "";
     if (!file) return;
     if (file.size > MAX_BYTES) throw new Error(`the file ${file.name} is larger than 1 MiB; upload it in an archive`);
-    const text = decode(new Uint8Array(await file.arrayBuffer()));
-    if (/[\0\ufffd]/.test(text)) throw new Error(`the file ${file.name} is not UTF-8 text; upload it in an archive`);
+    const text = await readText(file);
+    if (text === undefined)
+      throw new Error(`the file ${file.name} is not UTF-8; save it as UTF-8, or upload it in an archive`);
     value = text;
   }
 </script>

@@ -1,5 +1,6 @@
 <!-- Uploads a new problem as an archive or as JSON, or a new version as an archive. -->
 <script lang="ts">
+  import { readText } from "../parts/encoding";
   import { absoluteId } from "../problem/ids";
   import { api, type Schemas } from "../server/api";
   import { Action } from "../server/requests.svelte";
@@ -47,20 +48,25 @@
     ignoreLeftovers = false;
   }
 
+  async function readJsonText(file: File) {
+    const text = await readText(file);
+    if (text === undefined) throw new Error(`the file ${file.name} is not UTF-8; save it as UTF-8`);
+    return text;
+  }
+
   /** Returns nothing for invalid JSON, which the server then reports. */
-  async function readJson(file: File) {
+  function readJson(text: string) {
     try {
-      const { id, visibility } = JSON.parse(await file.text());
-      return { id: typeof id === "string" ? id : undefined, hasVisibility: Boolean(visibility) };
+      const { id, visibility } = JSON.parse(text);
+      return { text, id: typeof id === "string" ? id : undefined, hasVisibility: Boolean(visibility) };
     } catch {
       return undefined;
     }
   }
 
-  /** Adds the visibility to a JSON object, and leaves all its other bytes as they are. */
-  async function withVisibility(file: File) {
-    const end = new Uint8Array(await file.arrayBuffer()).lastIndexOf("}".charCodeAt(0));
-    return new Blob([file.slice(0, end), `,"visibility":"${visibility}"}`]);
+  /** Adds the visibility to a JSON object, and leaves all its other characters as they are. */
+  function withVisibility(text: string) {
+    return new Blob([text.slice(0, text.lastIndexOf("}")), `,"visibility":"${visibility}"}`]);
   }
 
   async function upload() {
@@ -74,12 +80,12 @@
       .catch(() => {
         throw new Error("the file has changed or cannot be read; choose it again");
       });
-    const json = isJson ? await readJson(content) : undefined;
+    const json = isJson ? readJson(await readJsonText(content)) : undefined;
     const target = existingId ?? (isJson ? json?.id : prefix + id.trim());
     const claim = !existingId && target ? await claimId(absoluteId(target, me.identity?.tenant)) : "new";
     if (claim === "declined") return;
     const isNew = !existingId && claim === "new";
-    const sent = isNew && json?.id && !json.hasVisibility ? await withVisibility(content) : content;
+    const sent = isNew && json?.id && !json.hasVisibility ? withVisibility(json.text) : content;
     const query = isJson
       ? undefined
       : {

@@ -14,6 +14,12 @@ export interface Group {
 let newGroups = 0;
 export const newGroup = (): Group => ({ key: `new ${++newGroups}`, name: "", points: 100, scoring: "all" });
 
+export interface StatementFile {
+  name: string;
+  /** Absent if the server has it. */
+  contentBase64?: string;
+}
+
 /** An empty field means the server's default, or the value in an uploaded package. */
 export interface Settings {
   name: string;
@@ -24,6 +30,8 @@ export interface Settings {
   outputFile: string;
   forkServer: boolean;
   statement: string;
+  images: StatementFile[];
+  pdf: StatementFile | undefined;
   comparison: Schemas["Comparison"] | "checker" | "";
   tolerance: number | null;
   /** An empty source keeps the current checker. */
@@ -45,6 +53,8 @@ export const LABELS: Record<keyof Settings, string> = {
   outputFile: "Output file",
   forkServer: "Start Python once for all testcases in contests too, which judges faster",
   statement: "Statement (Markdown)",
+  images: "Images of the statement",
+  pdf: "Statement (PDF)",
   comparison: "Comparison",
   tolerance: "Tolerance",
   checker: "Checker",
@@ -55,9 +65,15 @@ export const LABELS: Record<keyof Settings, string> = {
 
 const FIELDS = Object.keys(LABELS) as (keyof Settings)[];
 
-/** A stored checker has no language. The form guesses it from the file's name, which is no edit. */
-const comparable = (settings: Settings, key: keyof Settings) =>
-  JSON.stringify(key === "checker" ? [settings.checker.source, settings.checker.convention] : settings[key]);
+function comparable(settings: Settings, key: keyof Settings) {
+  // A stored checker has no language. The form guesses it from the file's name, which is no edit.
+  if (key === "checker") return JSON.stringify([settings.checker.source, settings.checker.convention]);
+  // Files are too large to be compared after every keystroke.
+  const summary = (file?: StatementFile) => [file?.name, file?.contentBase64?.length];
+  if (key === "images") return JSON.stringify(settings.images.map(summary));
+  return JSON.stringify(key === "pdf" ? summary(settings.pdf) : settings[key]);
+}
+
 const isEqual = (one: Settings, other: Settings, key: keyof Settings) =>
   comparable(one, key) === comparable(other, key);
 
@@ -72,6 +88,8 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
     outputFile: definition?.outputFile ?? "",
     forkServer: definition?.forkServer ?? false,
     statement: definition?.statement ?? "",
+    images: definition?.statementImages?.map((name) => ({ name })) ?? [],
+    pdf: definition?.hasStatementPdf ? { name: "problem.en.pdf" } : undefined,
     comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
     tolerance: definition?.tolerance ?? null,
     checker: { language: "", source: "", convention: null, ...definition?.checkerSource },
@@ -102,11 +120,17 @@ export function changedFields(settings: Settings, saved = settingsOf()): Changed
     outputFile: changed("outputFile"),
     forkServer: changed("forkServer"),
     statement: changed("statement"),
+    statementImages: changed("images"),
     function: signature && { ...signature, changes: signature.returns === "void" ? signature.changes : undefined },
     removeFunction: saved.signature && !settings.signature ? true : undefined,
     groups: changed("groups")?.map(({ name, points, scoring }) => ({ name, points, scoring })),
     solutions: changed("solutions"),
   };
+  if (!isEqual(settings, saved, "pdf")) {
+    body.statementPdf = settings.pdf?.contentBase64 ?? "";
+    // A PDF alone would replace the text.
+    if (settings.pdf && settings.statement) body.statement = settings.statement;
+  }
   const { comparison, checker } = settings;
   const tolerance = allowsTolerance(settings) ? settings.tolerance : null;
   if (comparison === "checker") {

@@ -11,6 +11,8 @@ export interface Testcase {
   group: string;
   /** A new testcase is left out while it is empty. */
   isNew?: boolean;
+  /** What the server has. It is sent unchanged, unless the user edits it. */
+  stored?: { input: string; output: string };
 }
 
 /** More would make the form unresponsive. The server returns no larger file. */
@@ -20,10 +22,16 @@ export const newTestcase = (sample: boolean): Testcase => ({ input: "", output: 
 
 export const filled = (testcases: Testcase[]) => testcases.filter((one) => !one.isNew || one.input || one.output);
 
+/** Programs expect LF as the line break, also after the last line. */
+export function asTextFile(typed: string) {
+  const text = typed.replace(/\r\n?/g, "\n");
+  return text && !text.endsWith("\n") ? `${text}\n` : text;
+}
+
 export const bodiesOf = (testcases: Testcase[], groups: Group[]) =>
-  filled(testcases).map(({ input, output, sample, group }) => ({
-    input,
-    output,
+  filled(testcases).map(({ input, output, sample, group, stored }) => ({
+    input: input === stored?.input ? input : asTextFile(input),
+    output: output === stored?.output ? output : asTextFile(output),
     sample,
     group: sample ? undefined : groups.find(({ key }) => key === group)?.name,
   }));
@@ -41,7 +49,7 @@ export const readTestcases = (id: string, { testcases }: Schemas["Definition"]) 
       const { name, input, output, sample, group } = await unwrap(request);
       if (input == null || output == null)
         throw new Error(`the testcase ${name} is not text, so a form cannot hold it`);
-      return { input, output, sample, group: group ?? "" };
+      return { input, output, sample, group: group ?? "", stored: { input, output } };
     }),
   );
 

@@ -1,5 +1,6 @@
 <!-- A CodeMirror editor bound to a draft. -->
 <script lang="ts">
+  import { isolateHistory } from "@codemirror/commands";
   import { setDiagnostics } from "@codemirror/lint";
   import { Compartment, Transaction, type Extension } from "@codemirror/state";
   import { EditorView } from "@codemirror/view";
@@ -57,7 +58,7 @@
     while (from < shorter && old[from] === text[from]) from++;
     while (from + kept < shorter && old.at(-1 - kept) === text.at(-1 - kept)) kept++;
     const changes = { from, to: old.length - kept, insert: text.slice(from, text.length - kept) };
-    view.dispatch({ changes, annotations: Transaction.remote.of(true) });
+    view.dispatch({ changes, annotations: [Transaction.remote.of(true), isolateHistory.of("full")] });
   });
   $effect(() => {
     const { doc } = view.state;

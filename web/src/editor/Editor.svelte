@@ -1,7 +1,7 @@
 <!-- The editor with its language selector, file upload and keyboard shortcuts. -->
 <script lang="ts">
-  import { untrack } from "svelte";
-  import { decode, toBase64 } from "../parts/encoding";
+  import { tick, untrack } from "svelte";
+  import { readText, toBase64 } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import Libraries from "../parts/Libraries.svelte";
   import { api, unwrap } from "../server/api";
@@ -51,6 +51,13 @@
   const opening = new Action();
   let chooser: HTMLInputElement;
   let code = $state<{ showLine: (line: number) => void }>();
+  /** The drafts that opened files have replaced. The editor's own history ends with its language. */
+  let replaced = $state.raw<{ draft: Draft; fileName: string; language: string; source: string }[]>([]);
+  const lastReplaced = $derived(
+    replaced.findLast((one) => one.draft === draft && draft.sourceIn(one.language) !== one.source),
+  );
+  /** The attached file that the editor cannot show. */
+  let notUtf8 = $state.raw<Draft["files"][number]>();
 
   export const showLine = (line: number) => code?.showLine(line);
 
@@ -73,18 +80,54 @@
     if (!first) return;
     if (files.reduce((sum, file) => sum + file.size, 0) > (isText ? 1 : 12) << 20)
       throw new Error("the selected files are too large to submit");
-    const bytes = async (file: File) => new Uint8Array(await file.arrayBuffer());
-    const fitting = [language, ...languages.filter((one) => one.detected)].find((one) =>
-      one?.extensions.some((ending) => files.some(({ name }) => name.endsWith(ending.replace(/^\.?/, ".")))),
-    );
-    const source = isText ? decode(await bytes(first)) : draft.source;
-    if (source.includes("\0")) throw new Error(`not a text file: ${first.name}`);
-    if (isText) draft.write(source, fitting?.id);
-    else if (fitting) draft.switchTo(fitting.id);
-    draft.files = isText
-      ? []
-      : await Promise.all(files.map(async (file) => ({ name: file.name, contentBase64: toBase64(await bytes(file)) })));
+    const fitting = languageOf(files.map(({ name }) => name)) ?? draft.language;
+    const source = isText ? await readText(first) : undefined;
+    if (source !== undefined) {
+      const old = draft.sourceIn(fitting);
+      const isLost = old.trim() && old !== starterCode?.[fitting] && old !== source.replace(/\r\n?/g, "\n");
+      if (isLost) replaced = [...replaced, { draft, fileName: first.name, language: fitting, source: old }];
+      return replaceSource(source, fitting);
+    }
+    const attach = async (file: File) => ({
+      name: file.name,
+      contentBase64: toBase64(new Uint8Array(await file.arrayBuffer())),
+    });
+    draft.files = await Promise.all(files.map(attach));
+    if (fitting !== draft.language) draft.switchTo(fitting);
+    notUtf8 = isText ? draft.files[0] : undefined;
+  }
+
+  /** Prefers the current language. `.C` is C++, but `.PY` is only `.py` in capitals. */
+  function languageOf(names: string[]) {
+    const candidates = [language, ...languages.filter((one) => one.detected)];
+    const find = (names: string[]) =>
+      candidates.find((one) =>
+        one?.extensions.some((ending) => names.some((name) => name.endsWith(ending.replace(/^\.?/, ".")))),
+      );
+    return (find(names) ?? find(names.map((name) => name.toLowerCase())))?.id;
+  }
+
+  /** Shows the language's draft before it replaces it, so that Ctrl+Z brings that back. */
+  async function replaceSource(source: string, id: string) {
+    draft.files = [];
+    draft.write(draft.sourceIn(id), id);
+    await tick();
+    draft.write(source, id);
+    await tick();
+    showLine(1);
+  }
+
+  async function undoOpening() {
+    const last = lastReplaced;
+    if (!last) return;
+    replaced = replaced.filter((one) => one !== last);
+    await replaceSource(last.source, last.language);
+  }
+
+  function openChosen() {
+    const files = [...(chooser.files ?? [])];
     chooser.value = "";
+    void opening.run(() => open(files));
   }
 
   function ondropcapture(event: DragEvent) {
@@ -120,15 +163,20 @@
   {/if}
   <button onclick={() => chooser.click()}>{takesAnswers ? "Choose your answers" : "Open"}…</button>
   {#if starterCode && language}<button onclick={reset}>Reset</button>{/if}
-  <input
-    type="file"
-    multiple
-    hidden
-    bind:this={chooser}
-    onchange={() => opening.run(() => open([...(chooser.files ?? [])]))}
-  />
+  <input type="file" multiple hidden bind:this={chooser} onchange={openChosen} />
 </div>
 <Failure of={offered} /><Failure of={opening} />
+{#if lastReplaced}
+  <p class="row" role="status">
+    <small class="clip">{lastReplaced.fileName} replaced your draft.</small>
+    <button class="small" onclick={undoOpening}>Undo</button>
+  </p>
+{/if}
+{#if notUtf8 && draft.files.includes(notUtf8)}
+  <p class="note warn" role="status">
+    {notUtf8.name} is not UTF-8, so it is attached unchanged. To edit it here, save it as UTF-8 and open it again.
+  </p>
+{/if}
 {#if draft.files.length}<p class="row">
     {draft.files.map((file) => file.name).join(", ")}
     <button class="small" onclick={() => (draft.files = [])}>Remove</button>

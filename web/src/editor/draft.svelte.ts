@@ -40,7 +40,11 @@ export class Draft {
   }
 
   get source() {
-    return this.#saved.value.sources[this.language] ?? this.#starterCode?.()?.[this.language] ?? "";
+    return this.sourceIn(this.language);
+  }
+
+  sourceIn(language: string) {
+    return this.#saved.value.sources[language] ?? this.#starterCode?.()?.[language] ?? "";
   }
 
   /** Whether the user has written anything in this language. */

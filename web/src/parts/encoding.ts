@@ -3,10 +3,22 @@ export const toBase64 = (bytes: Uint8Array) => btoa(Array.from(bytes, (byte) => 
 
 export const fromBase64 = (base64: string) => Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
 
-/** Decodes UTF-8, or UTF-16 with a byte-order mark. */
-export function decode(bytes: Uint8Array): string {
+/** Decodes UTF-8, or UTF-16 with a byte-order mark. With `fatal`, it throws instead of replacing. */
+function decode(bytes: Uint8Array, fatal = false): string {
   const mark = bytes.subarray(0, 2).join();
-  return new TextDecoder(mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8").decode(bytes);
+  const encoding = mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8";
+  return new TextDecoder(encoding, { fatal }).decode(bytes);
+}
+
+/** Reads a text file. Returns nothing if it has another encoding, whose letters would be lost. */
+export async function readText(file: File): Promise<string | undefined> {
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  if (decode(bytes).includes("\0")) throw new Error(`not a text file: ${file.name}; if it has text, save it as UTF-8`);
+  try {
+    return decode(bytes, true);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the text of an API value that is either a string or, if not valid UTF-8, base64. */
