@@ -35,8 +35,8 @@ pub struct ProblemBody {
     pub output_limit_bytes: Option<u64>,
     /// The statement in Markdown, with formulas between dollar signs.
     pub statement: Option<String>,
-    /// The statement as a PDF, in base64. Empty: no PDF. A PDF and a text replace each other, unless
-    /// both are given.
+    /// The statement as a PDF, in base64. Empty: no PDF. A PDF and a text replace each other,
+    /// unless both are given.
     pub statement_pdf: Option<String>,
     /// All images that the statements refer to, at most 64.
     pub statement_images: Option<Vec<StatementImage>>,

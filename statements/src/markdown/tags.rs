@@ -1,5 +1,5 @@
-//! Treats the HTML in Markdown as text, except for images, line breaks, subscripts, superscripts and
-//! centring.
+//! Treats the HTML in Markdown as text, except for images, line breaks, subscripts, superscripts
+//! and centring.
 
 use regex_lite::Captures;
 
