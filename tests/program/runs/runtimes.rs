@@ -65,7 +65,8 @@ pub(crate) fn check_memory_of(server: Server, language: &str) {
     rows.retain(|row| row.0 == language);
     assert!(!rows.is_empty(), "{language} has no rows");
     let dir = tempfile::tempdir().unwrap();
-    check_rows(&Open { server, dir }, &rows);
+    let keys = None;
+    check_rows(&Open { server, dir, keys }, &rows);
 }
 
 fn check_rows(open: &Open, rows: &[Row]) {
