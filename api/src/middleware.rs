@@ -1,6 +1,7 @@
 //! What requests pass through before a handler: connection limits, authentication and bodies.
 
 pub(crate) mod bodies;
+mod browsers;
 pub(crate) mod connections;
 pub(crate) mod cors;
 pub(crate) mod crowding;

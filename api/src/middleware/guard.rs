@@ -95,7 +95,7 @@ pub(crate) async fn guard<B: MessageBody + 'static>(
 /// Adds `WWW-Authenticate`. Basic is not offered to browsers, which would show their own login
 /// dialogue over the web UI.
 fn challenge<B>(response: &mut ServiceResponse<B>) {
-    let is_browser = response.request().headers().contains_key("sec-fetch-site");
+    let is_browser = super::browsers::is_browser(response.request().headers());
     let basic = r#"Basic realm="gavel", charset="UTF-8""#;
     for scheme in (!is_browser)
         .then_some(basic)

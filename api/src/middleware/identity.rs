@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::LocalBoxFuture;
 
-use super::{guard, origin, proxies, rate_limits};
+use super::{browsers, guard, origin, proxies, rate_limits};
 use crate::error::ApiError;
 use gavel_server::system::System;
 use gavel_service::access::{Credentials, Grant, Secret};
@@ -114,23 +114,33 @@ pub(crate) fn counted(
     Ok((caller, grant))
 }
 
+/// Chooses among the credentials of a request. `Authorization` comes before the session cookie,
+/// unless a browser may have added it by itself.
 pub(super) fn credentials<'a>(headers: &'a HeaderMap, cookie: &str) -> Credentials<'a> {
-    if let Some(value) = headers.get(AUTHORIZATION) {
-        return value
+    let session = || session_cookie(headers, cookie);
+    let header = headers.get(AUTHORIZATION).filter(|value| {
+        let scheme = value.as_bytes().get(..6).unwrap_or_default();
+        let is_basic = scheme.eq_ignore_ascii_case(b"basic ");
+        !(is_basic && browsers::ignores_basic(headers, session().is_some()))
+    });
+    match header {
+        Some(value) => value
             .to_str()
             .ok()
             .and_then(authorization)
-            .unwrap_or(Credentials::Unreadable);
+            .unwrap_or(Credentials::Unreadable),
+        None => session().map_or(Credentials::Nothing, Credentials::Cookie),
     }
+}
+
+fn session_cookie<'a>(headers: &'a HeaderMap, cookie: &str) -> Option<&'a str> {
     // Cookies of other applications on this host may not be UTF-8.
     let cookies = headers
         .get_all(COOKIE)
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let mut cookies = cookies.filter_map(|one| str::from_utf8(one).ok()?.trim().split_once('='));
     let own = cookies.find(|(name, _)| *name == cookie);
-    own.map_or(Credentials::Nothing, |(_, value)| {
-        Credentials::Cookie(value)
-    })
+    own.map(|(_, value)| value)
 }
 
 fn authorization(value: &str) -> Option<Credentials<'_>> {

@@ -113,6 +113,74 @@ fn a_session_survives_a_restart_and_ends_with_signing_out_or_a_new_password() {
     feeds.into_iter().for_each(assert_disconnected);
 }
 
+/// Returns callers with the headers of the web UI, of a browser in a secure context, and of a
+/// browser over plain HTTP.
+fn browsers(base: &Caller) -> [Caller; 3] {
+    [
+        base.with("x-gavel-client", "web-ui"),
+        base.with("sec-fetch-site", "same-origin"),
+        base.with("user-agent", "Mozilla/5.0 (X11; Linux) Firefox/140.0")
+            .with("accept-language", "en-GB"),
+    ]
+}
+
+#[test]
+fn only_clients_other_than_browsers_get_a_basic_challenge() {
+    let site = Site::open(&[]).closed();
+    let challenge = |who: &Caller| {
+        let response = who.get(site.url(), "system");
+        assert_eq!(response.status, 401);
+        response.header("www-authenticate").unwrap().to_owned()
+    };
+    let nobody = Caller::default();
+    for browser in browsers(&nobody) {
+        assert!(challenge(&browser).starts_with("Bearer"), "{browser:?}");
+    }
+    let powershell = nobody.with("user-agent", "Mozilla/5.0 (Windows NT) PowerShell/7.4");
+    let node = nobody
+        .with("user-agent", "node")
+        .with("accept-language", "*");
+    for client in [nobody, powershell, node] {
+        assert!(challenge(&client).starts_with("Basic"), "{client:?}");
+    }
+}
+
+#[test]
+fn basic_credentials_that_a_browser_remembers_do_not_outrank_its_session() {
+    let site = Site::open(&[]).closed();
+    let url = site.url();
+    let user = |who: &Caller| who.get(url, "whoami").json()["user"].take();
+    let remembered = site.who("user add a/ada");
+    let (session, _) = Caller::signed_in(url, &site.admin("user add a/bob"));
+    let both = Caller([remembered.0.clone(), session.0.clone()].concat());
+    for browser in browsers(&both) {
+        assert_eq!(user(&browser), "bob", "{browser:?}");
+    }
+    assert_eq!(user(&both), "ada");
+    let key = site.who("key add --user a/ada");
+    for browser in browsers(&Caller([key.0, session.0].concat())) {
+        assert_eq!(user(&browser), "ada", "{browser:?}");
+    }
+
+    // Without a session, only the script of another site can mean them.
+    let [web_ui, secure, plain] = browsers(&remembered);
+    assert_eq!(web_ui.role(url), "public");
+    assert_eq!(user(&secure), "ada");
+    assert_eq!(user(&plain), "ada");
+    let wrong = Caller::basic("a/ada", "not the password");
+    assert!(wrong.feed(url).is_none());
+    for browser in browsers(&wrong) {
+        assert!(browser.feed(url).is_some(), "{browser:?}");
+    }
+
+    let [web_ui, ..] = browsers(&both);
+    let response = web_ui.send(url, "DELETE /api/v1/session", &Value::Null);
+    assert_eq!(response.status, 204);
+    for browser in browsers(&both) {
+        assert_eq!(browser.role(url), "public", "{browser:?}");
+    }
+}
+
 #[test]
 fn of_a_thousand_passwords_a_handful_are_looked_at() {
     let site = Site::proxied(&[]);

@@ -5,6 +5,7 @@
   import { lengthOf, phaseOf } from "../contest/phase";
   import { sizeOf } from "../contest/words";
   import Failure from "../parts/Failure.svelte";
+  import FirstAccount from "../parts/FirstAccount.svelte";
   import { dateAndTime, length } from "../parts/format";
   import { Listing } from "../parts/listing.svelte";
   import Search from "../parts/Search.svelte";
@@ -55,6 +56,7 @@
   <span class="push"><Search label="Search contests" bind:value={search} /></span>
   {#if me.mayCreateContests}<a class="button" href="/contests/@new">New contest</a>{/if}
 </div>
+{#if me.isOpen}<FirstAccount />{/if}
 <Failure of={(sources.find((one) => one.reading.error) ?? own).reading} />
 {#if isLoaded && !all.length}<p class="card muted">
     There are no {search ? "matching " : me.name ? "" : "public "}contests.

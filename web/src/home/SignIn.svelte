@@ -2,11 +2,10 @@
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
   import Title from "../parts/Title.svelte";
-  import { api, unwrap } from "../server/api";
   import { Action } from "../server/requests.svelte";
   import { address } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
-  import { announceSignIn } from "../state/session";
+  import { announceSignIn, signIn } from "../state/session";
 
   const body = $state({ name: me.isOpen ? me.chosenName.value : "", password: "" });
   const action = new Action();
@@ -14,7 +13,7 @@
 
   async function enter() {
     body.name = body.name.trim();
-    if (!me.isOpen) await unwrap(api.POST("/api/v1/session", { body }));
+    if (!me.isOpen) await signIn(body);
     else if (/^[\w.@:-]{1,64}$/.test(body.name)) me.chosenName.value = body.name;
     else throw new Error("enter a name of up to 64 characters, using only a to z, digits and . _ - @ :");
     announceSignIn();

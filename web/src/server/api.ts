@@ -7,8 +7,11 @@ export type Schemas = components["schemas"];
 
 export { ApiError, isRetryable, pages } from "gavel-client";
 
+/** Has the server use the session only, and never Basic credentials that the browser remembers. */
+export const HEADERS = { "X-Gavel-Client": "web-ui" };
+
 // Pages show a failure at once, and `Reading` retries.
-export const api = createClient<paths>({ fetch: new Transport({ retryMs: 0 }).fetch });
+export const api = createClient<paths>({ headers: HEADERS, fetch: new Transport({ retryMs: 0 }).fetch });
 
 /**
  * Returns the body of a successful response, or throws an `ApiError`. Its status is 0 if the server

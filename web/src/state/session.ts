@@ -1,7 +1,7 @@
 /** Keeps the page in step with the session, which can expire, or change in another tab. */
 import { flushSync } from "svelte";
 import { upgradeDrafts } from "../editor/draft.svelte";
-import { api, unwrap } from "../server/api";
+import { api, sentence, unwrap, type Schemas } from "../server/api";
 import { live } from "../server/live.svelte";
 import { mayLeave } from "./address.svelte";
 import { me } from "./me.svelte";
@@ -44,9 +44,33 @@ function check() {
 
 export const announceSignIn = () => tabs.postMessage("in");
 
+/** Starts a session, and checks that the browser uses it. */
+export async function signIn(body: Schemas["Login"]) {
+  const expected = await unwrap(api.POST("/api/v1/session", { body }));
+  const found = await unwrap(api.GET("/api/v1/whoami"));
+  if (found.user === expected.user && found.tenant === expected.tenant) return;
+  throw new Error(
+    found.user
+      ? `this browser is still signed in as ${found.user}. Close all its windows, and try again.`
+      : "the password is right, but this browser did not keep the session. " +
+          "Allow cookies for this site, and use its HTTPS address if it has one.",
+  );
+}
+
+/** Ends the session, and returns the user for whom the server still takes this browser. */
+async function endSession() {
+  try {
+    await unwrap(api.DELETE("/api/v1/session"));
+    return (await unwrap(api.GET("/api/v1/whoami"))).user;
+  } catch (cause) {
+    throw new Error(`you may still be signed in, so try again. ${sentence(cause)}`, { cause });
+  }
+}
+
 export async function signOut() {
   if (!mayLeave()) return;
-  await unwrap(api.DELETE("/api/v1/session"));
+  const user = await endSession();
+  if (user) throw new Error(`you are still signed in as ${user}. Close all windows of this browser to sign out.`);
   tabs.postMessage("out");
   leave("/");
 }

@@ -3,6 +3,7 @@
   import Accounts from "../accounts/Accounts.svelte";
   import Absent from "../parts/Absent.svelte";
   import AuditLog from "../parts/AuditLog.svelte";
+  import FirstAccount from "../parts/FirstAccount.svelte";
   import Title from "../parts/Title.svelte";
   import { api, unwrap } from "../server/api";
   import { address } from "../state/address.svelte";
@@ -41,8 +42,6 @@
   {:else if shown === "retention"}<Retention />
   {:else if !shown}
     <Summary />
-    {#if me.isOpen}<p class="note wait">
-        To use accounts, API keys and tenants, create the first account: <code>gavel admin init</code>
-      </p>{:else}<Access />{/if}
+    {#if me.isOpen}<FirstAccount />{:else}<Access />{/if}
   {/if}
 {:else}<Absent why="This page is for administrators" />{/if}
