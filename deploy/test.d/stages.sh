@@ -481,8 +481,10 @@ check_page-lints() {
 # playwright PROJECT: web/playwright.config.ts says which files a project has.
 playwright() {
   build
-  as_root env PATH="$PATH" GAVEL="$gavel" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" npm --prefix web run playwright -- --project="$1"
+  as_root env PATH="$PATH" GAVEL="$gavel" CHROMIUM="${CHROMIUM:-/usr/bin/chromium}" \
+    FIREFOX="${FIREFOX:-/usr/bin/firefox-esr}" npm --prefix web run playwright -- --project="$1"
 }
 
 tests_page() { playwright contests; }
 tests_page-features() { playwright features; }
+tests_page-firefox() { playwright firefox; }

@@ -6,7 +6,7 @@ declare -A TIERS=(
   [core]="unit simulation model end-to-end isolation unprivileged"
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints client-lints
     judging integration program page broker cluster"
-  [shard-browser]="page-features"
+  [shard-browser]="page-features page-firefox"
   [shard-workspaces]="workspaces recovery"
   [shard-cluster]="cluster-features"
   [shard-docker]="docker hostile"

@@ -23,7 +23,7 @@ CLUSTERS="cluster cluster-features matrix-1 matrix-2 matrix-3 slow-failures chao
 NEXTEST="$CLUSTERS judging integration program workspaces recovery services microvm microvm-servers docker toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
-  [root]="$NEXTEST hostile page page-features api clients packages benches broker cgroup-v2 install"
+  [root]="$NEXTEST hostile page page-features page-firefox api clients packages benches broker cgroup-v2 install"
   [rust-lints]="format lints documentation tidy"
   [all-languages]="languages packages"
   [frameworks]=builders
@@ -32,8 +32,9 @@ declare -A NEEDED_BY=(
   [python-lints]="scripts client-lints"
   [deny]="dependencies advisories"
   [scripts]="scripts page-lints client-lints"
-  [web]="page-lints client-lints clients page page-features api program workspaces recovery broker cluster cluster-features install"
+  [web]="page-lints client-lints clients page page-features page-firefox api program workspaces recovery broker cluster cluster-features install"
   [browser]="page page-features"
+  [firefox]=page-firefox
   [apps]=page-features
   [builders]=builders
   [services]="services cluster-s3"
@@ -75,6 +76,7 @@ install_system_packages() {
     package:python3-sortedcontainers=python3-sortedcontainers
     package:libcommons-lang3-java=libcommons-lang3-java package:libssl-dev=libssl-dev)
   ! needs browser "$@" || wanted+=("${CHROMIUM:-/usr/bin/chromium}=chromium")
+  ! needs firefox "$@" || wanted+=("${FIREFOX:-/usr/bin/firefox-esr}=firefox-esr")
   ! needs images "$@" || wanted+=(mksquashfs=squashfs-tools debootstrap=debootstrap)
   ! needs qemu "$@" || wanted+=(qemu-system-x86_64=qemu-system-x86 cpio=cpio)
   ! needs docker "$@" || wanted+=(dockerd=docker.io docker=docker.io runsc=runsc)

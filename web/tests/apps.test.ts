@@ -141,9 +141,11 @@ for (const hasAccounts of [false, true]) {
     page,
     server,
   }) => {
+    // By default, apps are below this name.
+    server.host = "localhost";
     await server.start();
     if (hasAccounts) server.close();
-    const judge = server.url.replace("127.0.0.1", "localhost");
+    const judge = server.url;
     await page.goto(judge);
     if (hasAccounts) await signIn(page, "admin");
     await page.request.post(`${judge}/api/v1/workspaces`, {

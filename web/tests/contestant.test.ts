@@ -1,5 +1,5 @@
 import type { Locator } from "@playwright/test";
-import { button, cell, expect, link, look, named, problemLink, signIn, signOut, test, write } from "./fixtures";
+import { button, cell, expect, link, look, named, pasted, problemLink, signIn, signOut, test, write } from "./fixtures";
 import { PASSWORD, RIGHT, WRONG } from "./server";
 
 test("a newcomer sees the demo move, chooses a team, and gets a verdict", async ({ page, server }) => {
@@ -89,7 +89,7 @@ test("the editor takes files, marks errors, keeps drafts, and knows Vim", async 
   await named(page, "Source").pressSequentially("ggdd");
   await expect(named(page, "Source")).toHaveText("1 / 0");
   await named(page, "Sample output 1").getByRole("button").click();
-  expect(await page.evaluate(() => navigator.clipboard.readText())).toMatch(/^Hello, .*!\n$/);
+  expect(await pasted(page)).toMatch(/^Hello, .*!\n$/);
 });
 
 test("a team is notified of its own verdicts on request, and sees nothing of another", async ({ page, server }) => {
@@ -99,6 +99,8 @@ test("a team is notified of its own verdicts on request, and sees nothing of ano
   await page.addInitScript(
     "Notification = class extends Notification { constructor(text) { super(text); notified(text); } }",
   );
+  // Notifications need a secure context.
+  server.host = "localhost";
   await server.start();
   server.close();
   await page.goto(`${server.url}/contests/cup/submissions`);

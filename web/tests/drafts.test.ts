@@ -1,5 +1,5 @@
 import type { Page } from "@playwright/test";
-import { button, expect, link, named, signIn, signOut, test, write } from "./fixtures";
+import { button, expect, link, named, read, signIn, signOut, test, write } from "./fixtures";
 
 const source = (page: Page) => named(page, "Source");
 const storage = (page: Page) => page.evaluate(() => JSON.stringify([localStorage, sessionStorage, location.href]));
@@ -52,7 +52,7 @@ test("the next person at a computer cannot read a draft, and its author gets it 
   await server.start();
   server.close();
   const open = (label: string, tab = page) => tab.goto(`${server.url}/contests/cup/problems/${label}`);
-  const key = async () => (await (await page.request.get(`${server.url}/api/v1/whoami`)).json()).draftKey;
+  const key = async () => (await read(page, "/api/v1/whoami")).draftKey;
   await open("A");
   await page.evaluate(() => {
     localStorage.setItem("gavel:operator/otters:problem/coins:source", '"secret of 0.3.0"');

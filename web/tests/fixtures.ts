@@ -1,7 +1,7 @@
 /** Test fixtures: a server, and a page on which any exception or CSP violation fails the test. */
 import { test as base, expect, type Page } from "@playwright/test";
 import axe from "axe-core";
-import { PASSWORD, Server } from "./server";
+import { freePort, PASSWORD, Server } from "./server";
 
 export { expect };
 
@@ -24,7 +24,8 @@ function watch(page: Page, faults: string[]) {
 
 export const test = base.extend<Fixtures>({
   server: async ({ page }, use) => {
-    const [server, faults] = [new Server(), [] as string[]];
+    const server = new Server(await freePort());
+    const faults: string[] = [];
     watch(page, faults);
     await use(server);
     await server.remove();
@@ -90,6 +91,30 @@ export async function signIn(page: Page, name: string, password = PASSWORD) {
 export async function write(page: Page, source: string) {
   await named(page, "Source").press("Control+a");
   await page.keyboard.insertText(source);
+}
+
+/** Returns the JSON at a path as the page's browser gets it, or the status of a refusal. */
+export const read = (page: Page, path: string) =>
+  page.evaluate(async (path) => {
+    const response = await fetch(path);
+    return response.ok ? response.json() : response.status;
+  }, path);
+
+/** Returns the text on the clipboard. Over plain HTTP, a page only gets it when the user pastes. */
+export async function pasted(page: Page) {
+  const received = await page.evaluateHandle(() => {
+    const text = new Promise<string | undefined>((resolve) => {
+      const take = (event: ClipboardEvent) => {
+        event.preventDefault();
+        event.stopPropagation();
+        resolve(event.clipboardData?.getData("text/plain"));
+      };
+      addEventListener("paste", take, { once: true, capture: true });
+    });
+    return { text };
+  });
+  await page.keyboard.press("Control+v");
+  return (await received.evaluate(({ text }) => text)) ?? "";
 }
 
 /** Acts like a proxy without WebSockets, until the returned function is called. */

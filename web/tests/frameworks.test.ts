@@ -1,27 +1,14 @@
 /** Apps from sources, with the real frameworks. */
-import { once } from "node:events";
-import { createServer, type AddressInfo } from "node:net";
-import config from "../playwright.config";
 import { expect, test } from "./fixtures";
 import { startRegistry } from "./registry";
-import type { Server } from "./server";
-
-// Vite accepts every name below localhost, so only another domain tests its allowed hosts.
-test.use({
-  launchOptions: {
-    ...config.use?.launchOptions,
-    args: ["--host-resolver-rules=MAP *.apps.test 127.0.0.1", "--no-proxy-server"],
-  },
-});
+import { freePort, type Server } from "./server";
 
 let registries: string;
 test.beforeAll(async () => (registries = await startRegistry()));
 
 test.beforeEach(async ({ server }) => {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), "close");
+  const port = await freePort();
+  // Vite accepts every name below localhost, so only another domain tests its allowed hosts.
   server.settings.push(registries, `apps.listen=127.0.0.1:${port}`, `apps.url=http://*.apps.test:${port}`);
   await server.start();
 });

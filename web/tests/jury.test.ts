@@ -1,7 +1,7 @@
 import type { Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
 import { compare, folded } from "../src/submissions/comparison";
-import { button, cell, expect, link, look, named, row, signIn, tab, test } from "./fixtures";
+import { button, cell, expect, link, look, named, read, row, signIn, tab, test } from "./fixtures";
 import { RIGHT, WRONG, type Server } from "./server";
 
 const ODD = "<img src=x id=made> שלום 🎈 ".padEnd(120, "W");
@@ -113,10 +113,7 @@ test("the jury fixes a wrong testcase in a frozen contest, and the public learns
   await expect(cell(spectator, "Badgers")).toHaveText(/✗\s*1 try/);
   await open(team, server, `/submissions?id=${otters}`, "otters");
   await expect(named(team, "Submission")).toContainText("Wrong answer");
-  const asPublic = async (path: string) => {
-    const response = await spectator.request.get(`${server.url}/api/v1/${path}`);
-    return response.ok() ? response.json() : response.status();
-  };
+  const asPublic = (path: string) => read(spectator, `/api/v1/${path}`);
   const frozenFacts = async () => [
     (await asPublic("contests/cup/scoreboard")).rows
       .filter((one: { teamId: string }) => one.teamId !== "badgers")
@@ -225,7 +222,7 @@ test("the jury reads the evidence of any testcase, and compares tries", async ({
 
   // Whether a run misses its limit narrowly depends on the machine, so the response is completed.
   await page.route(/runs\/1\?/, async (route) => {
-    const json = await (await route.fetch()).json();
+    const json = await server.ask<{ run: Record<string, unknown> }>(route.request().url().replace(server.url, ""));
     json.run.firstMeasurement = { cpuMs: 1041.7, wallMs: 1080 };
     await route.fulfill({ json });
   });
@@ -342,7 +339,7 @@ test("the system page warns about a judgehost whose speed is off", async ({ page
   await server.start();
   // One machine cannot be slowed down on purpose, so a second judgehost is added to the response.
   await page.route("**/api/v1/system", async (route) => {
-    const json = await (await route.fetch()).json();
+    const json = await server.ask<{ calibration: object[] }>("/api/v1/system");
     json.calibration.push({ judgehost: "j2", cpuMs: 45, fastestMs: 30, ratio: 1.35, drifted: true, differs: true });
     await route.fulfill({ json });
   });

@@ -73,7 +73,7 @@ test("a cancel ends both, and so does the death of the server", async ({ page, s
 });
 
 test("a branch is built, and a missing tool and a refused host are explained", async ({ page, server }) => {
-  server.write("greeter/build.sh", `curl --noproxy '' --fail ${server.url}`);
+  server.write("greeter/build.sh", `curl --noproxy '' --fail ${server.loopbackUrl}`);
   execSync(
     "git checkout -qb next; git -c user.name=a -c user.email=a commit -qam two; git checkout -q -; chmod -R a+rX .; rm ../tools/elide",
     { cwd: `${server.dir}/greeter` },
@@ -83,7 +83,9 @@ test("a branch is built, and a missing tool and a refused host are explained", a
   await named(page, "Branch, tag or commit").fill("next");
   await button(page, "Start the race").click();
   await expect(named(page, "elide")).toContainText("elide is not installed");
-  await expect(named(page, "standard")).toContainText(`add ${new URL(server.url).host} to workspaces.registries`);
+  await expect(named(page, "standard")).toContainText(
+    `add ${new URL(server.loopbackUrl).host} to workspaces.registries`,
+  );
   await expect(page.locator("h1")).toHaveText("Race failed");
   await look(page, "race-failed");
 });
@@ -111,7 +113,7 @@ test("two agents race from one form, and the one that only claims success loses"
   server.write("key", "made-up");
   server.write(
     "gavel.toml",
-    `[[workspaces.secrets]]\nname = "claude"\nurl = "${server.url}"\nheader = "x-key"\nfile = "key"`,
+    `[[workspaces.secrets]]\nname = "claude"\nurl = "${server.loopbackUrl}"\nheader = "x-key"\nfile = "key"`,
   );
   await server.start();
   await page.goto(`${server.url}/jobs`);

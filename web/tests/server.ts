@@ -1,18 +1,37 @@
-/** A `gavel serve` process for one test. */
+/**
+ * A `gavel serve` process for one test. Browsers reach it under a host name over plain HTTP, as in
+ * a school's lab. They treat only loopback addresses and HTTPS as secure, and behave differently
+ * there.
+ */
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import * as http from "node:http";
+import * as https from "node:https";
+import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { text as readText } from "node:stream/consumers";
 
 export const GAVEL = resolve(process.env.GAVEL ?? "../target/debug/gavel");
+/** Only the tests' browsers resolve this name. */
+export const HOST = "judge.test";
 export const PASSWORD = "correct horse";
 export const RIGHT = 'print(f"Hello, {input()}!")';
 export const WRONG = 'print("Goodbye")';
 
+export async function freePort() {
+  const probe = createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const { port } = probe.address() as AddressInfo;
+  await once(probe.close(), "close");
+  return port;
+}
+
 export class Server {
   readonly dir = mkdtempSync(join(tmpdir(), "gavel-page-"));
-  url = "http://127.0.0.1:0";
+  /** Set it to `localhost` before the start for a secure context. */
+  host = HOST;
   settings = [
     "languages.only=python3,c",
     "admission.user_bucket.burst=100000",
@@ -20,9 +39,31 @@ export class Server {
   ];
   #key?: string;
   #child?: ChildProcess;
+  #scheme = "http";
+  #hasAccounts = false;
 
-  constructor() {
+  constructor(readonly port: number) {
     this.contest();
+  }
+
+  /** The address for browsers. */
+  get url() {
+    return `${this.#scheme}://${this.host}:${this.port}`;
+  }
+
+  /** The address for everything else, such as commands and Playwright's `request`. */
+  get loopbackUrl() {
+    return `${this.#scheme}://127.0.0.1:${this.port}`;
+  }
+
+  /** Serves HTTPS with a self-signed certificate. */
+  useTls() {
+    const request =
+      `req -x509 -newkey rsa:2048 -nodes -subj /CN=${this.host} -keyout key.pem -out certificate.pem ` +
+      `-addext subjectAltName=DNS:${this.host},IP:127.0.0.1 -addext basicConstraints=CA:FALSE`;
+    execFileSync("openssl", request.split(" "), { cwd: this.dir, stdio: "pipe" });
+    this.settings.push("http.tls.certificate=certificate.pem", "http.tls.key=key.pem");
+    this.#scheme = "https";
   }
 
   write(name: string, text: string) {
@@ -75,7 +116,7 @@ export class Server {
       encoding: "utf8",
       stdio: "pipe",
       timeout: 100_000,
-      env: { GAVEL_URL: this.url },
+      env: { GAVEL_URL: this.loopbackUrl },
     });
   }
 
@@ -84,6 +125,7 @@ export class Server {
     this.write("password", PASSWORD);
     this.command("admin", "init");
     this.command("admin", "password", "admin", "--password-file", "password");
+    this.#hasAccounts = true;
   }
 
   /** Creates the accounts `admin`, `otters`, `herons` and `judge`. */
@@ -103,14 +145,15 @@ export class Server {
     this.command("admin", "user", "add", "acme/bob", "--password-file", "password");
   }
 
-  /** Starts the server, on its previous port if it had one. */
   async start() {
+    // A server without accounts accepts no host name that it was not told.
+    const origins = this.#hasAccounts || this.host === "localhost" ? [] : [`http.allowed_origins=${this.url}`];
     const flags = [
       "--listen",
-      new URL(this.url).host,
+      `127.0.0.1:${this.port}`,
       "--contests",
       "contests",
-      ...this.settings.flatMap((one) => ["--set", one]),
+      ...[...origins, ...this.settings].flatMap((one) => ["--set", one]),
     ];
     const { PATH, GAVEL_HTTP_PAGE } = process.env;
     const log = join(this.dir, "log");
@@ -120,9 +163,7 @@ export class Server {
       stdio: ["ignore", "pipe", openSync(log, "a")],
     }));
     const output = await Promise.race([once(child.stdout ?? child, "data"), once(child, "exit")]);
-    const url = /http:\S+/.exec(String(output));
-    if (!url) throw new Error(readFileSync(log, "utf8"));
-    this.url = url[0];
+    if (!String(output).includes(this.loopbackUrl)) throw new Error(readFileSync(log, "utf8"));
   }
 
   signal(signal: NodeJS.Signals) {
@@ -145,13 +186,18 @@ export class Server {
       Connection: "close",
       ...(this.#key && { Authorization: `Bearer ${this.#key}` }),
     };
-    const response = await fetch(this.url + path, {
-      method,
-      headers,
-      body: JSON.stringify(body),
-    });
-    if (!response.ok) throw new Error(await response.text());
-    return (response.status === 204 ? undefined : response.json()) as T;
+    // `fetch` cannot be given a certificate to trust.
+    const url = this.loopbackUrl + path;
+    const request =
+      this.#scheme === "https"
+        ? https.request(url, { method, headers, ca: readFileSync(join(this.dir, "certificate.pem")) })
+        : http.request(url, { method, headers });
+    const json = JSON.stringify(body) ?? "";
+    request.setHeader("Content-Length", Buffer.byteLength(json)).end(json);
+    const [response] = (await once(request, "response")) as [http.IncomingMessage];
+    const content = await readText(response);
+    if ((response.statusCode ?? 500) >= 300) throw new Error(content);
+    return (response.statusCode === 204 ? undefined : JSON.parse(content)) as T;
   }
 
   async submit(team: string, source: string, problem = "hello", language = "python3") {

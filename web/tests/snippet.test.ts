@@ -1,4 +1,4 @@
-import { button, expect, look, named, test, write } from "./fixtures";
+import { button, expect, look, named, pasted, test, write } from "./fixtures";
 
 test("a snippet runs, and its address brings it to somebody else", async ({ page, server, browser }) => {
   await server.start();
@@ -9,8 +9,9 @@ test("a snippet runs, and its address brings it to somebody else", async ({ page
   await expect(named(page, "Output")).toContainText("desserts 🎈");
   await look(page, "run");
   await button(page, "Share").click();
+  await expect(named(page, "Notifications")).toContainText("Link copied");
+  const shared = await pasted(page);
   const other = await browser.newPage();
-  const shared = await page.evaluate(() => navigator.clipboard.readText());
   await other.goto(shared);
   await button(other, "Run").click();
   await expect(named(other, "Output")).toContainText("desserts 🎈");

@@ -42,7 +42,7 @@ test("an administrator watches the system, and makes a tenant and a key", async 
   await named(page, "Tenant of the key").selectOption("acme");
   await button(page, "Create key").click();
   const headers = { Authorization: `Bearer ${await page.locator("pre").textContent()}` };
-  const whoami = async () => (await request.get(`${server.url}/api/v1/whoami`, { headers })).json();
+  const whoami = async () => (await request.get(`${server.loopbackUrl}/api/v1/whoami`, { headers })).json();
   expect(await whoami()).toMatchObject({ tenant: "acme" });
   await look(page, "system");
   await page.getByRole("row", { name: "backend" }).getByRole("button").click();
