@@ -79,7 +79,7 @@ impl Addresses {
         if self.api.is_some() {
             check_exposure(config, system).await?;
             if system.connections.api < config.http.max_connections {
-                tracing::warn!(name: "routine", connections = system.connections.api, "http.max_connections is lowered to fit the limit of open files; raise that with ulimit -Hn or LimitNOFILE");
+                tracing::warn!(name: "routine", connections = system.connections.api, "http.max_connections is lowered to fit the limit of open files; raise that with LimitNOFILE in a service, or see gavel doctor");
             }
         }
         self.apps
@@ -139,12 +139,13 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
     let (listen, key) = exposed.map_or((http.listen, "http.listen"), |(_, address, key)| {
         (address, key)
     });
-    let data = config.paths.data.display();
+    // The reader may be in another directory, where a relative path would create a second store.
+    let data = judging::shell::word(std::path::absolute(&config.paths.data)?);
     let command = format!("gavel admin init --data {data}");
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
     if !access.is_open()? {
         if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
-            tracing::warn!(%listen, "passwords and API keys are sent unencrypted: configure http.tls");
+            tracing::warn!(%listen, "passwords and API keys are sent unencrypted: set http.tls.certificate and http.tls.key, or keep this network private");
         }
     } else if is_local {
         tracing::info!(
@@ -159,11 +160,11 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
             format!("{key}: {listen} is not a loopback address")
         };
         let reason = format!(
-            "{way}, and without an account anyone who connects could run programs here. Create the first account: {command}"
+            "{way}, and without an account anyone who connects could run programs here. Create the first account as the user that runs this server: {command}"
         );
         anyhow::ensure!(
             system.gateway().is_some(),
-            "{reason}\nOr, if a reverse proxy authenticates all requests, set http.behind_access_control = true"
+            "{reason}\nOr, if a reverse proxy authenticates all requests, set http.behind_access_control = true, and http.public_url to the address of the proxy"
         );
         tracing::warn!("{reason}");
         // Report readiness, so that waiting for the first account is not taken for a failed start.

@@ -35,6 +35,7 @@ pub mod records;
 mod report_size;
 pub mod reserve;
 pub mod rules;
+pub mod shell;
 pub mod snippets;
 pub mod sorting;
 pub mod submissions;

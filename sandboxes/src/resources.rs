@@ -34,13 +34,12 @@ pub fn open_files_limit() -> Option<u64> {
 /// # Errors
 /// Names the first hard limit that is too low, and that this process may not raise.
 pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
-    for (resource, needed, mechanism, unit, flag, key) in [
+    for (resource, needed, mechanism, unit, key) in [
         (
             Resource::Stack,
             memory_bytes,
             "a sufficient stack limit",
             "bytes",
-            's',
             "STACK",
         ),
         (
@@ -48,7 +47,6 @@ pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
             1024,
             "a sufficient limit of open files",
             "files",
-            'n',
             "NOFILE",
         ),
         (
@@ -56,7 +54,6 @@ pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
             128 << 20,
             "a sufficient file size limit",
             "bytes",
-            'f',
             "FSIZE",
         ),
         (
@@ -64,7 +61,6 @@ pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
             80,
             "a sufficient CPU time limit",
             "seconds",
-            't',
             "CPU",
         ),
     ] {
@@ -73,10 +69,11 @@ pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
         // The restricted backend gives up the privilege to raise a limit, so it is raised here.
         let maximum = (resource == Resource::Nofile).then_some(hard.max(needed));
         if setrlimit(resource, Rlimit { maximum, ..limit }).is_err() && hard < needed {
+            let name = key.to_lowercase();
             let reason = format!(
                 "the hard limit is {hard} {unit}, and programs need {needed}; raise it with \
-                 ulimit -H{flag}, Limit{key}= in a service, or --ulimit {} for a container",
-                key.to_lowercase()
+                 `sudo prlimit --pid $$ --{name}=:{needed}` in a shell, Limit{key}= in a service, \
+                 or --ulimit {name} for a container"
             );
             return Err(BackendError::Missing { mechanism, reason });
         }

@@ -37,7 +37,8 @@ pub enum StoreError {
     /// The store has lost data or has changed on disk.
     #[error(
         "the store in {data} is damaged: {reason}. Nothing was deleted. Run `gavel admin recover \
-         --data {data}` while the server is stopped, or restore a backup"
+         --data {}` while the server is stopped, or restore a backup",
+        judging::shell::word(.data)
     )]
     Damaged {
         /// The data directory.
@@ -46,7 +47,7 @@ pub enum StoreError {
         reason: String,
     },
     /// A restore or a recovery did not finish.
-    #[error("{data} is incomplete: run `gavel admin {command} --data {data}` again")]
+    #[error("{data} is incomplete: run `gavel admin {command} --data {}` again", judging::shell::word(.data))]
     Interrupted {
         /// The data directory.
         data: PathBuf,

@@ -1,5 +1,6 @@
 //! Operating a server: its status, backups, maintenance and audit log.
 
+pub(crate) mod advice;
 pub(crate) mod backends;
 pub(crate) mod body_memory;
 pub(crate) mod connections;

@@ -206,7 +206,8 @@ impl Directory {
             )
         });
         let mut refusal = Refused::NotNow(
-            "no workspace host is available; in a cluster, set workspaces.host on at least one machine"
+            "no workspace host is available; in a cluster, set workspaces.host on a judgehost, \
+             cluster.listen on the gateways, and cluster.secret_file on all of them"
                 .to_owned(),
         );
         let mut could_later = false;

@@ -231,7 +231,7 @@ fn limits() -> Finding {
             format!("hard limits are too low: {}", low.join(", "))
         },
         fix: format!(
-            "LimitCPU=, LimitFSIZE= and LimitSTACK=infinity and LimitNOFILE={OPEN_FILES} in the service, or run as root"
+            "set LimitCPU=infinity, LimitFSIZE=infinity, LimitSTACK=infinity and LimitNOFILE={OPEN_FILES} in the service, or run as root"
         ),
     }
 }

@@ -183,7 +183,7 @@ pub fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
 
 fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend> {
     let backend = DockerBackend::new(containers(kind, settings))
-        .context("failed to start the docker sandbox backend; run gavel doctor for details")?;
+        .context("failed to start the docker sandbox backend; run gavel doctor with the same configuration for details")?;
     Ok(StartedBackend {
         host: backend.host().clone(),
         origin: backend.image_id().to_owned(),
@@ -232,7 +232,7 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
     let host = Host::of_listing(&listing, &origin);
     config.root = RootPlan::of_image(&host);
     let backend = MicroVmBackend::new(&config)
-        .context("failed to start the microvm sandbox backend; run gavel doctor for details")?;
+        .context("failed to start the microvm sandbox backend; run gavel doctor with the same configuration for details")?;
     Ok(StartedBackend {
         backend: Arc::new(backend),
         host,

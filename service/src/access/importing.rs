@@ -211,7 +211,7 @@ impl Access {
         notes: &mut Notes,
     ) -> Result<Vec<PlannedAccount>, Refusal> {
         if self.is_open()? {
-            notes.warn("no account was created: the server has none yet; run gavel admin init");
+            notes.warn("no account was created: the server has none yet; run gavel admin init with its --data");
             return Ok(Vec::new());
         }
         if caller.needs(Scope::Admin).is_err() {

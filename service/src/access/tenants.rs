@@ -276,7 +276,7 @@ impl Access {
     /// Fails until the first account exists. Before that every caller is an operator, so management
     /// must be disabled.
     fn begun(&self) -> Result<Site, Refusal> {
-        let sentence = "there is no account yet: create the first one with gavel admin init";
+        let sentence = "there is no account yet: create the first one with gavel admin init and the server's --data";
         self.site()?
             .ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
     }

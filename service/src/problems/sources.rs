@@ -271,7 +271,8 @@ fn default_time_limit(root: &Path, settings: &mut ProblemBody) -> Result<Option<
         settings.time_limit_ms = Some(plain::DEFAULT_TIME_LIMIT.as_millis() as u32);
     }
     Ok(Some(
-        "a plain folder has no time limit, so it is 1 s; set it with timeLimitMs".to_owned(),
+        "a plain folder has no time limit, so it is 1 s; set it with --time-limit (timeLimitMs)"
+            .to_owned(),
     ))
 }
 

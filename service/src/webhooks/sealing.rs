@@ -78,7 +78,8 @@ impl ConfiguredKeys {
     pub(super) fn current(&self) -> Result<Key, Refusal> {
         if !self.exist() {
             return Err(Refusal::invalid(
-                "webhooks in a cluster need cluster.gateway_secret_file",
+                "a server with a broker needs cluster.secret_file for webhooks: set it to a file \
+                 with a random secret, the same on all members, and restart the server",
             ));
         }
         if let Some(key) = self.of_cluster.first() {

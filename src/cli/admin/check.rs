@@ -105,7 +105,7 @@ pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
 
 fn describe_check(checked: &Checked, data: &Path) -> String {
     let mut text = list("The store is damaged:", &checked.damage);
-    let command = format!("gavel admin recover --data {}", data.display());
+    let command = format!("gavel admin recover --data {}", judging::shell::word(data));
     text += &match (checked.damage.is_empty(), checked.submissions) {
         (true, Some(count)) => format!("The store is intact. Submissions: {count}.\n"),
         (true, None) => "The store of the running server matches its checksums.\n".to_owned(),

@@ -21,7 +21,7 @@ use store::{Store, StoreConfig};
 use supervision::clock::SystemClock;
 
 /// Options that select the server.
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 pub(crate) struct ServerOptions {
     /// The server's configuration file [default: gavel.toml when it exists]
     #[arg(long, global = true, env = "GAVEL_CONFIG", value_name = "FILE")]
@@ -45,10 +45,29 @@ impl ServerOptions {
         config.paths.data = self.data.clone().unwrap_or(config.paths.data);
         Ok(config)
     }
+
+    /// Returns a `gavel admin` command that reaches the same server as this one.
+    pub(super) fn command(&self, arguments: &str) -> String {
+        let sudo = match std::env::var_os("SUDO_USER") {
+            None => String::new(),
+            Some(_) => match rustix::process::geteuid().as_raw() {
+                0 => "sudo ".to_owned(),
+                user => format!("sudo -u '#{user}' "),
+            },
+        };
+        let mut command = format!("{sudo}gavel admin {arguments}");
+        for (flag, path) in [("config", &self.config), ("data", &self.data)] {
+            if let Some(path) = path {
+                command += &format!(" --{flag} {}", judging::shell::word(path));
+            }
+        }
+        command
+    }
 }
 
 /// Executes admin requests through the admin socket or directly on the store.
 pub(super) struct AdminClient {
+    pub(super) place: ServerOptions,
     config: Config,
     runtime: actix::SystemRunner,
     opened: Option<(Store, Arc<Access>)>,
@@ -57,6 +76,7 @@ pub(super) struct AdminClient {
 impl AdminClient {
     pub(super) fn new(place: &ServerOptions) -> anyhow::Result<Self> {
         Ok(Self {
+            place: place.clone(),
             config: place.config()?,
             runtime: actix::System::new(),
             opened: None,

@@ -82,10 +82,18 @@ fn checked(
         .iter()
         .filter(|it| it.role == Some(Role::Judge) && it.judge_of.is_none())
     {
-        anstream::eprintln!(
-            "warning: {0} judges no contest: gavel admin user set {0} --judge-of CONTEST",
-            user.name
+        // A plain name may be that of several accounts.
+        let tenant = user.tenant.as_deref().unwrap_or(judging::tenants::OPERATOR);
+        let login = match user.name.contains('/') {
+            true => user.name.clone(),
+            false => format!("{tenant}/{}", user.name),
+        };
+        let arguments = format!(
+            "user set {} --judge-of CONTEST",
+            judging::shell::word(login)
         );
+        let command = client.place.command(&arguments);
+        anstream::eprintln!("warning: {} judges no contest: {command}", user.name);
     }
     Ok(users)
 }

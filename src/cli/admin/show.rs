@@ -102,18 +102,19 @@ fn login(account: &UserView) {
 }
 
 fn next_steps(place: &ServerOptions) {
-    let flags = [("config", &place.config), ("data", &place.data)].into_iter();
-    let at: String = flags
-        .filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display())))
-        .collect();
     println!(
         "
 Authentication is now required for this data directory. Next steps:
-  export GAVEL_KEY=$(gavel admin key add --role operator{at})  # for gavel submit and watch
-  gavel admin tenant add NAME{at}  # for each platform
-  gavel admin key add --tenant NAME{at}  # its key
-  gavel admin user import users.csv{at}  # many accounts at once
-  gavel serve --listen 0.0.0.0:8443 --set http.tls.certificate=FILE --set http.tls.key=FILE{at}"
+  export GAVEL_KEY=$({})  # for gavel submit and watch
+  {}  # for each platform
+  {}  # its key
+  {}  # many accounts at once
+To accept other machines, set http.listen = \"0.0.0.0:8080\" and restart the server. For HTTPS, also
+set http.tls.certificate and http.tls.key.",
+        place.command("key add --role operator"),
+        place.command("tenant add NAME"),
+        place.command("key add --tenant NAME"),
+        place.command("user import users.csv"),
     );
 }
 

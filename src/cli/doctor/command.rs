@@ -117,10 +117,12 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
         findings.push(broker::examine(config).await);
     }
     if !has_language {
-        findings.push(
-            Finding::new("languages", Health::Missing, "no language works")
-                .with_fix("sudo apt-get install g++ python3"),
-        );
+        let fix = match config.languages.only.is_empty() {
+            true => "sudo apt-get install g++ python3",
+            false => "install one of the languages above, or add another one to languages.only",
+        };
+        findings
+            .push(Finding::new("languages", Health::Missing, "no language works").with_fix(fix));
     }
     Ok(Report::new(findings))
 }

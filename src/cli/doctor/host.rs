@@ -99,7 +99,10 @@ pub(super) fn limits() -> Vec<Finding> {
             Health::Warning,
             format!("up to {hard}; the server takes fewer than 10,000 connections"),
         )
-        .with_fix(format!("ulimit -Hn {OPEN_FILES}"))
+        .with_fix(format!(
+            "in a service, set LimitNOFILE={OPEN_FILES}; in a shell, run: \
+             sudo prlimit --pid $$ --nofile=:{OPEN_FILES}"
+        ))
     };
     let processes = Finding::new(
         "processes",

@@ -33,10 +33,11 @@ pub(super) fn run(dir: &Path) -> anyhow::Result<()> {
     }))?;
     let python = |id: &str| Some((id.to_owned(), "main.py".to_owned()));
     Editor::create(dir, body, &python).with_context(|| format!("failed to create {shown}"))?;
+    let argument = judging::shell::word(dir);
     anstream::println!(
         "Created {shown}. Edit its files, and then run:
-  gavel verify {shown}
-  gavel problem upload {shown}"
+  gavel verify {argument}
+  gavel problem upload {argument}"
     );
     Ok(())
 }

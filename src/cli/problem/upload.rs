@@ -5,6 +5,7 @@ use std::io::{BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use gavel_server::system::linking_to;
 use judging::packages::report::{Origin, Waiver};
 use judging::packages::{self, Leniency, archives};
 use serde_json::{Map, Value, json};
@@ -162,7 +163,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
 /// Packs a directory into a temporary file. The server decides which of its files count.
 fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     let leniency = Leniency {
-        linked: args.linked.clone(),
+        linked: linking_to(&args.linked)?.linked,
         ..Leniency::kept()
     };
     let echo = tempfile::NamedTempFile::new()?;

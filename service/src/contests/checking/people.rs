@@ -95,7 +95,7 @@ impl Check<'_> {
         let readiness = self.readiness(&teams, &own)?;
         if service.access().is_open()? {
             let message = "the server has no accounts, so everybody is an operator who sees all \
-                secrets and can submit for any team; run gavel admin init";
+                secrets and can submit for any team; run gavel admin init with its --data";
             self.add(Warning, "no_accounts", message);
         } else {
             self.accounts(&readiness, &own, &foreign);

@@ -114,3 +114,30 @@ fn pending_webhooks_survive_added_rotated_and_wrong_secrets() {
         }
     }
 }
+
+#[test]
+fn the_setting_that_a_refused_webhook_names_is_enough() {
+    let fixture = Fixture::new();
+    let receiver = Receiver::down();
+    let webhook = json!({"url": receiver.url()});
+    let without_secret = || {
+        let mut start = fixture.member("gateway", "g1");
+        let pairs = start.arguments.chunks(2);
+        let kept = pairs.filter(|pair| !pair[1].starts_with("cluster."));
+        start.arguments = kept.flatten().cloned().collect();
+        start.set("webhooks.allow=127.0.0.1")
+    };
+    let gateway = fixture.start(without_secret());
+    gateway.ready();
+    let refused = post(gateway.url(), "/api/v1/webhooks", &webhook, &[]);
+    refused.refused(400, "invalid_request");
+    drop(gateway);
+
+    let mut words = refused.text.split([' ', '"']);
+    let setting = words.find(|word| word.starts_with("cluster.")).unwrap();
+    let secret = fixture.dir.join("secret");
+    let gateway = fixture.start(without_secret().set(&format!("{setting}={}", secret.display())));
+    gateway.ready();
+    let created = post(gateway.url(), "/api/v1/webhooks", &webhook, &[]);
+    assert_eq!(created.status, 201, "{created:?}");
+}

@@ -1,0 +1,28 @@
+//! Quotes the arguments of commands that messages recommend.
+
+use std::path::Path;
+
+/// Returns a path or a name as one word of a POSIX shell. It is quoted only if it needs that.
+#[must_use]
+pub fn word(text: impl AsRef<Path>) -> String {
+    let text = text.as_ref().to_string_lossy();
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+:@,".contains(letter);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text.into_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_words_that_a_shell_would_change_are_quoted() {
+        assert_eq!(word("/var/lib/gavel"), "/var/lib/gavel");
+        assert_eq!(word("my data"), "'my data'");
+        assert_eq!(word("auth0|123"), "'auth0|123'");
+        assert_eq!(word("Ada's"), r"'Ada'\''s'");
+        assert_eq!(word(""), "''");
+    }
+}
