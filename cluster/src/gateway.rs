@@ -41,7 +41,8 @@ pub use leader::Leading;
 pub use listed::{ToolchainMismatch, Versions, is_same_version};
 pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
 pub use members::{
-    Announcement, FUNCTION_NAMES, FUNCTION_SHAPES, Members, Peer, SCORING_2, TESTCASE_SELECTION,
+    Announcement, FAILED_TESTCASES, FUNCTION_NAMES, FUNCTION_SHAPES, Members, Peer, SCORING_2,
+    SCORING_3, TESTCASE_SELECTION,
 };
 pub use peer_checks::PeerChecks;
 

@@ -93,7 +93,7 @@ pub struct ContestBody {
     pub pauses: Option<Vec<PauseBody>>,
     /// Defaults to `icpc`.
     pub scoring: Option<Scoring>,
-    /// Moves a contest to the newest version of the scoring rules, which is 2.
+    /// Moves a contest to a newer version of the scoring rules. The newest is 3.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scoring_version: Option<u32>,
     /// Defaults to 20 under ICPC rules and 5 under AtCoder rules.
@@ -307,11 +307,12 @@ impl ContestBody {
             return Err(EditError::field("maxTries", &reason));
         }
         if let Some(version) = self.scoring_version.filter(|it| *it != to.scoring_version) {
-            if version != Settings::SCORING_VERSION {
-                let reason = format!("can only be set to {}", Settings::SCORING_VERSION);
+            if !(2..=Settings::SCORING_VERSION).contains(&version) {
+                let reason = format!("must be from 2 to {}", Settings::SCORING_VERSION);
                 return Err(EditError::field("scoringVersion", &reason));
             }
-            to.scoring_version = version;
+            // Released clients send 2 to get the newest rules.
+            to.scoring_version = to.scoring_version.max(version);
         }
         to.max_tries = self.max_tries.or(to.max_tries).filter(|it| *it > 0);
         to.scoreboard_visibility = self

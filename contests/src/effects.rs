@@ -32,6 +32,11 @@ impl ContestBody {
                 "the points of problems have no effect under ICPC rules",
             ),
             (
+                self.scoring_version
+                    .is_some_and(|asked| asked < new.settings.scoring_version),
+                "scoringVersion has no effect, because the contest has a newer version",
+            ),
+            (
                 self.time_zone.is_some() && !has_times,
                 "timeZone has no effect, because it applies only to times in the same request",
             ),
@@ -165,6 +170,7 @@ mod tests {
             ),
             (json!({"problems": [{"id": "p", "points": 5}]}), "points"),
             (json!({"timeZone": "UTC"}), "timeZone"),
+            (json!({"scoringVersion": 2}), "scoringVersion"),
             (json!({"thawTime": "2030-01-01T00:00:00Z"}), "thawTime"),
         ] {
             assert!(edit(&mut contest(), body).concat().contains(name), "{name}");

@@ -26,6 +26,8 @@ mod lines;
 #[cfg(test)]
 mod naive;
 mod outcome;
+mod points;
+mod progress;
 mod resolving;
 mod rows;
 mod standings;
@@ -46,6 +48,7 @@ pub use self::compact::{CompactCell, CompactRow, ProblemTotals, RankShift};
 pub use self::differences::{Difference, Window};
 pub use self::lines::{Line, Results};
 pub use self::outcome::Outcome;
+pub use self::progress::SubtaskTotal;
 pub use self::resolving::{Resolution, ResolverStep};
 pub use self::rows::{Cell, CountedSubtask, GroupRank, Medal, OwnRow, Row};
 pub use self::standings::{Order, Standings};

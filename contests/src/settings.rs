@@ -24,6 +24,7 @@ pub struct Settings {
     pub scoring: Scoring,
     /// The version of those rules. Version 1 adds the subtasks of differently scored versions of a
     /// problem, drops those of an override, and takes some partial scores for ICPC solves.
+    /// Versions 1 and 2 round the score of each problem before they add it to the total.
     #[serde(default = "first_version")]
     pub scoring_version: u32,
     /// The penalty for a rejected submission. `None` is the default of the scoring rules.
@@ -162,12 +163,18 @@ impl Settings {
     pub const MAX_TRIES: u32 = 1000;
 
     /// The version of the scoring rules that new contests get.
-    pub const SCORING_VERSION: u32 = 2;
+    pub const SCORING_VERSION: u32 = 3;
 
     /// Whether the contest keeps version 1 of the scoring rules.
     #[must_use]
     pub fn has_legacy_scoring(&self) -> bool {
         self.scoring_version < 2
+    }
+
+    /// Whether only the total is rounded, and not the score of each problem.
+    #[must_use]
+    pub fn has_exact_totals(&self) -> bool {
+        self.scoring_version >= 3
     }
 
     /// Returns the penalty for a rejected submission, in minutes.

@@ -40,6 +40,12 @@ pub const FUNCTION_SHAPES: &str = "function-shapes";
 /// The entry by which a gateway says that it has version 2 of the scoring rules.
 pub const SCORING_2: &str = "scoring-2";
 
+/// The entry by which a gateway says that it has version 3 of the scoring rules.
+pub const SCORING_3: &str = "scoring-3";
+
+/// The entry by which a gateway says that it knows the setting `showFailedTestcase` of problems.
+pub const FAILED_TESTCASES: &str = "failed-testcases";
+
 /// The entry by which a process says that it escapes reserved names in a function's signature, and
 /// knows `priority_queue_version`.
 pub const FUNCTION_NAMES: &str = "function-names";

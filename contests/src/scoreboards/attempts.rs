@@ -12,17 +12,16 @@ use std::sync::Arc;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::verdicts::Verdict;
 
+use super::points::{Points, Unrounded, to_points};
 use super::{Outcome, Valuation};
 use crate::Scoring;
 
 /// Orders submissions: by time received, then by id.
 pub(super) type Moment = (Timestamp, SubmissionId);
-/// A score in millionths, so that sums are exact and equal scores tie.
-pub(super) type Points = i128;
 /// The outcome of a submission, or `None` if it is pending, hidden or a judge error.
 pub(super) type Attempt = Option<Arc<Outcome>>;
 /// Submissions with the highest points first, and the earliest among equals.
-type Best = BTreeSet<(Reverse<Points>, Moment)>;
+type Best<Score> = BTreeSet<(Reverse<Score>, Moment)>;
 
 /// The fingerprint and the full score of the versions of a problem whose subtasks can be added.
 type Version = (Option<u64>, Option<Points>);
@@ -42,6 +41,8 @@ pub(super) struct Worth {
     pub(super) pending: u32,
     pub(super) solved: bool,
     pub(super) points: Points,
+    /// What the points add to the team's total.
+    pub(super) share: Unrounded,
     /// When the points were reached.
     pub(super) at: Option<Timestamp>,
     /// The submission with which the subtasks reached the full score, or the last one if only
@@ -53,11 +54,11 @@ pub(super) struct Worth {
 pub(super) struct Attempts {
     all: BTreeMap<Moment, Attempt>,
     /// The submissions with points.
-    best: Best,
+    best: Best<Points>,
     /// Only for [`Scoring::IoiLast`]: the judged submissions that compile.
     compiled: BTreeSet<Moment>,
     /// Only for [`Scoring::Ioi`].
-    subtasks: BTreeMap<Version, BTreeMap<String, Best>>,
+    subtasks: BTreeMap<Version, BTreeMap<String, Best<Unrounded>>>,
     /// The number of submissions that solve the problem by themselves.
     solutions: u32,
     total: Counts,
@@ -74,18 +75,6 @@ struct Counts {
     pending: u32,
 }
 
-/// Subtasks are counted in finer units than [`Points`], so that three thirds add up to the whole.
-const SUBTASK_UNITS: Points = 10_000;
-
-pub(super) fn to_points(score: f64) -> Points {
-    // The bound keeps the sum over all problems and subtasks far from an overflow.
-    (score.clamp(0.0, 1e24) * 1e6).round() as Points
-}
-
-pub(super) fn to_score(points: Points) -> f64 {
-    points as f64 / 1e6
-}
-
 impl Rule {
     /// Returns the points of a submission. Under ICPC rules every success has the same.
     fn points(self, outcome: &Outcome) -> Points {
@@ -96,9 +85,42 @@ impl Rule {
                     .required_score(outcome.max_score, outcome.needs_full_score());
                 Outcome::is_enough(outcome.score, required).into()
             }
-            (Verdict::Ac, _) => to_points(outcome.score.unwrap_or(self.valuation.points.into())),
+            (Verdict::Ac, _) => to_points(self.score(outcome)),
             _ => 0,
         }
+    }
+
+    /// Returns the score of an accepted submission.
+    fn score(self, outcome: &Outcome) -> f64 {
+        outcome.score.unwrap_or(self.valuation.points.into())
+    }
+
+    /// Returns what a submission adds to the total if it alone counts.
+    fn share(self, outcome: &Outcome) -> Unrounded {
+        let points = self.points(outcome);
+        if self.valuation.is_exact && self.scoring != Scoring::Icpc && points > 0 {
+            Unrounded::of(self.score(outcome))
+        } else {
+            Unrounded::of_points(points)
+        }
+    }
+
+    fn subtask_score(self, score: f64) -> Unrounded {
+        if self.valuation.is_exact {
+            Unrounded::of(score)
+        } else {
+            Unrounded::of_older_subtask(score)
+        }
+    }
+
+    /// Returns the points for a sum of subtasks, and what they add to the total.
+    fn subtask_sum(self, sum: Unrounded, full: Option<Points>) -> (Points, Unrounded) {
+        let limit = full.unwrap_or(Points::MAX);
+        if self.valuation.is_exact && sum.rounded() <= limit {
+            return (sum.rounded(), sum);
+        }
+        let points = sum.rounded_without_tolerance().min(limit);
+        (points, Unrounded::of_points(points))
     }
 
     /// Whether a submission solves the problem by itself.
@@ -199,15 +221,18 @@ impl Attempts {
         };
         let outcome = counted.and_then(|moment| self.all.get(&moment)?.as_ref());
         let mut points = outcome.map_or(0, |it| rule.points(it));
+        let mut share = outcome.map(|it| rule.share(it)).unwrap_or_default();
         let mut at = counted.map(|moment| moment.0);
         let mut completed = None;
         for ((_, full), subtasks) in &self.subtasks {
             let parts = subtasks.values().filter_map(Best::first);
-            let sum: Points = parts.clone().map(|(points, _)| points.0).sum();
-            let sum = ((sum + SUBTASK_UNITS / 2) / SUBTASK_UNITS).min(full.unwrap_or(Points::MAX));
+            let scores = parts.clone().map(|(Reverse(score), _)| *score);
+            let (sum, share_of_sum) = rule.subtask_sum(scores.sum(), *full);
             let last = parts.map(|(_, moment)| *moment).max();
             if sum > points {
-                (points, at) = (sum, last.map(|it| it.0));
+                points = sum;
+                share = share_of_sum;
+                at = last.map(|it| it.0);
             }
             if Some(sum) == *full {
                 completed = completed.into_iter().chain(last).min();
@@ -238,6 +263,7 @@ impl Attempts {
             completed,
             at: at.filter(|_| points > 0),
             points,
+            share,
         }
     }
 
@@ -263,8 +289,11 @@ impl Attempts {
             let subtasks = self.subtasks.entry(rule.version(outcome)).or_default();
             for (name, score) in outcome.subtasks.iter().filter(|(_, score)| *score > 0.0) {
                 let best = subtasks.entry(name.clone()).or_default();
-                let units = (score.min(1e22) * 1e6 * SUBTASK_UNITS as f64).round() as Points;
-                toggle(best, (Reverse(units), moment), is_added);
+                toggle(
+                    best,
+                    (Reverse(rule.subtask_score(*score)), moment),
+                    is_added,
+                );
             }
         }
     }

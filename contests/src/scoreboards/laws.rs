@@ -1,6 +1,8 @@
 //! What a contestant expects of any scoring rules, for random results and corrections. Unlike
 //! `naive.rs`, these tests do not repeat the rules.
 
+mod fractions;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
@@ -211,6 +213,52 @@ impl Game {
         }
     }
 
+    /// Returns the total that progress gets for each cell.
+    fn totals_at(&self, now: Timestamp) -> Vec<Option<SubtaskTotal>> {
+        let mut board = Scoreboard::new(Arc::new(self.contest.clone()));
+        self.update(&mut board);
+        let cells = TEAMS
+            .iter()
+            .flat_map(|team| ["p", "q"].map(|problem| (*team, problem)));
+        let history = board.history();
+        cells
+            .map(|(team, problem)| history.subtask_total(&team.into(), &problem.into(), now))
+            .collect()
+    }
+
+    fn check_progress(&self) {
+        let mut thawed = self.clone();
+        thawed.contest.schedule.freeze = None;
+        let mut board = Scoreboard::new(Arc::new(thawed.contest.clone()));
+        for row in thawed.update(&mut board) {
+            for cell in &row.problems {
+                let solves = |outcome: &Outcome| {
+                    let scale = Scale {
+                        max_score: outcome.max_score,
+                        ..Scale::default()
+                    };
+                    scale.solves(outcome.verdict, outcome.score)
+                };
+                let history = board.history();
+                let total = history.subtask_total(&row.team_id, &cell.problem_id, Timestamp(0));
+                let is_solved = self.outcomes(&row, cell).iter().any(solves)
+                    || total.is_some_and(|total| total.solved_at.is_some());
+                // Progress keeps a solution that a later submission takes off the scoreboard.
+                let is_revocable = self.contest.settings.scoring == Scoring::IoiLast;
+                assert!(is_solved == cell.solved || is_solved && is_revocable);
+                if let Some(total) = total {
+                    let points = self
+                        .contest
+                        .listing(&cell.problem_id)
+                        .unwrap()
+                        .full_points();
+                    let scaled = total.score * f64::from(points) / 100.0;
+                    assert!((scaled - cell.score.unwrap()).abs() < 1e-5);
+                }
+            }
+        }
+    }
+
     fn check_raising(&self, which: Index, more: u8) {
         let old = which
             .get(&self.results)
@@ -281,6 +329,19 @@ proptest! {
     #[test]
     fn no_cell_exceeds_the_full_score_and_only_that_solves(game in game()) {
         game.check_cells();
+    }
+
+    #[test]
+    fn progress_agrees_with_the_scoreboard(game in game()) {
+        game.check_progress();
+    }
+
+    #[test]
+    fn progress_reveals_no_frozen_result(game in game()) {
+        let freeze = game.contest.schedule.freeze.unwrap();
+        let mut earlier = game.clone();
+        earlier.results.retain(|result| result.received_at < freeze);
+        prop_assert_eq!(game.totals_at(freeze), earlier.totals_at(freeze));
     }
 
     #[test]

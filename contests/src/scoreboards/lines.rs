@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock};
 
 use judging::ids::TeamId;
 
-use super::attempts::{Points, Worth, to_score};
+use super::attempts::Worth;
+use super::points::{Points, Unrounded, to_score};
 use super::{Cell, CompactCell, History, Medal};
 use crate::{Contest, Medals, Scoring, Team};
 
@@ -64,7 +65,7 @@ impl Line {
         let rejected: u64 = rejected.map(|it| u64::from(it.penalised)).sum();
         let added = history.penalties.get(&team.id).copied().unwrap_or(0);
         let penalty = rejected * u64::from(settings.penalty()) + added;
-        let points = worths().map(|it| it.points).sum();
+        let points = worths().map(|it| it.share).sum::<Unrounded>().rounded();
         let last = times().max().unwrap_or(0);
         let (seconds, last_solved) = match settings.scoring {
             Scoring::Icpc => (

@@ -7,7 +7,7 @@ use judging::packages::Subtask;
 use judging::verdicts::Verdict;
 use serde::{Deserialize, Serialize};
 
-use super::attempts::to_points;
+use super::points::to_points;
 
 /// The result of a judgement.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use judging::grading::Scale;
 use judging::verdicts::Verdict;
 
 use super::Outcome;
-use super::attempts::{to_points, to_score};
+use super::points::{to_points, to_score};
 use crate::{Contest, ContestProblem, Scoring};
 
 /// What one problem is worth in one contest.
@@ -20,6 +20,8 @@ pub struct Valuation {
     converts: bool,
     /// Whether the contest keeps [version 1](crate::Settings::scoring_version) of the rules.
     pub(super) is_legacy: bool,
+    /// Whether scores stay unrounded until the total is known.
+    pub(super) is_exact: bool,
 }
 
 impl Valuation {
@@ -32,6 +34,15 @@ impl Valuation {
             is_given: listed.points.is_some(),
             converts: contest.settings.scoring != Scoring::Icpc && !is_older,
             is_legacy: contest.settings.has_legacy_scoring(),
+            is_exact: contest.settings.has_exact_totals(),
+        }
+    }
+
+    /// Returns a valuation that leaves scores on the problem's own scale.
+    pub(super) fn unscaled(self) -> Self {
+        Self {
+            is_given: false,
+            ..self
         }
     }
 
@@ -78,7 +89,10 @@ impl Valuation {
                     false => it * points / most,
                 };
                 let valued = valued.to_mut();
-                valued.score = Some(to_score(to_points(scaled(score))));
+                valued.score = Some(match self.is_exact {
+                    true => scaled(score),
+                    false => to_score(to_points(scaled(score))),
+                });
                 valued.max_score = Some(points);
                 for (_, score) in &mut valued.subtasks {
                     *score = scaled(*score);
@@ -106,7 +120,7 @@ mod tests {
         // The points, whether it is an override, the score and its maximum, and the result.
         for (points, is_overridden, score, max_score, expected) in [
             (Some(10), false, Some(30.0), Some(100.0), Some(3.0)),
-            (Some(10), false, Some(1.0), Some(3.0), Some(3.333_333)),
+            (Some(10), false, Some(1.0), Some(3.0), Some(10.0 / 3.0)),
             (Some(900), false, Some(0.999_999_9), Some(1.0), Some(900.0)),
             (Some(0), false, Some(30.0), Some(100.0), Some(0.0)),
             (Some(10), false, Some(500.0), None, Some(500.0)),

@@ -10,8 +10,8 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FUNCTION_NAMES, FUNCTION_SHAPES,
-    Members, SCORING_2, TESTCASE_SELECTION,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASES, FUNCTION_NAMES,
+    FUNCTION_SHAPES, Members, SCORING_2, SCORING_3, TESTCASE_SELECTION,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::messages::RELAYED_WAKES;
@@ -87,6 +87,7 @@ pub(crate) fn gateway_announcer(
         reads: records::KINDS
             .iter()
             .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &SCORING_2])
+            .chain([&SCORING_3, &FAILED_TESTCASES])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use actors::usage::Object;
-use cluster::gateway::SCORING_2;
 use contests::decisions::{PAUSES, PENALTIES};
 use contests::kept::DECIDED_RESULTS;
 use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
@@ -214,9 +213,7 @@ impl Service {
         let problems = Requested::by(&body, &contest.tenant);
         contest.settings.scoring_version = Settings::SCORING_VERSION;
         body.apply(&mut contest, self.now())?;
-        if self.gateway_lacks(SCORING_2) {
-            contest.settings.scoring_version = 1;
-        }
+        contest.settings.scoring_version = self.shared_scoring_version();
         self.check_gateways_know(&contest)?;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;

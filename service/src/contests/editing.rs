@@ -153,7 +153,8 @@ impl Service {
         check_provisional(&old)?;
         body.clone().apply(&mut edit.new, now)?;
         if edit.new.settings.scoring_version != old.settings.scoring_version {
-            self.check_scoring_support().await?;
+            self.check_scoring_support(edit.new.settings.scoring_version)
+                .await?;
         }
         if edit.new.schedule.start != old.schedule.start
             && old.phase(now) != Phase::Before

@@ -26,11 +26,13 @@ impl Service {
 
     async fn upgrade_upcoming(&self) -> Result<(), Refusal> {
         let is_due = |it: &Contest| {
-            it.settings.has_legacy_scoring() && it.phase(self.now()) == Phase::Before
+            it.settings.scoring_version < Settings::SCORING_VERSION
+                && it.phase(self.now()) == Phase::Before
         };
         let (all, server) = (self.contests.registry.current(), Caller::command("server"));
         for contest in Vec::from_iter(all.by_id.values().filter(|it| is_due(it))) {
-            self.check_scoring_support().await?;
+            self.check_scoring_support(Settings::SCORING_VERSION)
+                .await?;
             let form = ContestForm { summary: true };
             let mut edit = self.begin_edit(&server, &contest.id, form, &[]).await?;
             if is_due(&edit.old) {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use cluster::gateway::{FUNCTION_NAMES, FUNCTION_SHAPES, SCORING_2, TESTCASE_SELECTION};
+use cluster::gateway::{FUNCTION_NAMES, FUNCTION_SHAPES, SCORING_2, SCORING_3, TESTCASE_SELECTION};
 use cluster::rules::presence::Role as MemberRole;
+use contests::Settings;
 use judging::submissions::Submission;
 
 use crate::{Refusal, Service};
@@ -86,10 +87,22 @@ impl Service {
         members.is_some_and(|it| it.gateway_ignoring(ability).is_some())
     }
 
-    /// Checks that all gateways have version 2 of the scoring rules.
-    pub(crate) async fn check_scoring_support(&self) -> Result<(), Refusal> {
+    /// Returns the newest version of the scoring rules that no gateway is known to lack.
+    pub(crate) fn shared_scoring_version(&self) -> u32 {
+        if self.gateway_lacks(SCORING_2) {
+            1
+        } else if self.gateway_lacks(SCORING_3) {
+            2
+        } else {
+            Settings::SCORING_VERSION
+        }
+    }
+
+    /// Checks that all gateways have a version of the scoring rules, from 2 on.
+    pub(crate) async fn check_scoring_support(&self, version: u32) -> Result<(), Refusal> {
+        let ability = if version > 2 { SCORING_3 } else { SCORING_2 };
         let older = self
-            .find_lacking(Some(MemberRole::Gateway), SCORING_2)
+            .find_lacking(Some(MemberRole::Gateway), ability)
             .await?;
         older.map_or(Ok(()), |member| {
             Err(Refusal::UpgradeUnfinished(format!(

@@ -46,6 +46,39 @@ fn the_store_and_the_backup_of_commit_83e43fd_open_whole() {
 }
 
 #[test]
+fn the_store_and_the_backup_of_commit_ac02c12_open_whole() {
+    opens_with_backup("ac02c12");
+}
+
+#[test]
+fn final_ranks_from_rounded_scores_stay_until_an_organiser_accepts_exact_totals() {
+    let dir = unpack("ac02c12");
+    let server = Server::start(keeping_everything(&dir.path().join("data")));
+    let who = Caller::of(&admin(&server.data(), "key add --role operator"));
+    let get = |path: &str| who.get(server.url(), &format!("contests/{path}")).json();
+    let send = |line: &str, body: &Value| {
+        who.send(server.url(), &line.replace(' ', " /api/v1/contests/"), body)
+    };
+    let results = || {
+        let rows = get("thirds/scoreboard")["rows"].take();
+        [0, 1].map(|row| format!("{} {}", rows[row]["rank"], rows[row]["score"]))
+    };
+    until("the upcoming contest has the new rules", || {
+        get("upcoming")["scoringVersion"] == 3
+    });
+    let rounded = ["1 66.666667", "2 66.666666"];
+    assert_eq!(results(), rounded);
+    assert!(get("thirds/check").to_string().contains("older_scoring"));
+    let upgrade = json!({"scoringVersion": 3});
+    send("PATCH thirds", &upgrade).refused(409, "conflict");
+    assert_eq!(send("POST thirds/reopen", &Value::Null).status, 200);
+    assert_eq!(results(), rounded);
+    let warnings = send("PATCH thirds", &upgrade).json()["warnings"].to_string();
+    assert!(warnings.contains("moles from 2 to 1"), "{warnings}");
+    assert_eq!(results(), ["1 66.666667", "1 66.666667"]);
+}
+
+#[test]
 fn a_started_contest_keeps_its_scoring_until_an_organiser_accepts_the_new_one() {
     let dir = unpack("83e43fd");
     let server = Server::start(keeping_everything(&dir.path().join("data")));
@@ -55,7 +88,7 @@ fn a_started_contest_keeps_its_scoring_until_an_organiser_accepts_the_new_one() 
         who.send(server.url(), &line.replace(' ', " /api/v1/contests/"), body)
     };
     until("the upcoming contest has the new rules", || {
-        get("upcoming")["scoringVersion"] == 2
+        get("upcoming")["scoringVersion"] == 3
     });
     let upgrade = json!({"scoringVersion": 2});
     send("PATCH ioi", &upgrade).refused(409, "conflict");

@@ -75,11 +75,10 @@ impl Service {
     async fn check_subtask_support(&self, contest: Option<&ContestId>) -> Result<(), Refusal> {
         let contest = contest.and_then(|id| self.find_contest(id));
         if contest.is_some_and(|it| it.settings.has_legacy_scoring()) {
-            let sentence =
-                "the contest keeps older scoring rules; set its scoringVersion to 2 first";
+            let sentence = "the contest keeps older scoring rules; update its scoringVersion first";
             return Err(Refusal::Conflict(sentence.to_owned()));
         }
-        self.check_scoring_support().await
+        self.check_scoring_support(2).await
     }
 }
 
