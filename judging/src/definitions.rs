@@ -9,6 +9,7 @@ mod comparison;
 mod editor;
 mod effects;
 mod error;
+mod group_names;
 mod line_endings;
 mod programs;
 mod reading;
@@ -26,4 +27,5 @@ pub use body::{
 pub use editor::{Edit, Editor, SourceName};
 pub use effects::Requested;
 pub use error::DefinitionError;
+pub use group_names::readable_directory;
 pub use reading::{Definition, TestcaseContent};

@@ -140,7 +140,7 @@ pub enum CheckerConvention {
 #[serde(deny_unknown_fields)]
 #[schema(as = TestcaseGroup)]
 pub struct Group {
-    /// 1 to 40 letters, digits, `_` and `-`.
+    /// One line of 1 to 40 characters and at most 80 bytes, without `/`.
     pub name: String,
     /// The maximum score.
     pub points: f64,

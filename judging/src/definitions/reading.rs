@@ -6,9 +6,10 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::body::{Comparison, Group, GroupScoring, Solution};
+use super::group_names::group_name;
 use super::rewriting::{self, CheckerSource};
 use super::statements;
-use super::testcases::{group_name, group_of};
+use super::testcases::group_of;
 use crate::functions::Signature;
 use crate::packages::{ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit, Validation};
 use crate::validation::{Flags, Tolerance};
@@ -189,7 +190,7 @@ fn summary((number, testcase): (usize, &Testcase)) -> TestcaseSummary {
         number,
         name: testcase.name.clone(),
         sample: testcase.is_sample,
-        group: group_of(testcase).map(str::to_owned),
+        group: group_of(testcase),
         input_bytes: testcase.input_bytes,
         output_bytes: testcase.answer_bytes,
         time_limit_ms: testcase.limits.time.map(|it| it.as_millis() as u64),
@@ -228,7 +229,7 @@ fn groups(package: &ProblemPackage) -> Vec<Group> {
             .strip_prefix("secret/")
             .filter(|it| !it.contains('/'))?;
         Some(Group {
-            name: group_name(dir).to_owned(),
+            name: group_name(dir),
             points: Some(group.config.range.1).filter(|it| it.is_finite())?,
             scoring: match group.config.aggregation? {
                 ScoreAggregation::Sum => Some(GroupScoring::Each),

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::body::{Group, GroupScoring, ProblemBody, TestcaseBody};
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use super::group_names::{self, group_name};
 use super::line_endings;
 use crate::packages::{FUNCTION_FILE, Testcase};
 
@@ -37,14 +38,6 @@ const EXTENSIONS: [&str; 14] = [
     "in.statement",
     "ans.statement",
 ];
-
-/// Returns the name of a group without the number that orders its directory.
-pub(super) fn group_name(dir: &str) -> &str {
-    match dir.split_once('-') {
-        Some((number, name)) if number.len() == 2 && number.parse::<u8>().is_ok() => name,
-        _ => dir,
-    }
-}
 
 impl Editor<'_> {
     pub(super) fn set_testcases_and_groups(
@@ -172,7 +165,8 @@ impl Editor<'_> {
             }
         }
         for (number, group) in (1..).zip(groups.unwrap_or_default()) {
-            std::fs::create_dir_all(self.path(&format!("{SECRET}/{number:02}-{}", group.name)))?;
+            let dir = group_names::directory_of(number, &group.name);
+            std::fs::create_dir_all(self.path(&format!("{SECRET}/{dir}")))?;
         }
         Ok(())
     }
@@ -297,11 +291,11 @@ impl Editor<'_> {
 /// Whether an edit puts a testcase among the samples, the secret testcases or another group.
 pub(super) fn moves(testcase: &Testcase, body: &TestcaseBody) -> bool {
     body.sample.is_some_and(|it| it != testcase.is_sample)
-        || body.group.is_some() && body.group.as_deref() != group_of(testcase)
+        || body.group.is_some() && body.group != group_of(testcase)
 }
 
 /// Returns the name of the group directly below `secret` that has a testcase.
-pub(super) fn group_of(testcase: &Testcase) -> Option<&str> {
+pub(super) fn group_of(testcase: &Testcase) -> Option<String> {
     let (dir, _) = testcase.name.strip_prefix("secret/")?.split_once('/')?;
     Some(group_name(dir))
 }
@@ -334,12 +328,8 @@ fn check_groups(groups: &[Group]) -> Result<(), DefinitionError> {
     }
     for (index, Group { name, points, .. }) in groups.iter().enumerate() {
         let wrong = |field, reason| Err(invalid(format!("groups[{index}].{field}"), reason));
-        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-".contains(&byte);
-        if !(1..=40).contains(&name.len()) || !name.bytes().all(is_allowed) || name.ends_with('-') {
-            return wrong(
-                "name",
-                "must be 1 to 40 letters, digits, '_' and '-', and not end in '-'",
-            );
+        if !group_names::is_valid(name) {
+            return wrong("name", group_names::RULE);
         }
         if groups[..index].iter().any(|earlier| earlier.name == *name) {
             return wrong("name", "an earlier group has the same name");

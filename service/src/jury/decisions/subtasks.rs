@@ -7,6 +7,7 @@ use actors::scoreboard::Outcomes;
 use contests::kept::KeptResult;
 use contests::scoreboards::Outcome;
 use judging::amendments::{Action, Current, SubtaskScores};
+use judging::definitions::readable_directory;
 use judging::grading::Scheme;
 use judging::ids::ContestId;
 use judging::submissions::Submission;
@@ -88,10 +89,7 @@ pub(super) fn view(action: &Action) -> Option<BTreeMap<String, f64>> {
         return None;
     };
     let all = subtasks.as_ref()?.scores.iter();
-    Some(
-        all.map(|(path, points)| (name_of(path).to_owned(), *points))
-            .collect(),
-    )
+    Some(all.map(|(path, points)| (name_of(path), *points)).collect())
 }
 
 fn action(
@@ -109,11 +107,11 @@ fn action(
         let by_number = || parts.get(name.parse::<usize>().ok()?.checked_sub(1)?);
         let part = parts
             .iter()
-            .find(|it| name_of(&it.path) == name)
+            .find(|it| name_of(&it.path) == *name)
             .or_else(|| {
                 parts
                     .iter()
-                    .find(|it| without_position(&it.path) == Some(name.as_str()))
+                    .find(|it| without_position(&it.path).as_ref() == Some(name))
             })
             .or_else(by_number);
         let part = part.filter(|it| seen.insert(it.path.clone()));
@@ -145,14 +143,15 @@ fn action(
     })
 }
 
-fn name_of(path: &str) -> &str {
-    path.split_once('/').map_or(path, |it| it.1)
+fn name_of(path: &str) -> String {
+    readable_directory(path.split_once('/').map_or(path, |it| it.1))
 }
 
 /// A problem in JSON stores its second group `large` as `secret/02-large`.
-fn without_position(path: &str) -> Option<&str> {
-    let (position, name) = name_of(path).split_once('-')?;
-    position.parse::<u8>().is_ok().then_some(name)
+fn without_position(path: &str) -> Option<String> {
+    let whole = name_of(path);
+    let (position, name) = whole.split_once('-')?;
+    position.parse::<u8>().is_ok().then(|| name.to_owned())
 }
 
 fn no_subtasks() -> Refusal {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use contests::Feedback;
 use contests::scoreboards::Outcome;
+use judging::definitions::readable_directory;
 use judging::grading::{Loss, PartScore, Scheme};
 use judging::judgements::VerdictReport;
 use serde::{Deserialize, Serialize};
@@ -43,7 +44,7 @@ impl SubmissionView {
         let losses = scheme.losses(&subtasks, &report.runs);
         let view = |(part, number): (&PartScore, usize)| SubtaskView {
             name: match part.path.split_once('/') {
-                Some((_, name)) if feedback == Feedback::Full => name.to_owned(),
+                Some((_, name)) if feedback == Feedback::Full => readable_directory(name),
                 _ => number.to_string(),
             },
             score: part.score.unwrap_or(0.0),
