@@ -1,9 +1,10 @@
 //! Computes a user's progress from their stored submissions and the tallies of deleted ones.
 //!
 //! Nothing is written when a submission is judged. Progress therefore follows every amendment, and
-//! covers the submissions that an older version has stored.
+//! covers the submissions that an older version has stored. What several submissions to a contest
+//! are worth together is decided by [`contests::scoreboards::History::subtask_total`].
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
 use judging::grading::Scale;
 use judging::identities::{Holder, Incarnations};
-use judging::ids::{ContestId, ProblemId, TenantId, Timestamp, UserId};
+use judging::ids::{ContestId, ProblemId, TeamId, TenantId, Timestamp, UserId};
 use judging::judgements::Basis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
@@ -20,7 +21,7 @@ use store::{CurrentResult, Store, StoreError, Tally};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
-use crate::scoreboard::Outcomes;
+use crate::scoreboard::{Boards, Outcomes};
 
 /// The most stored submissions and runs of one user that are read.
 pub const MAX_READS: usize = 20_000;
@@ -34,9 +35,9 @@ pub struct ProblemProgress {
     pub attempts: u64,
     /// The submissions that have no verdict yet, or whose verdicts a freeze hides.
     pub pending: u64,
-    /// When the first submission that solves it was received.
+    /// When the submission that reached the full score was received.
     pub solved_at: Option<Timestamp>,
-    /// The best score of an accepted submission.
+    /// The best score of an accepted submission, or of subtasks that a contest adds.
     pub best_score: Option<f64>,
     /// When the last submission was received.
     pub last_at: Timestamp,
@@ -47,7 +48,8 @@ pub struct ProblemProgress {
 pub struct UserProgress {
     /// The problems that the user has tried, ordered by id.
     pub problems: Vec<ProblemProgress>,
-    /// Whether the user has more than [`MAX_READS`] stored submissions.
+    /// Whether the user has more than [`MAX_READS`] stored submissions, or the scoreboard of a
+    /// contest that adds subtasks was unavailable.
     pub incomplete: bool,
 }
 
@@ -83,17 +85,37 @@ pub(crate) fn attempt(
     Some(tally)
 }
 
-/// The sum of the attempts, and the number of pending submissions, by problem.
-type Sums = BTreeMap<String, (Tally, u64)>;
+/// The attempts of a user at one problem.
+#[derive(Default)]
+struct Sum {
+    tally: Tally,
+    pending: u64,
+    /// The contests that add subtasks, each with a team for which the user has earned points.
+    teams: BTreeSet<(ContestId, TeamId)>,
+}
+
+/// The sums by the id of their problem.
+type Sums = BTreeMap<String, Sum>;
+
+/// A stored submission, or the tally of deleted ones.
+struct Found {
+    tally: Tally,
+    is_pending: bool,
+    /// A tally does not record its team.
+    team: Option<TeamId>,
+}
 
 /// Reads the progress of users. Its methods block.
 pub struct Reader<'a> {
     store: &'a Store,
     problems: &'a ProblemLibrary,
     outcomes: Outcomes<'a>,
+    boards: &'a Boards,
     contests: Arc<Contests>,
     /// The deleted submissions about which the jury has decided, for the contests read so far.
     decided: HashMap<String, Vec<KeptResult>>,
+    /// All deleted submissions, oldest first, for the contests in which a team was looked up.
+    kept: HashMap<ContestId, Vec<KeptResult>>,
     /// The times within which data without a tenant counts.
     unnamed: Range<Timestamp>,
     /// The number of submissions and tallies read so far.
@@ -106,6 +128,7 @@ impl<'a> Reader<'a> {
     pub fn new(
         store: &'a Store,
         problems: &'a ProblemLibrary,
+        boards: &'a Boards,
         contests: Arc<Contests>,
         unnamed: Range<Timestamp>,
     ) -> Self {
@@ -113,8 +136,10 @@ impl<'a> Reader<'a> {
             store,
             problems,
             outcomes: Outcomes::new(problems),
+            boards,
             contests,
             decided: HashMap::new(),
+            kept: HashMap::new(),
             unnamed,
             reads: 0,
         }
@@ -133,16 +158,17 @@ impl<'a> Reader<'a> {
         for tenant in tenants {
             incomplete |= self.add_tenant(&mut sums, tenant, (user, holder))?;
         }
-        let problems = sums
-            .into_iter()
-            .map(|(problem, (sum, pending))| ProblemProgress {
-                problem: ProblemId(problem),
-                attempts: sum.attempts,
-                pending,
-                solved_at: sum.solved_at.map(Timestamp),
-                best_score: sum.best_score,
-                last_at: Timestamp(sum.last_at),
-            });
+        for (problem, sum) in &mut sums {
+            incomplete |= self.add_team_totals(&problem.as_str().into(), sum);
+        }
+        let problems = sums.into_iter().map(|(problem, sum)| ProblemProgress {
+            problem: ProblemId(problem),
+            attempts: sum.tally.attempts,
+            pending: sum.pending,
+            solved_at: sum.tally.solved_at.map(Timestamp),
+            best_score: sum.tally.best_score,
+            last_at: Timestamp(sum.tally.last_at),
+        });
         Ok(UserProgress {
             problems: problems.collect(),
             incomplete,
@@ -157,7 +183,6 @@ impl<'a> Reader<'a> {
         (user, holder): (&UserId, Holder),
     ) -> Result<bool, StoreError> {
         let ids = self.store.newest_of(tenant, user, MAX_READS + 1)?;
-        // Each entry is a tally, and whether it is pending.
         let mut all = Vec::new();
         for id in ids.iter().take(MAX_READS) {
             let head = self.store.head(*id)?;
@@ -168,10 +193,17 @@ impl<'a> Reader<'a> {
             if !self.counts(&blank, head.submission.extras.incarnations, holder) {
                 continue;
             }
-            all.extend(match head.result.filter(|_| !self.is_frozen(&blank)) {
-                Some(it) => attempt(&head.submission, it, &mut self.outcomes).map(|it| (it, false)),
-                None => Some((blank, true)),
-            });
+            let result = head.result.filter(|_| !self.is_frozen(&blank));
+            let is_pending = result.is_none();
+            let tally = match result {
+                Some(result) => attempt(&head.submission, result, &mut self.outcomes),
+                None => Some(blank),
+            };
+            all.extend(tally.map(|tally| Found {
+                tally,
+                is_pending,
+                team: head.submission.team,
+            }));
         }
         // The tallies are read last, so that a submission that is being deleted is not missed.
         let mut kept = HashMap::<String, Vec<Tally>>::new();
@@ -180,7 +212,7 @@ impl<'a> Reader<'a> {
                 kept.entry(tally.problem.clone()).or_default().push(tally);
             }
         }
-        all.retain(|(one, _)| {
+        all.retain(|Found { tally: one, .. }| {
             !kept
                 .get(&one.problem)
                 .into_iter()
@@ -188,27 +220,91 @@ impl<'a> Reader<'a> {
                 .any(|it| it.includes(one))
         });
         for tally in kept.into_values().flatten() {
-            all.extend(self.with_decisions(tally)?.map(|it| (it, false)));
+            all.extend(self.with_decisions(tally)?.map(|tally| Found {
+                tally,
+                is_pending: false,
+                team: None,
+            }));
         }
         self.reads += ids.len().max(all.len());
         let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
-        for (tally, is_pending) in all {
+        for found in all {
+            let tally = &found.tally;
             let at = Timestamp(tally.last_at);
             if erasure.is_some_and(|it| it.covers(tenant, at))
                 || (tenant.name().is_none() && !self.unnamed.contains(&at))
-                || self.is_secret(&tally)
+                || self.is_secret(tally)
             {
                 continue;
             }
-            let (sum, pending) = sums.entry(tally.problem.clone()).or_default();
-            if is_pending || self.is_frozen(&tally) {
-                *pending += 1;
-                sum.last_at = sum.last_at.max(tally.last_at);
+            let sum = sums.entry(tally.problem.clone()).or_default();
+            if found.is_pending || self.is_frozen(tally) {
+                sum.pending += 1;
+                sum.tally.last_at = sum.tally.last_at.max(tally.last_at);
             } else {
-                sum.add(&tally);
+                sum.tally.add(tally);
+                sum.teams.extend(self.team_with_subtasks(found)?);
             }
         }
         Ok(ids.len() > MAX_READS)
+    }
+
+    /// Returns the contest and the team of a partial score, if that contest adds subtasks.
+    fn team_with_subtasks(
+        &mut self,
+        Found { tally, team, .. }: Found,
+    ) -> Result<Option<(ContestId, TeamId)>, StoreError> {
+        let is_partial = tally.solved_at.is_none() && tally.best_score > Some(0.0);
+        let contest = tally.contest.as_deref().map(ContestId::from).filter(|id| {
+            let contest = self.contests.get(id);
+            is_partial && contest.is_some_and(|it| it.settings.scoring.adds_subtasks())
+        });
+        let Some(contest) = contest else {
+            return Ok(None);
+        };
+        let team = match team {
+            Some(team) => Some(team),
+            None => self.team_of_deleted(&contest, &tally)?,
+        };
+        Ok(team.map(|team| (contest, team)))
+    }
+
+    fn team_of_deleted(
+        &mut self,
+        contest: &ContestId,
+        tally: &Tally,
+    ) -> Result<Option<TeamId>, StoreError> {
+        if !self.kept.contains_key(contest) {
+            let results = self.store.results_without_source(contest, None)?;
+            self.kept.insert(contest.clone(), results);
+        }
+        let results = &self.kept[contest];
+        let first = results.partition_point(|it| it.received_at.0 < tally.last_at);
+        let result = results[first..]
+            .iter()
+            .take_while(|it| it.received_at.0 == tally.last_at)
+            .find(|it| tally.is_of(it.judgement.submission));
+        Ok(result.map(|it| it.team.clone()))
+    }
+
+    /// Adds what the user's teams have reached with several submissions. Returns whether a
+    /// scoreboard was unavailable.
+    fn add_team_totals(&self, problem: &ProblemId, sum: &mut Sum) -> bool {
+        let now = self.store.clock().now();
+        let mut is_incomplete = false;
+        for (contest, team) in &sum.teams {
+            let total = self.boards.inspect(contest, |board| {
+                board.history().subtask_total(team, problem, now)
+            });
+            is_incomplete |= total.is_none();
+            if let Some(total) = total.flatten() {
+                let mut reached = Tally::default();
+                reached.solved_at = total.solved_at.map(|at| at.0);
+                reached.best_score = Some(total.score);
+                sum.tally.add(&reached);
+            }
+        }
+        is_incomplete
     }
 
     /// Applies what the jury has decided since a contest submission was deleted. Returns `None` if

@@ -38,6 +38,6 @@ pub use self::runs::{Deadline, RunFile, RunState, SnippetDraft};
 pub use self::submissions::cancelling::Stop;
 pub use self::submissions::draft::Draft;
 pub use self::submissions::languages::{LanguageAvailability, Offered, off_here};
-pub use self::submissions::reading::submission_id;
+pub use self::submissions::reading::{Selection, submission_id};
 pub use self::submissions::submitting::AcceptedSubmission;
 pub use self::submissions::watching::Watch;

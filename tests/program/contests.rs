@@ -19,6 +19,7 @@ mod rosters;
 mod running;
 pub(crate) mod scoreboards;
 mod secrecy;
+mod solved;
 mod visibility;
 
 use std::path::PathBuf;

@@ -15,6 +15,7 @@ use gavel_service::submissions::verdicts::VerdictPage;
 use std::time::Duration;
 
 use actix_web::web;
+use gavel_service::Selection;
 use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::lists::{Sources, SubmissionPage};
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
@@ -52,12 +53,15 @@ pub(crate) struct ListQuery {
     user: Option<String>,
     /// Filter by tenant. For operators.
     tenant: Option<String>,
-    /// Filter by verdict.
+    /// Filter by verdict. `AC` includes partial scores.
     verdict: Option<String>,
+    /// Filter judged submissions by whether they solve their problem, which takes the full score.
+    solved: Option<bool>,
     /// Filter by status: `queued`, `judging` or `done`.
     #[param(inline)]
     status: Option<Status>,
-    /// Filter by whether only the samples are judged. With `verdict`, the default is false.
+    /// Filter by whether only the samples are judged. With `verdict` or `solved`, the default is
+    /// false.
     #[serde(rename = "samplesOnly")]
     samples_only: Option<bool>,
     /// The pagination cursor: `next` from the previous page.
@@ -89,6 +93,7 @@ pub(crate) async fn list(
         user,
         tenant,
         verdict,
+        solved,
         status,
         samples_only,
         before,
@@ -96,10 +101,11 @@ pub(crate) async fn list(
         cursor,
         _unique: _,
     } = query.into_inner();
+    let asks_for_results = verdict.is_some() || solved.is_some();
     let filter = Filter {
         snippets: Some(false),
         // A client that asks for accepted submissions is looking for solved problems.
-        samples_only: samples_only.or(verdict.as_ref().map(|_| false)),
+        samples_only: samples_only.or(asks_for_results.then_some(false)),
         tenant: tenant.as_deref().map(TenantId::named),
         user: user.map(UserId),
         problem: problem.map(ProblemId),
@@ -116,7 +122,12 @@ pub(crate) async fn list(
     };
     Ok(web::Json(
         service
-            .list(&caller, filter, before, &PageQuery { limit, cursor })
+            .list(
+                &caller,
+                Selection { filter, solved },
+                before,
+                &PageQuery { limit, cursor },
+            )
             .await?,
     ))
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
+use actors::scoreboard::Boards;
 use cluster::gateway::Members;
 use store::Store;
 use store::records::Records;
@@ -13,6 +14,7 @@ use crate::Parts;
 pub(crate) struct UserParts {
     pub(super) store: Store,
     pub(super) library: ProblemLibrary,
+    pub(super) boards: Arc<Boards>,
     pub(super) registry: Arc<Registry>,
     pub(super) records: Records,
     pub(super) members: Option<Arc<Members>>,
@@ -23,6 +25,7 @@ impl UserParts {
         Self {
             store: parts.store.clone(),
             library: parts.problems.clone(),
+            boards: Arc::clone(&parts.boards),
             registry: Arc::clone(&parts.contests),
             records: parts.records.clone(),
             members: parts.availability.members.clone(),

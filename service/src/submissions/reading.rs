@@ -12,7 +12,8 @@ use judging::ids::{LanguageId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::snippets::Snippet;
 use judging::submissions::Submission;
-use store::{Fetch, Filter, State, Store, StoreError, SubmissionView as Stored};
+use judging::verdicts::Verdict;
+use store::{Fetch, Filter, Phase, State, Store, StoreError, SubmissionView as Stored};
 
 use super::views::achieved;
 use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
@@ -33,6 +34,23 @@ const MAX_SCANNED: usize = 50_000;
 const EVENTS: usize = 20_000;
 /// How long a request waits for this replica to catch up with another gateway.
 const CATCHING_UP: Duration = Duration::from_secs(5);
+
+/// Selects the submissions of a list.
+pub struct Selection {
+    /// What the store can decide.
+    pub filter: Filter,
+    /// Whether they solve their problem. That depends on the version that judged each.
+    pub solved: Option<bool>,
+}
+
+impl From<Filter> for Selection {
+    fn from(filter: Filter) -> Self {
+        Self {
+            filter,
+            solved: None,
+        }
+    }
+}
 
 /// Parses a submission id.
 pub fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
@@ -164,11 +182,18 @@ impl Service {
     pub async fn list(
         &self,
         caller: &Caller,
-        mut filter: Filter,
+        selection: impl Into<Selection>,
         before: Option<u64>,
         page: &PageQuery,
     ) -> Result<SubmissionPage, Refusal> {
         caller.needs(Scope::Read)?;
+        let Selection { mut filter, solved } = selection.into();
+        // These use the store's indexes, and keep frozen results out of the list.
+        match solved {
+            Some(true) => filter.verdict = filter.verdict.or(Some(Verdict::Ac)),
+            Some(false) => filter.phase = filter.phase.or(Some(Phase::Judged)),
+            None => {}
+        }
         caller.narrow(&mut filter)?;
         let contest = self.named_contest(caller, filter.contest.as_ref());
         if let Some(contest) = contest.filter(|it| !caller.sees_scoreboard(it, self.now())) {
@@ -201,9 +226,14 @@ impl Service {
             // Each store call scans a bounded number of rows, so an abandoned request stops costing
             // work.
             let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
-            let page = self
-                .blocking(move |store| store.list(&asked, before, most))
-                .await?;
+            let library = self.submissions.library.clone();
+            let read = move |store: &Store| {
+                let mut page = store.list(&asked, before, most)?;
+                page.items
+                    .retain(|one| solved.is_none() || is_solved(&library, one) == solved);
+                Ok(page)
+            };
+            let page = self.blocking(read).await?;
             let seen = page
                 .items
                 .into_iter()
@@ -328,6 +358,14 @@ impl Service {
         let read = supervision::blocking(move || read(&store)).await;
         Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
     }
+}
+
+/// Returns `None` until the submission is judged.
+fn is_solved(problems: &ProblemLibrary, found: &Stored) -> Option<bool> {
+    let State::Judged(summary) = &found.state else {
+        return None;
+    };
+    achieved::of_summary(problems, &found.submission, summary).solved
 }
 
 /// Builds the view of a submission with all that its feedback level allows.

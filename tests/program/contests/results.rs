@@ -71,7 +71,7 @@ fn upload(arena: &Arena, path: &str, body: &[u8]) -> Value {
     response.json()
 }
 
-fn exported(arena: &Arena, name: &str) -> String {
+pub(super) fn exported(arena: &Arena, name: &str) -> String {
     let response = arena
         .judge
         .get(arena.url(), &format!("contests/final/exports/{name}"));
@@ -80,7 +80,7 @@ fn exported(arena: &Arena, name: &str) -> String {
 }
 
 /// Runs `gavel contest export` with a new key that has these flags.
-fn export_command(arena: &Arena, key: &str, arguments: &str) -> Output {
+pub(super) fn export_command(arena: &Arena, key: &str, arguments: &str) -> Output {
     let key = admin(&arena.server.data(), &format!("key add {key}"));
     let mut command = gavel(&format!(
         "contest export final {arguments} --url {}",
@@ -90,7 +90,7 @@ fn export_command(arena: &Arena, key: &str, arguments: &str) -> Output {
     command.current_dir(arena.dir.path()).output().unwrap()
 }
 
-fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
+pub(super) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
     let mut zip = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
     let files = (0..zip.len()).map(|index| {
         let (mut file, mut content) = (zip.by_index(index).unwrap(), Vec::new());
@@ -101,7 +101,7 @@ fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
 }
 
 /// Checks that `gavel scoreboard` gets the jury's live scoreboard from a feed.
-fn check_feed(arena: &Arena, feed: &[u8]) {
+pub(super) fn check_feed(arena: &Arena, feed: &[u8]) {
     let path = arena.dir.path().join("feed");
     std::fs::write(&path, feed).unwrap();
     let output = gavel("scoreboard --json").arg(&path).output().unwrap();

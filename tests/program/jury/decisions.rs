@@ -55,7 +55,7 @@ fn decisions_change_the_scoreboard_until_they_are_undone() {
         "{of_team}"
     );
     assert!(
-        !of_team.contains("SECRET") && !of_team.contains("overrid"),
+        !of_team.contains("SECRET") && of_team.contains("\"overridden\":true"),
         "{of_team}"
     );
 

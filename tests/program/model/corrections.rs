@@ -126,6 +126,16 @@ impl Olympiad {
         self.results()[TEAMS[0]]["score"].take()
     }
 
+    /// Returns `solved` and `bestScore` in the progress of the first team's member.
+    fn progress(&self) -> Value {
+        let caller = self.caller(0);
+        let query = body(&json!({}));
+        let all = self
+            .world
+            .must(self.world.service().user_progress(&caller, "ada", &query));
+        json!(["solved", "bestScore"].map(|field| &all["problems"][0][field]))
+    }
+
     async fn apply(&self, by: &Caller, correction: &Value) -> Result<Value, Refusal> {
         let (service, id) = (self.world.service(), &self.id);
         let (kind, it) = correction
@@ -247,8 +257,10 @@ fn an_override_keeps_or_names_subtasks_also_without_its_source() {
         assert_eq!(game.score(), 100.0);
         let lowered = game.set(&first, "subtasks", &json!({"1": 5})).unwrap();
         assert_eq!(game.score(), 85.0);
+        assert_eq!(game.progress(), json!([false, 85.0]));
         game.correct(&json!({"undo": lowered["id"]})).unwrap();
         assert_eq!(game.score(), 100.0);
+        assert_eq!(game.progress(), json!([true, 100.0]));
     });
 }
 

@@ -3,6 +3,8 @@
 //! **Invariant**: every caller gets the same numbers, without frozen results. A platform
 //! therefore cannot reveal one by showing what its key reads.
 
+use std::sync::Arc;
+
 use actors::progress::{MAX_READS, ProblemProgress, Reader, UserProgress};
 use judging::ids::UserId;
 use judging::tenants::OPERATOR;
@@ -59,7 +61,8 @@ pub struct ProgressTotals {
     pub attempts: u64,
     pub pending: u64,
     pub last_submitted_at: Option<String>,
-    /// Whether only the newest 20,000 of the user's stored submissions and runs were read.
+    /// Whether only the newest 20,000 of the user's stored submissions and runs were read, or a
+    /// scoreboard that adds subtasks was unavailable.
     pub incomplete: bool,
 }
 
@@ -87,11 +90,13 @@ pub struct ProblemProgressView {
     pub attempts: u64,
     /// Submissions that have no verdict yet, or whose verdicts a scoreboard freeze hides.
     pub pending: u64,
-    /// Whether a submission was accepted, with the full score if the problem has one.
+    /// Whether the full score was reached: by one submission, or under `ioi` rules by the subtasks
+    /// of a team for which the user has earned points.
     pub solved: bool,
-    /// When the first such submission was received.
+    /// When the submission that reached it was received.
     pub solved_at: Option<String>,
-    /// The best score of an accepted submission. Null if there is none with a score.
+    /// The best score of an accepted submission or of such a team, on the problem's own scale. Null
+    /// if there is none.
     pub best_score: Option<f64>,
     pub last_submitted_at: String,
 }
@@ -147,10 +152,11 @@ impl Service {
         person: Person,
     ) -> Result<UserProgressView, Refusal> {
         let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
+        let boards = Arc::clone(&self.users.boards);
         let read = move |store: &Store| {
             let holder = person.owner.holder(store, &person.user)?;
             let (tenants, tenant) = (person.tenants(store)?, person.owner.name);
-            let mut reader = Reader::new(store, &problems, contests, person.owner.unnamed);
+            let mut reader = Reader::new(store, &problems, &boards, contests, person.owner.unnamed);
             let progress = reader.read((&person.user, holder), &tenants)?;
             Ok(UserProgressView {
                 totals: totals(&person.user, &progress),
@@ -189,9 +195,11 @@ impl Service {
         };
         let pager = page.open::<String>("progress")?;
         let mut after = pager.after.clone().or(query.after).unwrap_or_default();
+        let boards = Arc::clone(&self.users.boards);
         let read = move |store: &Store| {
             let tenants = owner.tenants(store)?;
-            let mut reader = Reader::new(store, &problems, contests, owner.unnamed.clone());
+            let mut reader =
+                Reader::new(store, &problems, &boards, contests, owner.unnamed.clone());
             let (mut users, mut is_visible) = (Vec::new(), false);
             loop {
                 let found = store.users(&tenants, &after, limit + 1)?;

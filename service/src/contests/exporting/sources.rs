@@ -5,15 +5,17 @@ use std::io::Cursor;
 use contests::Contest;
 use judging::reserve::CheckedFile;
 use judging::submissions::Submission;
+use judging::verdicts::Verdict;
 use store::{Filter, State};
 
 use super::archive::Archive;
 use super::tables::{Sheet, optional, text};
+use crate::submissions::views::achieved;
 use crate::views::{sees, times};
 use crate::{Caller, Refusal, Service};
 
 const PAGE_SIZE: usize = 1000;
-const COLUMNS: [&str; 11] = [
+const COLUMNS: [&str; 12] = [
     "Submission",
     "Team ID",
     "Team name",
@@ -25,10 +27,12 @@ const COLUMNS: [&str; 11] = [
     "Verdict",
     "Score",
     "Directory",
+    "Solved",
 ];
 
 impl Service {
-    /// Adds `TEAM/LABEL/MINUTE-VERDICT-ID/FILE` and an index.
+    /// Adds `TEAM/LABEL/MINUTE-RESULT-ID/FILE` and an index. The result is the verdict, except for
+    /// an `AC` that does not solve the problem.
     pub(super) fn add_sources(
         &self,
         zip: &mut Archive<CheckedFile>,
@@ -37,6 +41,12 @@ impl Service {
     ) -> Result<(), Refusal> {
         let mut index = Sheet::new(COLUMNS.map(str::to_owned))?;
         self.each_source(caller, contest, |one, state| {
+            let solved = match &state {
+                State::Judged(it) if !it.ignored && it.cancelled.is_none() => {
+                    achieved::of_summary(&self.contests.library, &one, it).solved
+                }
+                _ => None,
+            };
             let (verdict, score) = match state {
                 State::Judged(it) if it.ignored => ("ignored", None),
                 State::Judged(it) if it.cancelled.is_some() => ("cancelled", None),
@@ -49,7 +59,9 @@ impl Service {
                 .map_or(one.problem_name(), |it| &it.label);
             let minute = contest.clock(&team).elapsed(one.received_at).as_secs() / 60;
             let [by, to] = [team.as_str(), label].map(directory_name);
-            let dir = format!("sources/{by}/{to}/{minute:03}-{verdict}-{}", one.id);
+            let is_partial = verdict == Verdict::Ac.code() && solved == Some(false);
+            let result = if is_partial { "partial" } else { verdict };
+            let dir = format!("sources/{by}/{to}/{minute:03}-{result}-{}", one.id);
             for file in &one.files {
                 zip.add(&format!("{dir}/{}", file.name), &file.content)?;
             }
@@ -65,6 +77,7 @@ impl Service {
                 verdict.to_owned(),
                 optional(score),
                 dir,
+                optional(solved.map(u8::from)),
             ])
         })?;
         zip.add("submissions.csv", &index.finish()?)

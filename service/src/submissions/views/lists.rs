@@ -75,7 +75,7 @@ pub struct SubmissionLine {
     max_score: Option<f64>,
     /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
     solved: Option<bool>,
-    /// Staff only: true if the jury has set the verdict.
+    /// True if the jury has set the verdict. The public does not get it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     overridden: bool,
     /// True if the jury has taken the submission off the scoreboards.

@@ -73,7 +73,7 @@ pub struct SubmissionView {
     pub max_score: Option<f64>,
     /// Whether it solves the problem. A partial score has the verdict `AC`, but does not.
     pub solved: Option<bool>,
-    /// Staff only: true if the jury has set the verdict.
+    /// True if the jury has set the verdict. The public does not get it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub overridden: bool,
     /// Staff only: true if the version that judged it was deleted before its scoring rules were
