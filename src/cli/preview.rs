@@ -30,14 +30,20 @@ pub(super) fn run(
         .ranks
         .into_iter()
         .map(|it| [it.team_name, rank(&it.before), rank(&it.after)]);
-    let added = preview
-        .added
-        .into_iter()
-        .map(|it| [it.team_name, "absent".to_owned(), rank(&it.result)]);
-    let removed = preview
-        .removed
-        .into_iter()
-        .map(|it| [it.team_name, rank(&it.result), "removed".to_owned()]);
+    let added = preview.added.into_iter().map(|it| {
+        [
+            it.team_name,
+            "not in the results".to_owned(),
+            rank(&it.result),
+        ]
+    });
+    let removed = preview.removed.into_iter().map(|it| {
+        [
+            it.team_name,
+            rank(&it.result),
+            "leaves the results".to_owned(),
+        ]
+    });
     let clocks = preview
         .clocks
         .into_iter()

@@ -302,5 +302,10 @@ fn result(result: &VerdictAndScore) -> String {
 pub(super) fn rank(row: &RankAndTotals) -> String {
     let points = row.score.map(|score| format!("{score} points"));
     let gained = points.unwrap_or_else(|| format!("{} solved", row.num_solved));
-    format!("rank {}, {gained}, {} min", row.rank, row.total_time)
+    let prefix = if row.status.is_ranked() { "rank " } else { "" };
+    format!(
+        "{prefix}{}, {gained}, {} min",
+        row.shown_rank(),
+        row.total_time
+    )
 }

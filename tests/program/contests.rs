@@ -14,6 +14,7 @@ pub(crate) mod importing;
 mod large;
 mod lists;
 mod own_row;
+mod previews;
 mod results;
 mod rosters;
 mod running;

@@ -23,10 +23,18 @@ impl History {
         board.rows(View::Jury)
     }
 
-    /// Whether an edit may change what a submission or a penalty counts for. This is far cheaper
-    /// than scoring, and looks only at the edited teams if nothing else differs.
+    /// Whether an edit hides or shows a team, or may change what a submission or a penalty counts
+    /// for. This is far cheaper than scoring, and looks only at the edited teams if nothing else
+    /// differs.
     #[must_use]
     pub fn is_affected(&self, old: &Contest, new: &Contest) -> bool {
+        let hides_or_shows = new.teams.differences(&old.teams).any(|[had, has]| {
+            had.zip(has)
+                .is_some_and(|(had, has)| had.status.is_public() != has.status.is_public())
+        });
+        if hides_or_shows {
+            return true;
+        }
         let moves =
             |(id, entry): (SubmissionId, &Entry)| place(old, id, entry) != place(new, id, entry);
         if new.has_setup_of(old) {

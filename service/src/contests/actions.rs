@@ -65,6 +65,8 @@ impl Service {
             }
             edit.new.schedule.final_entries = Some(self.check_settled(id).await?);
             edit.warnings = self.prepare_final_scores(&edit.old).await?;
+            let held = self.held_warning(caller, &edit.old).await?;
+            edit.warnings.extend(held);
         }
         Ok(edit)
     }

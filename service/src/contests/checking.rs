@@ -111,6 +111,7 @@ impl Service {
         self.once_arrived(|| self.check_arrived(&contest)).await?;
         let doubts = self.doubts_in(&contest).await?;
         let statement_faults = self.statement_faults(caller, &contest).await;
+        let held = self.held_warning(caller, &contest).await?;
         let (service, caller) = (Arc::clone(self), caller.clone());
         blocking(move || {
             let mut check = Check {
@@ -125,6 +126,9 @@ impl Service {
             check.problems(&statement_faults);
             check.results(&doubts);
             check.scoring_version();
+            if let Some(message) = held {
+                check.add(Severity::Warning, "held_submissions", message);
+            }
             check.judging();
             let teams = check.people()?;
             let team_count = teams.len();

@@ -281,7 +281,11 @@ impl Service {
     }
 
     /// Adds what follows from an edit, and the warnings about results and clocks.
-    pub(super) async fn complete_edit(&self, edit: &mut Editing) -> Result<(), Refusal> {
+    pub(super) async fn complete_edit(
+        &self,
+        caller: &Caller,
+        edit: &mut Editing,
+    ) -> Result<(), Refusal> {
         if edit.new.schedule.start != edit.old.schedule.start {
             let teams = Part::Teams.of(&edit.old.id);
             edit.new.move_assigned_starts(&edit.old, self.now());
@@ -299,7 +303,9 @@ impl Service {
             Arc::clone(&edit.old),
             edit.new.clone(),
         );
-        let warnings = self.blocking(move |_| Ok(previews::edit_warnings(&boards, &old, &new)));
+        let caller = caller.clone();
+        let warnings =
+            self.blocking(move |_| Ok(previews::edit_warnings(&boards, &caller, &old, &new)));
         edit.warnings.extend(warnings.await?);
         Ok(())
     }
@@ -311,7 +317,7 @@ impl Service {
         mut edit: Editing,
         action: &str,
     ) -> Result<ContestView, Refusal> {
-        self.complete_edit(&mut edit).await?;
+        self.complete_edit(caller, &mut edit).await?;
         self.renew_loans(&edit.old, &mut edit.new);
         if edit.new.teams.lacks_any_of(&edit.old.teams) {
             let id = edit.old.id.clone();

@@ -178,10 +178,7 @@ impl Service {
                 all.push(late);
                 last = Some(found.seq);
             }
-            let newest = page.items.iter().map(|it| it.submission.received_at).max();
-            before = page
-                .next
-                .filter(|_| newest.is_none_or(|at| at >= contest.schedule.start));
+            before = next_since_start(&page, contest);
             if before.is_none() {
                 break;
             }
@@ -275,6 +272,13 @@ impl Service {
         };
         Ok(Some((late, at.min(Timestamp(end.0 - 1)))))
     }
+}
+
+/// Returns the cursor of the next page, unless this one lies before the start of the contest.
+fn next_since_start(page: &Page, contest: &Contest) -> Option<u64> {
+    let newest = page.items.iter().map(|it| it.submission.received_at).max();
+    page.next
+        .filter(|_| newest.is_none_or(|at| at >= contest.schedule.start))
 }
 
 /// Returns the id of an admitted copy. It begins like the original's, so copies keep their order.

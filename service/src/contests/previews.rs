@@ -14,11 +14,12 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 pub use self::views::{ClockChange, ClockSpan, ContestPreview, TeamResult};
+pub(super) use self::views::{name_and_id, warning};
 use super::aggregates::Part;
 use super::editing::Editing;
 use super::views::ContestForm;
 use crate::jury::views::decisions::DecisionBody;
-use crate::{Caller, Refusal, Service};
+use crate::{Caller, Refusal, Scope, Service};
 
 /// A correction goes ahead without its scoreboard, because it may be what repairs that.
 pub(crate) const UNKNOWN_EFFECT: &str =
@@ -73,7 +74,8 @@ impl PreviewBody {
 }
 
 impl Service {
-    /// Lists whose results and clocks a correction would change. It is refused like the correction.
+    /// Lists whose results and clocks a correction would change. It is refused like the correction,
+    /// and also unless the caller may read results.
     pub async fn preview_correction(
         &self,
         caller: &Caller,
@@ -81,6 +83,7 @@ impl Service {
         body: PreviewBody,
     ) -> Result<ContestPreview, Refusal> {
         self.visible_contest(caller, id)?;
+        caller.needs(Scope::Read)?;
         body.check()?;
         if let Some(decision) = &body.decision {
             return self.preview_decision(caller, id, decision).await;
@@ -89,7 +92,7 @@ impl Service {
             return self.preview_undo(caller, id, decision).await;
         }
         let mut edit = self.plan_correction(caller, id, body).await?;
-        self.complete_edit(&mut edit).await?;
+        self.complete_edit(caller, &mut edit).await?;
         drop(edit.tx);
         let (old, new) = (edit.old, Arc::new(edit.new));
         let rows = self
@@ -145,10 +148,17 @@ impl Service {
     }
 }
 
-/// Says whose results and personal clocks an edit changes. Blocks.
-pub(super) fn edit_warnings(boards: &Boards, old: &Contest, new: &Contest) -> Vec<String> {
+/// Says whose personal clocks an edit changes, and whose results if the caller may read them.
+/// Blocks.
+pub(super) fn edit_warnings(
+    boards: &Boards,
+    caller: &Caller,
+    old: &Contest,
+    new: &Contest,
+) -> Vec<String> {
     let results = || {
-        if !old.may_score_unlike(new)
+        if caller.needs(Scope::Read).is_err()
+            || !old.may_score_unlike(new)
             || !boards.inspect(&old.id, |it| it.history().is_affected(old, new))?
         {
             return Some(Vec::new());

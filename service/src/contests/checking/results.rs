@@ -13,7 +13,12 @@ impl Check<'_> {
     pub(super) fn scoring_version(&mut self) {
         let (mut upgraded, newest) = (self.contest.clone(), Settings::SCORING_VERSION);
         upgraded.settings.scoring_version = newest;
-        let changes = edit_warnings(&self.service.contests.boards, self.contest, &upgraded);
+        let changes = edit_warnings(
+            &self.service.contests.boards,
+            self.caller,
+            self.contest,
+            &upgraded,
+        );
         if !changes.is_empty() {
             let message = format!(
                 "the contest keeps older scoring rules; if you set scoringVersion to {newest}, {}",

@@ -33,7 +33,7 @@ impl Service {
         import.notes = notes;
         logos::check_count(new)?;
         if let Some(old) = &prepared.old {
-            for warning in previews::edit_warnings(&self.contests.boards, old, new) {
+            for warning in previews::edit_warnings(&self.contests.boards, caller, old, new) {
                 import.notes.warn(warning);
             }
         }

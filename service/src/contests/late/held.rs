@@ -2,14 +2,19 @@
 //! yet, so the submission is refused, and a copy goes to the tenant of the jury's reruns, which no
 //! team can read. The copy's idempotency key says where it belongs.
 
+use std::sync::Arc;
+
 use contests::{Contest, EntryError};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::{SubmissionId, TeamId, TenantId};
 use judging::submissions::{Priority, Submission};
+use store::{Filter, Store, StoreError, SubmissionView as Stored};
 use uuid::Uuid;
 
-use crate::{Caller, Refusal, Service};
+use super::{BATCH, next_since_start};
+use crate::contests::previews::{name_and_id, warning};
+use crate::{Caller, Refusal, Scope, Service};
 
 /// For each team and problem.
 const MAX_HELD: usize = 5;
@@ -28,7 +33,56 @@ pub(super) fn origin(held: &Submission, contest: &Contest) -> Option<(TeamId, Te
     }
 }
 
+/// Returns the submissions that are held for a contest in a tenant of reruns, oldest first.
+fn all_held(store: &Store, tenant: TenantId, contest: &Contest) -> Result<Vec<Stored>, StoreError> {
+    let filter = Filter {
+        tenant: Some(tenant),
+        snippets: Some(false),
+        ..Filter::default()
+    };
+    let mut held = Vec::new();
+    let mut before = Some(u64::MAX);
+    while before.is_some() {
+        let page = store.list(&filter, before, BATCH)?;
+        before = next_since_start(&page, contest);
+        let items = page.items.into_iter();
+        held.extend(items.filter(|found| origin(&found.submission, contest).is_some()));
+    }
+    held.reverse();
+    Ok(held)
+}
+
 impl Service {
+    /// Names the submissions that are held for the jury and were not admitted.
+    pub(in crate::contests) async fn held_warning(
+        &self,
+        caller: &Caller,
+        contest: &Arc<Contest>,
+    ) -> Result<Option<String>, Refusal> {
+        // On a server without accounts, submissions have no tenant.
+        let owner = caller.tenant.name().map_or("", |_| &contest.tenant);
+        let tenant = TenantId::named(owner).for_reruns();
+        let searched = Arc::clone(contest);
+        let held = self.blocking(move |store| all_held(store, tenant, &searched));
+        let mut waiting = Vec::new();
+        for found in held.await? {
+            let late = self.as_late(contest, &found, None)?.map(|(late, _)| late);
+            waiting.extend(late.filter(|it| it.admitted_as.is_none()));
+        }
+        let what = "late submissions are held, and count only if the jury admits them";
+        if caller.needs(Scope::Read).is_err() {
+            return Ok((!waiting.is_empty()).then(|| what.to_owned()));
+        }
+        let named = waiting.iter().map(|late| {
+            let team = contest.teams.get(&late.team.as_str().into());
+            let team = name_and_id(team.map_or(&late.team, |it| &it.name), &late.team);
+            let listed = contest.listing(&late.problem.as_str().into());
+            let label = listed.map_or(&late.problem, |it| &it.label);
+            format!("{} by {team} to problem {label}", late.id)
+        });
+        Ok(warning(what, named))
+    }
+
     /// Holds a refused submission if it is late, and returns the refusal for its author.
     pub(crate) async fn hold_if_late(
         &self,

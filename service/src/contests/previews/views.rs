@@ -14,14 +14,14 @@ use crate::views::times::iso;
 /// The most teams that one warning names.
 const NAMED: usize = 5;
 
-/// What a correction would change on the jury's scoreboard.
+/// What a correction would change in the results, including frozen ones.
 #[derive(Default, Serialize, Deserialize, ToSchema)]
 pub struct ContestPreview {
     /// The teams whose rank or totals change, in their new order.
     pub ranks: Vec<RankChange>,
-    /// The teams that join the scoreboard.
+    /// The teams that join the public scoreboard.
     pub added: Vec<TeamResult>,
-    /// The teams that leave it.
+    /// The teams that leave it, because they are removed, hidden or disqualified.
     pub removed: Vec<TeamResult>,
     /// The teams whose clock starts or ends at another time.
     pub clocks: Vec<ClockChange>,
@@ -57,7 +57,7 @@ pub struct ClockSpan {
 }
 
 impl ContestPreview {
-    /// Compares the rows before and after a correction.
+    /// Compares the jury's rows before and after a correction.
     pub(crate) fn between(contest: &ContestId, [old, new]: &[Vec<Row>; 2]) -> Self {
         let mut left: HashMap<_, _> = old.iter().map(|row| (&row.team_id, row)).collect();
         let result = |row: &Row| TeamResult {
@@ -68,9 +68,16 @@ impl ContestPreview {
         let mut preview = Self::default();
         for row in new {
             let after = RankAndTotals::from(row);
-            match left.remove(&row.team_id).map(RankAndTotals::from) {
-                None => preview.added.push(result(row)),
-                Some(before) if before == after => {}
+            let before = left.get(&row.team_id).map(|it| RankAndTotals::from(*it));
+            // The jury's scoreboard keeps a row that the public loses or gains.
+            let before = before.filter(|it| it.status.is_public() == row.status.is_public());
+            if before.is_some() {
+                left.remove(&row.team_id);
+            }
+            match before {
+                None if row.status.is_public() => preview.added.push(result(row)),
+                None => {}
+                Some(before) if looks_the_same(&before, &after) => {}
                 Some(before) => preview.ranks.push(RankChange {
                     contest: contest.to_string(),
                     team: row.team_id.to_string(),
@@ -82,7 +89,7 @@ impl ContestPreview {
         }
         preview.removed.extend(
             old.iter()
-                .filter(|it| left.contains_key(&it.team_id))
+                .filter(|it| it.status.is_public() && left.contains_key(&it.team_id))
                 .map(result),
         );
         preview.warnings = preview.summary();
@@ -95,14 +102,18 @@ impl ContestPreview {
                 what,
                 self.ranks.iter().filter_map(|it| {
                     let (before, after) = (show(&it.before), show(&it.after));
-                    (before != after).then(|| format!("{} from {before} to {after}", it.team))
+                    let team = name_and_id(&it.team_name, &it.team);
+                    (before != after).then(|| format!("{team} from {before} to {after}"))
                 }),
             )
         };
-        let result = |it: &TeamResult| format!("{} with {}", it.team, totals(&it.result));
+        let result = |it: &TeamResult| {
+            let team = name_and_id(&it.team_name, &it.team);
+            format!("{team} with {}", totals(&it.result))
+        };
         let all = [
             changes("results change", totals),
-            changes("ranks change", |it| it.rank.to_string()),
+            changes("ranks change", RankAndTotals::shown_rank),
             warning(
                 "teams leave the scoreboard",
                 self.removed.iter().map(result),
@@ -156,14 +167,28 @@ pub(super) fn clock_warning(old: &Contest, new: &Contest) -> Option<String> {
     });
     warning(
         "clocks change",
-        changes.iter().map(|it| match &it.after {
-            Some(span) => format!(
-                "{} runs from {} to {}",
-                it.team, span.start_time, span.end_time
-            ),
-            None => format!("{} loses its start", it.team),
+        changes.iter().map(|it| {
+            let team = name_and_id(&it.team_name, &it.team);
+            match &it.after {
+                Some(span) => format!("{team} runs from {} to {}", span.start_time, span.end_time),
+                None => format!("{team} loses its start"),
+            }
         }),
     )
+}
+
+/// Names a team in a warning. People know its name, and commands take its id.
+pub(in crate::contests) fn name_and_id(name: &str, id: &str) -> String {
+    if name.eq_ignore_ascii_case(id) {
+        id.to_owned()
+    } else {
+        format!("{name} ({id})")
+    }
+}
+
+/// The number in the row of a team without a rank is not shown.
+fn looks_the_same(before: &RankAndTotals, after: &RankAndTotals) -> bool {
+    before.shown_rank() == after.shown_rank() && totals(before) == totals(after)
 }
 
 fn totals(row: &RankAndTotals) -> String {
@@ -178,7 +203,11 @@ fn totals(row: &RankAndTotals) -> String {
     }
 }
 
-fn warning(what: &str, mut teams: impl Iterator<Item = String>) -> Option<String> {
+/// Lists the first of `teams` after `what`, unless there are none.
+pub(in crate::contests) fn warning(
+    what: &str,
+    mut teams: impl Iterator<Item = String>,
+) -> Option<String> {
     let mut named = Vec::from_iter(teams.by_ref().take(NAMED));
     named.extend(
         Some(teams.count())

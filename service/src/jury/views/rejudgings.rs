@@ -1,5 +1,6 @@
 //! JSON representations of rejudgings, their previews, and the generations of a submission.
 
+use contests::TeamStatus;
 use contests::scoreboards::Row;
 use judging::grading::Achieved;
 use serde::{Deserialize, Serialize};
@@ -225,7 +226,11 @@ pub struct RankChange {
 #[derive(PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RankAndTotals {
+    /// It orders the rows. Only a team without `status` is shown with it.
     pub rank: u32,
+    /// Absent for ranked teams.
+    #[serde(default, skip_serializing_if = "TeamStatus::is_ranked")]
+    pub status: TeamStatus,
     pub num_solved: u32,
     pub total_time: u64,
     /// Absent under ICPC rules.
@@ -233,10 +238,24 @@ pub struct RankAndTotals {
     pub score: Option<f64>,
 }
 
+impl RankAndTotals {
+    /// Returns the rank as people see it: a number, or why the team has none.
+    #[must_use]
+    pub fn shown_rank(&self) -> String {
+        match self.status {
+            TeamStatus::Ranked => self.rank.to_string(),
+            TeamStatus::Unranked => "unranked".to_owned(),
+            TeamStatus::Hidden => "hidden".to_owned(),
+            TeamStatus::Disqualified => "disqualified".to_owned(),
+        }
+    }
+}
+
 impl From<&Row> for RankAndTotals {
     fn from(row: &Row) -> Self {
         Self {
             rank: row.rank,
+            status: row.status,
             num_solved: row.num_solved,
             total_time: row.total_time,
             score: row.score,
