@@ -76,6 +76,8 @@ pub struct ListedAccount {
     pub login: Option<String>,
     /// Without one, a password is generated.
     pub password: Option<String>,
+    /// Identifies its person outside Gavel, such as a student number.
+    pub person_id: Option<String>,
     /// What the account is for.
     pub kind: AccountKind,
 }

@@ -28,7 +28,7 @@ mod importing;
 pub mod late;
 mod listing;
 mod logos;
-mod members;
+pub(crate) mod members;
 mod overview;
 pub(crate) mod parts;
 mod past_submissions;

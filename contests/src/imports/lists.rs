@@ -337,6 +337,7 @@ pub(super) fn account(
         place,
         login: Some(login),
         password,
+        person_id: None,
         kind,
     })
 }

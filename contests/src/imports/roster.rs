@@ -356,6 +356,7 @@ fn account(roster: &Roster, row: &Row) -> ListedAccount {
         place: format!("row {}", row.number),
         login: text(Field::Login).or(of_person),
         password: text(Field::Password),
+        person_id: roster.cell(row, Field::PersonId).map(one_line),
         kind: AccountKind::Judge,
     }
 }

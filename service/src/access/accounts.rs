@@ -33,6 +33,10 @@ pub(super) struct Account {
     /// The argon2id hash, as a PHC string.
     pub(super) password: String,
     pub(super) created_at: Timestamp,
+    /// An id from an imported sheet, such as a student number. It is part of this record, so that
+    /// an older gateway erases it with the account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) person_id: Option<String>,
     /// This is a record of its own, which an older gateway must not overlook.
     #[serde(skip)]
     pub(super) disabled: bool,
@@ -79,6 +83,9 @@ pub struct UserView {
     /// The login name: the account's name, or `TENANT/NAME` if an older account has the same name.
     /// The long form always works.
     pub login: String,
+    /// The id that an imported sheet gave its person, such as a student number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    person_id: Option<String>,
     /// Names the rights that have no effect with this role.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -411,6 +418,7 @@ impl Access {
             disabled: account.disabled,
             tenant: account.tenant,
             name: account.name,
+            person_id: account.person_id,
             rights: account.rights.shown_with(&participations),
             participations,
             created_at: times::iso(account.created_at),
@@ -461,6 +469,7 @@ pub(super) fn blank(
         rights,
         password: String::new(),
         created_at: now,
+        person_id: None,
         disabled: false,
     })
 }

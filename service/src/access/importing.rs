@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use contests::imports::{AccountKind, ListedAccount, Notes};
 use contests::{Contest, Teams, check_id};
 use judging::ids::{ContestId, TeamId, Timestamp};
-use judging::records::Aggregate;
+use judging::records::{Aggregate, Write};
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 use utoipa::ToSchema;
@@ -24,6 +24,7 @@ use crate::{Caller, Refusal, Rights, Role, Scope};
 
 /// The most passwords from a file. Each takes about 20 ms to hash.
 const MAX_GIVEN_PASSWORDS: usize = 2000;
+const MAX_PERSON_ID_BYTES: usize = 255;
 
 /// Which existing accounts get a new password.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
@@ -247,7 +248,14 @@ impl Access {
                 Ok(_) if !seen.insert(name.clone()) => {
                     notes.error(&entry.place, format!("the login {name} is listed twice"));
                 }
-                Ok(one) => plan.push(self.with_password(one, &given, passwords, notes)?),
+                Ok(_) if entry.person_id.as_ref().map(String::len) > Some(MAX_PERSON_ID_BYTES) => {
+                    let rule = format!("a person's id has at most {MAX_PERSON_ID_BYTES} bytes");
+                    notes.error(&entry.place, rule);
+                }
+                Ok(mut one) => {
+                    one.account.person_id.clone_from(&entry.person_id);
+                    plan.push(self.with_password(one, &given, passwords, notes)?);
+                }
             }
         }
         if plan.iter().filter(|it| it.password.is_some()).count() > MAX_GIVEN_PASSWORDS {
@@ -315,6 +323,7 @@ impl Access {
         self.managed(caller, Some(tenant), Role::Admin)?;
         let (mut accounts, mut rights, mut passwords) = (Vec::new(), Vec::new(), Vec::new());
         let mut changed = Vec::new();
+        let mut accounts_with_new_ids = Vec::new();
         for one in plan {
             let mut account = one.account.clone();
             let current = self.account(&account.key())?;
@@ -331,6 +340,7 @@ impl Access {
             if has_new_rights {
                 rights.push(CHANGED_RIGHTS.key([&account.id]).write(&account.rights));
             }
+            accounts_with_new_ids.extend(self.change_of_person_id(&account)?);
             match one.state {
                 AccountState::Created => {
                     account = self.after_namesakes(account)?;
@@ -361,8 +371,24 @@ impl Access {
         }
         tx.write_all(rights);
         tx.write_all(accounts);
+        tx.write_all(accounts_with_new_ids);
         tx.write_all(passwords);
         Ok(())
+    }
+
+    /// Returns the write that gives an existing account the person's id of an import. An import
+    /// without one leaves the stored id.
+    fn change_of_person_id(&self, imported: &Account) -> Result<Option<Write>, Refusal> {
+        let key = ACCOUNTS.stored_key(imported.key());
+        let stored = self.records.get(&key)?;
+        let outdated =
+            stored.filter(|it| imported.person_id.is_some() && it.person_id != imported.person_id);
+        Ok(outdated.map(|stored| {
+            key.write(&Account {
+                person_id: imported.person_id.clone(),
+                ..stored
+            })
+        }))
     }
 
     /// Describes the accounts of a plan. Blocks.

@@ -19,6 +19,7 @@ use utoipa::ToSchema;
 use super::Access;
 use super::accounts::Account;
 use crate::contests::Part;
+use crate::contests::members::{MembersByTeam, TeamMember};
 use crate::identities::are_bound;
 use crate::{Caller, Refusal, Rights, Role};
 
@@ -156,19 +157,21 @@ impl Access {
         Ok((account.id, account.rights.role))
     }
 
-    /// Lists the accounts of a team, and whether each has it only as its tenant-wide team. Blocks.
-    pub(crate) fn members_of(
-        &self,
-        contest: &Contest,
-        team: &TeamId,
-    ) -> Result<Vec<(String, bool)>, Refusal> {
-        let mut all = self.accounts_of(|it| it == contest.tenant)?;
-        all.retain(|it| it.team_in(contest) == Some(team.as_str()));
-        let members = &contest.teams.members;
-        Ok(all
-            .into_iter()
-            .map(|it| (it.name, !members.contains_key(&it.id)))
-            .collect())
+    /// Lists the accounts that play for each team of a contest. Blocks.
+    pub(crate) fn members_by_team(&self, contest: &Contest) -> Result<MembersByTeam, Refusal> {
+        let mut accounts = self.accounts_of(|it| it == contest.tenant)?;
+        accounts.sort_by(|one, other| one.name.cmp(&other.name));
+        let mut all = MembersByTeam::new();
+        for account in accounts {
+            if let Some(team) = account.team_in(contest).map(TeamId::from) {
+                all.entry(team).or_default().push(TeamMember {
+                    tenant_wide: !contest.teams.members.contains_key(&account.id),
+                    name: account.name,
+                    person_id: account.person_id,
+                });
+            }
+        }
+        Ok(all)
     }
 
     /// Returns the team for which the author of a practice submission plays in a contest.

@@ -55,7 +55,8 @@ pub enum ExportFile {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ExportQuery {
-    /// Shows the results that the public cannot see yet as pending. Only for TSV, CSV and HTML.
+    /// Shows the results that the public cannot see yet as pending, and leaves out logins and
+    /// student numbers. Only for TSV, CSV and HTML.
     #[serde(default)]
     frozen: bool,
 }
@@ -77,6 +78,8 @@ struct Results {
     rows: Vec<Row>,
     /// Present if the rows hide results.
     freeze_notice: Option<String>,
+    /// Whether it was requested as the public may see it, even if nothing is frozen.
+    is_for_public: bool,
     supplement: Supplement,
     at: Timestamp,
 }
@@ -177,6 +180,7 @@ impl Service {
                 supplement: history.supplement(),
                 rows: history.public_rows(freeze_notice.is_none()),
                 freeze_notice,
+                is_for_public: is_frozen,
                 contest,
                 at,
             }
@@ -194,7 +198,11 @@ impl Service {
         let contest = &results.contest;
         let text = match file {
             ExportFile::Tsv => tables::tsv(results).into_bytes(),
-            ExportFile::Csv => tables::csv(results)?,
+            ExportFile::Csv if results.is_for_public => tables::csv(results, None)?,
+            ExportFile::Csv => {
+                let members = self.access().members_by_team(contest)?;
+                tables::csv(results, Some(&members))?
+            }
             ExportFile::Html => html::page(results).into_bytes(),
             ExportFile::Feed => {
                 let first =
@@ -245,7 +253,7 @@ fn add_results(zip: &mut Archive<CheckedFile>, results: &Results) -> Result<(), 
     zip.add_json("scoreboard.json", scoreboard)?;
     zip.add_json("awards.json", json!(contest_api::awards(contest, &rows)))?;
     zip.add("results/results.tsv", tables::tsv(results).as_bytes())?;
-    zip.add("results/results.csv", &tables::csv(results)?)?;
+    zip.add("results/results.csv", &tables::csv(results, None)?)?;
     zip.add("results/scoreboard.html", html::page(results).as_bytes())
 }
 

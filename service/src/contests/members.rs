@@ -1,5 +1,6 @@
 //! Lists and changes the accounts that play for a team in one contest.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use contests::records::MEMBERS;
@@ -32,7 +33,13 @@ pub struct TeamMember {
     pub name: String,
     /// Whether it plays only because the account has this `team` in all contests.
     pub tenant_wide: bool,
+    /// The id that an imported sheet gave its person, such as a student number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub person_id: Option<String>,
 }
+
+/// The members of each team that has any, sorted by name.
+pub(crate) type MembersByTeam = HashMap<TeamId, Vec<TeamMember>>;
 
 /// A change of a team's members.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,13 +59,11 @@ impl Service {
     ) -> Result<TeamMembers, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
         contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
-        let (access, team) = (Arc::clone(self.access()), team.clone());
-        let all = self
-            .blocking(move |_| Ok(access.members_of(&contest, &team)))
+        let access = Arc::clone(self.access());
+        let mut all = self
+            .blocking(move |_| Ok(access.members_by_team(&contest)))
             .await??;
-        let members = all
-            .into_iter()
-            .map(|(name, tenant_wide)| TeamMember { name, tenant_wide });
+        let members = all.remove(team).into_iter().flatten();
         let page = page.open("members")?.sorted(members, |it| it.name.clone());
         Ok(TeamMembers {
             members: page.items,

@@ -149,7 +149,7 @@ fn check_tables(arena: &Arena) {
     );
     assert_eq!(
         Vec::from_iter(&rows[0])[6..].join(" "),
-        "2 92 1 40 2 0 1 45 1 0"
+        "2 92 1 40 2 0 1 45 1 0 otter "
     );
 
     let page = exported(arena, "scoreboard.html");

@@ -172,3 +172,36 @@ fn imported_ids_come_out_of_the_contest_api_and_the_results() {
     let ids = Vec::from_iter(tsv.lines().filter_map(|it| it.split('\t').next()));
     assert_eq!(ids, ["results", "872", "871"]);
 }
+
+#[test]
+fn only_the_results_for_staff_have_logins_and_student_numbers_until_an_erasure() {
+    let arena = Arena::open();
+    arena.create(&json!({"teams": []}));
+    let sheet =
+        "Team,Login,Student ID,Class\nOwls,ada,2027/17,7b\nOwls,otter,20270002,7b\nRooks,bob,,7c";
+    upload(&arena, "contests/final/import-teams", sheet);
+    let people = |query: &str| {
+        let path = format!("contests/final/exports/results.csv{query}");
+        let text = arena.judge.get(arena.url(), &path).text;
+        let rows = csv::Reader::from_reader(text.as_bytes()).into_records();
+        let tails = rows.map(|row| {
+            let row = row.unwrap();
+            [&row[4]]
+                .into_iter()
+                .chain(row.iter().skip(12))
+                .collect::<Vec<_>>()
+                .join("|")
+        });
+        Vec::from_iter(tails)
+    };
+    assert_eq!(people(""), ["7b|ada, otter|'2027/17, 20270002", "7c|bob|"]);
+    assert_eq!(people("?frozen=true"), ["7b", "7c"]);
+    for path in ["", "/scoreboard", "/teams", "/audit"] {
+        let view = arena.get(&arena.judge, &format!("contests/final{path}"));
+        assert!(!view.to_string().contains("20270002"), "{path}");
+    }
+    let own = arena.otters.get(arena.url(), "users/otter/export").text;
+    assert!(own.contains("20270002"));
+    arena.ok(&arena.organiser, "POST users/otter/erase", &Value::Null);
+    assert_eq!(people(""), ["7b|ada|'2027/17", "7c|bob|"]);
+}

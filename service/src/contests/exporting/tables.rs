@@ -9,6 +9,7 @@ use feruca::{Collator, Tailoring};
 
 use super::{Results, write_failed};
 use crate::Refusal;
+use crate::contests::members::{MembersByTeam, TeamMember};
 use crate::contests::resolver::{awards, ranked};
 
 /// A CSV file that is being written.
@@ -126,7 +127,8 @@ pub(super) fn tsv(results: &Results) -> String {
     out
 }
 
-pub(super) fn csv(results: &Results) -> Result<Vec<u8>, Refusal> {
+/// With `members`, the last columns say who plays for each team.
+pub(super) fn csv(results: &Results, members: Option<&MembersByTeam>) -> Result<Vec<u8>, Refusal> {
     let (contest, scoring) = (&results.contest, results.contest.settings.scoring);
     let first = [
         "Rank",
@@ -152,6 +154,9 @@ pub(super) fn csv(results: &Results) -> Result<Vec<u8>, Refusal> {
             [worth, "minute", "tries", "pending"]
                 .map(|it| text(&format!("{} {it}", problem.label))),
         );
+    }
+    if members.is_some() {
+        header.extend(["Login", "Student ID"].map(text));
     }
     let mut citations = HashMap::<_, Vec<_>>::new();
     for award in awards(contest, &results.rows) {
@@ -188,7 +193,29 @@ pub(super) fn csv(results: &Results) -> Result<Vec<u8>, Refusal> {
                 cell.num_pending.to_string(),
             ]
         });
-        sheet.add(first.into_iter().chain(totals(row)).chain(cells))?;
+        let people = members.map(|all| people(all.get(&row.team_id).map_or(&[], Vec::as_slice)));
+        let people = people.into_iter().flatten();
+        sheet.add(
+            first
+                .into_iter()
+                .chain(totals(row))
+                .chain(cells)
+                .chain(people),
+        )?;
     }
     sheet.finish()
+}
+
+/// Returns the logins of a team's members, and their student numbers in the same order.
+fn people(members: &[TeamMember]) -> [String; 2] {
+    let logins = Vec::from_iter(members.iter().map(|it| it.name.as_str()));
+    let mut ids = Vec::new();
+    if members.iter().any(|it| it.person_id.is_some()) {
+        ids.extend(
+            members
+                .iter()
+                .map(|it| it.person_id.as_deref().unwrap_or("?")),
+        );
+    }
+    [logins, ids].map(|list| text(&list.join(", ")))
 }
