@@ -40,6 +40,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         submissions::source,
         submissions::cancel,
         submissions::verdicts,
+        evidence::failed_testcase,
         evidence::testcase,
         evidence::input,
         evidence::answer,

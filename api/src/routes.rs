@@ -177,6 +177,10 @@ fn of_results(all: &mut Routes) {
 
 fn of_evidence(all: &mut Routes) {
     all.add(
+        "GET /api/v1/submissions/{id}/failed-testcase",
+        evidence::failed_testcase,
+    );
+    all.add(
         "GET /api/v1/submissions/{id}/runs/{ordinal}",
         evidence::testcase,
     );

@@ -9,6 +9,7 @@ mod bundles;
 mod committing;
 mod deletion_marks;
 mod error;
+mod feedback;
 mod footprint;
 mod foreign;
 pub(crate) mod functions;

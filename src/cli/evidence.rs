@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use comfy_table::{Cell, Table};
-use gavel_service::jury::views::evidence::{Excerpt, RerunView, TestcaseEvidence};
+use gavel_service::jury::views::evidence::{
+    Excerpt, FailedTestcaseView, RerunView, TestcaseEvidence,
+};
 use gavel_service::submission_id;
 use gavel_service::submissions::views::shapes::{RunView, Status};
 use serde::Deserialize;
@@ -172,6 +174,21 @@ fn print_testcase(evidence: &TestcaseEvidence) {
     }
     for note in &evidence.notes {
         anstream::println!("note: {}", plain(note));
+    }
+}
+
+/// Prints the testcase that a submission failed, if its problem shows that. The verdict matters
+/// more, so an error prints nothing. An older server does not have the route.
+pub(super) fn print_failed_testcase(api: &Api, id: &str) {
+    let response =
+        api.get::<FailedTestcaseView>(&format!("/api/v1/submissions/{id}/failed-testcase"));
+    let Some(failed) = response.ok().flatten().and_then(|view| view.testcase) else {
+        return;
+    };
+    anstream::println!("testcase {}: {}", failed.ordinal, plain(&failed.name));
+    print_excerpt("input", &failed.input);
+    for (title, excerpt) in [("answer", &failed.answer), ("output", &failed.output)] {
+        excerpt.iter().for_each(|it| print_excerpt(title, it));
     }
 }
 

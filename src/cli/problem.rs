@@ -60,6 +60,14 @@ pub(crate) enum Args {
         #[arg(long, default_value = "tenant", value_parser = VISIBILITIES)]
         to: String,
     },
+    /// Decides whether learners see the testcase that they failed, outside of contests
+    FailedTestcase {
+        #[command(flatten)]
+        target: Target,
+        /// What to do with it
+        #[arg(value_parser = ["show", "hide"])]
+        choice: String,
+    },
     /// Downloads a problem as a package
     Download {
         #[command(flatten)]
@@ -134,6 +142,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 .ask("PATCH", &target.path(), Some(&body), &[])?
                 .read::<Value>()?;
             anstream::println!("the visibility of {} is {to}", target.id);
+        }
+        Args::FailedTestcase { target, choice } => {
+            let body = json!({"showFailedTestcase": choice == "show"});
+            let api = target.server.api()?;
+            api.ask("PATCH", &target.path(), Some(&body), &[])?
+                .read::<Value>()?;
+            anstream::println!("{} now {choice}s the failed testcase", target.id);
         }
         Args::Download {
             target,

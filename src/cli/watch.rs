@@ -90,6 +90,9 @@ pub(crate) fn submission(api: &Api, id: &str) -> anyhow::Result<ExitCode> {
     let done: SubmissionView = api
         .get(&format!("/api/v1/submissions/{id}"))?
         .context("the submission no longer exists")?;
+    if done.solved == Some(false) && done.contest.is_none() {
+        super::evidence::print_failed_testcase(api, id);
+    }
     Ok(report(&done))
 }
 

@@ -7,6 +7,7 @@ mod clarifications;
 mod clocks;
 mod contest_api;
 pub(crate) mod demo;
+mod failed_testcases;
 mod files;
 mod final_results;
 mod identities;

@@ -72,7 +72,7 @@ const REQUIRED: &str = "create problem, re-create problem, shadow problem, edit 
     start, end, extend, finalise, reopen, delete contest, announce, submit, practise, rejudge, \
     apply rejudging, discard rejudging, decide, remove account, erase user, re-create account, \
     expire, expire a contest's submission, back up, restore, restart, compare a final score, \
-    probe a borrowed problem";
+    probe a borrowed problem, show a failed testcase";
 const SEEDS_PER_SUCCESS: u64 = 8;
 
 #[test]

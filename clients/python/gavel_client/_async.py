@@ -152,6 +152,13 @@ class AsyncGavel:
             t.SubmissionView, await self.request("GET", f"submissions/{segment(id)}", **options)
         )
 
+    async def get_failed_testcase(
+        self, id: str, **options: Unpack[Options]
+    ) -> t.FailedTestcaseView:
+        """Returns the first testcase that a submission failed, if its problem shows that."""
+        path = f"submissions/{segment(id)}/failed-testcase"
+        return cast(t.FailedTestcaseView, await self.request("GET", path, **options))
+
     def submissions(self, **query: QueryValue) -> AsyncIterator[t.SubmissionLine]:
         """Lists submissions, newest first."""
         return self.list("submissions", "submissions", **query)

@@ -139,6 +139,11 @@ class Gavel:
     def get_submission(self, id: str, **options: Unpack[Options]) -> t.SubmissionView:
         return cast(t.SubmissionView, self.request("GET", f"submissions/{segment(id)}", **options))
 
+    def get_failed_testcase(self, id: str, **options: Unpack[Options]) -> t.FailedTestcaseView:
+        """Returns the first testcase that a submission failed, if its problem shows that."""
+        path = f"submissions/{segment(id)}/failed-testcase"
+        return cast(t.FailedTestcaseView, self.request("GET", path, **options))
+
     def submissions(self, **query: QueryValue) -> Iterator[t.SubmissionLine]:
         """Lists submissions, newest first."""
         return self.list("submissions", "submissions", **query)

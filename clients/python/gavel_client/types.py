@@ -225,6 +225,27 @@ class CreateBody(TypedDict):
     webhook: NotRequired[WebhookBody | None]
 
 
+class Excerpt(TypedDict):
+    base64: NotRequired[str | None]
+    bytes: NotRequired[int | None]
+    name: NotRequired[str | None]
+    text: NotRequired[str | None]
+    truncated: bool
+
+
+class FailedTestcase(TypedDict):
+    answer: NotRequired[Excerpt | None]
+    input: Excerpt
+    name: str
+    ordinal: int
+    output: NotRequired[Excerpt | None]
+    verdict: str
+
+
+class FailedTestcaseView(TypedDict):
+    testcase: NotRequired[FailedTestcase | None]
+
+
 CheckerConvention: TypeAlias = Literal["testlib", "kattis", "cms"]
 
 
@@ -320,6 +341,7 @@ class ProblemBody(TypedDict):
     outputLimitBytes: NotRequired[int | None]
     priorityQueueVersion: NotRequired[int | None]
     removeFunction: NotRequired[bool | None]
+    showFailedTestcase: NotRequired[bool | None]
     solutions: NotRequired[list[Solution] | None]
     statement: NotRequired[str | None]
     statementImages: NotRequired[list[StatementImage] | None]
@@ -419,6 +441,7 @@ class ProblemView(TypedDict):
     owner: str
     package: str
     sampleCount: int
+    showFailedTestcase: NotRequired[bool | None]
     starterCode: NotRequired[dict[str, str]]
     statements: NotRequired[list[StatementView]]
     submitAnswer: NotRequired[bool]

@@ -123,6 +123,11 @@ export class Gavel {
     return this.request("GET", `submissions/${segment(id)}`, undefined, options);
   }
 
+  /** Returns the first testcase that a submission failed, if its problem shows that. */
+  getFailedTestcase(id: string, options?: RequestOptions): Promise<T.FailedTestcaseView> {
+    return this.request("GET", `submissions/${segment(id)}/failed-testcase`, undefined, options);
+  }
+
   /** Lists submissions, newest first. */
   submissions(query?: Query): AsyncGenerator<T.SubmissionLine> {
     return this.list("submissions", "submissions", query);

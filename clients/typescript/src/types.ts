@@ -324,6 +324,24 @@ export type ErrorBody = {
   message: string;
   requestId: string;
 };
+export type Excerpt = {
+  base64?: string | null;
+  bytes?: number | null;
+  name?: string | null;
+  text?: string | null;
+  truncated: boolean;
+};
+export type FailedTestcase = {
+  answer?: Excerpt | null;
+  input: Excerpt;
+  name: string;
+  ordinal: number;
+  output?: Excerpt | null;
+  verdict: string;
+};
+export type FailedTestcaseView = {
+  testcase?: FailedTestcase | null;
+};
 export type CheckerConvention = "testlib" | "kattis" | "cms";
 export type Checker = {
   convention?: CheckerConvention | null;
@@ -398,6 +416,7 @@ export type ProblemBody = {
   outputLimitBytes?: number | null;
   priorityQueueVersion?: number | null;
   removeFunction?: boolean | null;
+  showFailedTestcase?: boolean | null;
   solutions?: Array<Solution> | null;
   statement?: string | null;
   statementImages?: Array<StatementImage> | null;
@@ -483,6 +502,7 @@ export type ProblemView = {
   owner: string;
   package: string;
   sampleCount: number;
+  showFailedTestcase?: boolean | null;
   starterCode?: Record<string, string>;
   statements?: Array<StatementView>;
   submitAnswer?: boolean;

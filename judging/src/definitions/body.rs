@@ -24,6 +24,9 @@ pub struct ProblemBody {
     pub name: Option<String>,
     /// Who may read the problem and submit to it.
     pub visibility: Option<Visibility>,
+    /// Whether learners see the testcase that their submission failed, outside of contests. A new
+    /// problem has false, and a new version keeps the value.
+    pub show_failed_testcase: Option<bool>,
     /// The CPU time limit of a run. Defaults to 1000.
     #[serde(default, deserialize_with = "whole_number")]
     pub time_limit_ms: Option<u32>,

@@ -1,8 +1,9 @@
 //! Shows the jury why a verdict was given.
 //!
 //! **Invariant**: test data, and what programs wrote for it, leave the server only through
-//! [`Service::judgement_for_jury`].
+//! [`Service::judgement_for_jury`] and, if the problem allows it, [`Service::failed_testcase`].
 
+mod failed;
 mod reruns;
 mod run_times;
 mod testcases;

@@ -116,6 +116,7 @@ impl Service {
             base: None,
             expected: in_use.map_or(Expected::AbsentOr(hash), |_| Expected::Anything),
             visibility,
+            show_failed_testcase: None,
             is_package,
             source_format,
             warnings,

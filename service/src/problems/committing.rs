@@ -207,7 +207,16 @@ impl Service {
         tx.write_all(record.map(|it| it.write()));
         self.write_visibility(tx, id, change.filter(|_| is_last));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));
-        let detail = format!("{:.12}, {shown:?}", package.hash.to_string());
+        let mut detail = format!("{:.12}, {shown:?}", package.hash.to_string());
+        let is_new = self.problems.library.in_use(id).is_none();
+        if let Some(is_on) = held
+            .pending
+            .show_failed_testcase
+            .or(is_new.then_some(false))
+            && self.write_failed_testcase_setting(tx, id, is_on)?
+        {
+            detail += &format!(", showFailedTestcase: {is_on}");
+        }
         self.audit_problem(tx, caller, id, "problem.change", &detail);
         let mut view = self.uploaded_view(caller, held, shown, self.is_new_version(held));
         view.warnings.extend(warnings);

@@ -68,6 +68,10 @@ pub struct ProblemView {
     /// The tenant that owns the problem.
     owner: String,
     visibility: Visibility,
+    /// Whether learners see the testcase that they failed. Only those who manage the problem get
+    /// it, because others could tell from it that a contest lists the problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    show_failed_testcase: Option<bool>,
     /// Whether you may change, verify, download and delete it.
     editable: bool,
     /// The CPU time limit per run. Absent until it has been derived from the jury's solutions.
@@ -297,6 +301,10 @@ impl Service {
             id,
             owner: owner.to_owned(),
             visibility: self.shown_visibility(&package.id),
+            show_failed_testcase: manages.then(|| {
+                self.has_failed_testcase_setting(&package.id)
+                    .unwrap_or(false)
+            }),
             editable: manages && caller.scopes.contains(&Scope::Upload),
             time_limit_ms: time_limit.map(times::millis),
             memory_limit_bytes: self.shown_memory_bytes(package),

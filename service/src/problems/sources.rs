@@ -282,6 +282,7 @@ pub(super) fn changes_files(body: &ProblemBody) -> bool {
         id: body.id.clone(),
         visibility: body.visibility,
         fix_line_endings: body.fix_line_endings,
+        show_failed_testcase: body.show_failed_testcase,
         tolerance: body.tolerance.filter(Option::is_none),
         ..ProblemBody::default()
     };

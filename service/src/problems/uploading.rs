@@ -24,12 +24,13 @@ pub(crate) type Turn = Arc<OwnedMutexGuard<()>>;
 /// A version that has been read and is not in use yet. Dropping it discards it.
 pub struct PendingVersion {
     pub(super) id: ProblemId,
-    /// `None` if only the visibility changes.
+    /// `None` if only settings outside the package change, such as the visibility.
     pub(super) files: Option<(Incoming, Staged)>,
     /// The version that an edit was applied to.
     pub(super) base: Option<Arc<ProblemPackage>>,
     pub(super) expected: Expected,
     pub(super) visibility: Option<Visibility>,
+    pub(super) show_failed_testcase: Option<bool>,
     /// Whether the uploader sent a package, and therefore knows its directories.
     pub(super) is_package: bool,
     pub(super) source_format: Option<String>,
@@ -103,6 +104,7 @@ impl Service {
             base: None,
             expected,
             visibility: source.visibility(),
+            show_failed_testcase: source.settings().and_then(|it| it.show_failed_testcase),
             is_package: false,
             source_format: source.source_format(),
             origin: None,

@@ -214,6 +214,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         let library = &self.problems.library;
         if library.marks(|it| it.versions(id)) == newest_first && !library.has_directory(id) {
+            self.write_failed_testcase_setting(tx, id, false)?;
             self.end_identity(tx, id)?;
         }
         // Beside an older gateway, the writes are not atomic, and no old version may come into use.

@@ -38,6 +38,9 @@ pub(super) fn problem(problem: &Value, json: bool) {
     println!("{}: {}", field("id"), field("name"));
     println!("owner:       {}", field("owner"));
     println!("visibility:  {}", field("visibility"));
+    if problem["showFailedTestcase"] == true {
+        println!("feedback:    learners see the failed testcase");
+    }
     println!("type:        {}", field("type"));
     println!(
         "limits:      {}, {mib} MiB",

@@ -84,6 +84,7 @@ DELETE /api/v1/contests/{id}/balloons/{team}/{problem}
 GET /api/v1/contests/{id}/resolver
 GET /api/v1/contests/{id}/exports/{file} ?frozen=true
 GET /api/v1/submissions/{id}/runs/{ordinal} ?generation=1 ?generation=2 ?rerun=true
+GET /api/v1/submissions/{id}/failed-testcase
 GET /api/v1/submissions/{id}/runs/{ordinal}/input
 GET /api/v1/submissions/{id}/runs/{ordinal}/answer
 POST /api/v1/submissions/{id}/run-remaining

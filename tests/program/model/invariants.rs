@@ -3,6 +3,7 @@
 //! - Final scores are unchanged.
 //! - The teams of a running contest can submit.
 //! - Everybody reads exactly the problems, contests and sources that were given to them.
+//! - A failed testcase is shown only for practice, and only while no contest needs it secret.
 //! - No object has the history of a namesake.
 
 use actors::scoreboard::View;
@@ -219,6 +220,40 @@ impl World {
                     "{who} reads a testcase through {one:?}"
                 );
             }
+            self.check_failed_testcase(who, one);
+        }
+    }
+
+    fn check_failed_testcase(&self, who: usize, one: &Submission) {
+        let caller = self.caller(who);
+        let response = self
+            .site
+            .wait(self.service().failed_testcase(&caller, one.id));
+        assert!(
+            !matches!(response, Err(Refusal::Failed)),
+            "a read has failed"
+        );
+        let is_shown = response.is_ok_and(|view| view.testcase.is_some());
+        if !self.state.sees_failed_testcase(who, one) {
+            assert!(!is_shown, "{who} reads the failed testcase of {one:?}");
+            return;
+        }
+        let view = self.must(self.service().read(&self.operator(), one.id));
+        let has_failed = items(&view["runs"])
+            .iter()
+            .any(|run| run["verdict"] == "WA");
+        // Only the version that judged has the testcase, and it may have been deleted.
+        let versions = self.versions(one.problem);
+        let used = &view["provenance"]["package"];
+        let has_version = versions.iter().any(|hash| *used == hash.to_string());
+        if view["status"] == "done" && has_version && self.site.is_judging() {
+            assert_eq!(
+                is_shown, has_failed,
+                "{who} and the failed testcase of {one:?}"
+            );
+        }
+        if is_shown {
+            self.count("show a failed testcase");
         }
     }
 

@@ -65,6 +65,11 @@ impl World {
             (None, None) => "create problem",
         };
         let new = self.state.problems.len();
+        // The others get the default, which must not come from a deleted namesake.
+        let shows_failed_testcase = new % 3 != 2;
+        if shows_failed_testcase {
+            request["showFailedTestcase"] = json!(true);
+        }
         let detail = format!("{new}: {detail}, {visibility}");
         let hash = self.store(what, &detail, owner, Source::Json(body(&request)));
         let hashes = vec![hash.expect("the id is free")];
@@ -72,6 +77,7 @@ impl World {
             owner,
             name,
             visibility,
+            shows_failed_testcase,
             hashes,
             is_deleted: false,
         });
@@ -102,8 +108,10 @@ impl World {
     pub(super) fn set_visibility(&mut self) -> Option<()> {
         let (problem, new) = (self.pick_problem()?, self.pick(&VISIBILITIES)?);
         (self.state.problems[problem].visibility != new).then_some(())?;
-        let edit = Edit::Fields(body(&json!({"visibility": new})));
-        self.edit("set visibility", new, problem, edit)?;
+        let shows_failed_testcase = new != "tenant";
+        let fields = json!({"visibility": new, "showFailedTestcase": shows_failed_testcase});
+        self.edit("set visibility", new, problem, Edit::Fields(body(&fields)))?;
+        self.state.problems[problem].shows_failed_testcase = shows_failed_testcase;
         let before = self.state.clone();
         self.state.problems[problem].visibility = new;
         let controlling = before.contests_that(Right::Controls, problem);
@@ -170,7 +178,7 @@ impl World {
         self.prefer(&Vec::from_iter(used.filter(|it| live.contains(it))), &live)
     }
 
-    fn versions(&self, problem: usize) -> Vec<ContentHash> {
+    pub(super) fn versions(&self, problem: usize) -> Vec<ContentHash> {
         let id = self.state.problems[problem].long_id();
         let list = self.must(
             self.service()

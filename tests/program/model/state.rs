@@ -43,6 +43,7 @@ pub(super) struct Problem {
     pub(super) owner: Name,
     pub(super) name: Name,
     pub(super) visibility: Name,
+    pub(super) shows_failed_testcase: bool,
     /// The versions that it has ever had.
     pub(super) hashes: Vec<Value>,
     pub(super) is_deleted: bool,
@@ -248,6 +249,21 @@ impl State {
             owner, is_deleted, ..
         } = self.problems[problem];
         !is_deleted && (manages(who, owner) || contests.iter().any(|it| self.is_staff(who, *it)))
+    }
+
+    /// Whether somebody may see the testcase that a submission has failed.
+    pub(super) fn sees_failed_testcase(&self, who: usize, submission: &Submission) -> bool {
+        let problem = &self.problems[submission.problem];
+        let is_in_use = |contest: &Contest| {
+            let mut listings = contest.listings.iter();
+            contest.phase < Phase::Over && listings.any(|it| it.problem == submission.problem)
+        };
+        problem.shows_failed_testcase
+            && !problem.is_deleted
+            && submission.entry.is_none()
+            && self.sees_source(who, submission)
+            && self.sees_problem(who, submission.problem)
+            && !self.contests.iter().any(is_in_use)
     }
 
     /// Decides again whether a contest may use another owner's problem.

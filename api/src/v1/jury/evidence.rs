@@ -6,7 +6,9 @@
 )]
 
 use actix_web::{HttpResponse, web};
-use gavel_service::jury::views::evidence::{RerunView, RunTimes, TestcaseEvidence};
+use gavel_service::jury::views::evidence::{
+    FailedTestcaseView, RerunView, RunTimes, TestcaseEvidence,
+};
 use gavel_service::{Service, TestcaseFile, submission_id};
 use judging::ids::{ContestId, ProblemId, SubmissionId};
 use serde::Deserialize;
@@ -53,6 +55,19 @@ pub(crate) async fn testcase(
     let ((id, ordinal), rerun) = (parse(&path)?, which.rerun.unwrap_or(false));
     let found = service.testcase_evidence(&caller, id, query.generation, ordinal, rerun);
     Ok(web::Json(found.await?))
+}
+
+/// Returns the input, answer and output of the first failed testcase, if the problem shows it.
+#[utoipa::path(get, path = "/api/v1/submissions/{id}/failed-testcase", operation_id = "read_failed_testcase", tag = "submissions",
+    params(("id" = String, Path, description = "a submission's id")),
+    responses((status = 200, body = FailedTestcaseView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn failed_testcase(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<String>,
+) -> Result<web::Json<FailedTestcaseView>, ApiError> {
+    let id = submission_id(&id)?;
+    Ok(web::Json(service.failed_testcase(&caller, id).await?))
 }
 
 /// Downloads the whole input of a testcase. For the jury.

@@ -20,7 +20,7 @@ use crate::{Body, Caller, OpenFile, Refusal, Scope, Service};
 /// How much of an input or an answer is shown.
 const EXCERPT_BYTES: u64 = 64 << 10;
 const NO_TESTCASE: Refusal = Refusal::NoSuch("testcase");
-const READ_STEP: &str = "read a testcase";
+pub(super) const READ_STEP: &str = "read a testcase";
 
 /// A file of a testcase.
 #[derive(Clone, Copy, Debug)]
@@ -121,12 +121,12 @@ impl Service {
     }
 }
 
-fn testcase(package: &ProblemPackage, ordinal: u32) -> Result<&Testcase, Refusal> {
+pub(super) fn testcase(package: &ProblemPackage, ordinal: u32) -> Result<&Testcase, Refusal> {
     let index = (ordinal as usize).wrapping_sub(1);
     package.testcases.get(index).ok_or(NO_TESTCASE)
 }
 
-fn unreadable(error: io::Error) -> Refusal {
+pub(super) fn unreadable(error: io::Error) -> Refusal {
     match error.kind() {
         // Files in a configured directory can be removed while the server runs.
         io::ErrorKind::NotFound => {
@@ -176,15 +176,10 @@ fn add_files(
         return Ok(());
     }
     let found = testcase(package, view.ordinal)?;
-    let (input, _) = beginning(&found.input).map_err(unreadable)?;
-    let (answer, content) = beginning(&found.answer).map_err(unreadable)?;
-    let compared = match package.function {
-        Some(_) => output(run, RETURN_VALUE),
-        None => output(run, STDOUT),
-    };
-    // In these problems, the answer file is the validator's data and not an expected output.
-    let steers = package.kind.interactive || package.kind.multi_pass;
-    view.diff = compared.filter(|_| !steers).map(|it| {
+    let (input, _) = beginning(&found.input, EXCERPT_BYTES).map_err(unreadable)?;
+    let (answer, content) = beginning(&found.answer, EXCERPT_BYTES).map_err(unreadable)?;
+    let compared = compared_output(package, run).filter(|_| has_expected_output(package));
+    view.diff = compared.map(|it| {
         diff(
             Beginning {
                 content: &content,
@@ -201,12 +196,28 @@ fn add_files(
     Ok(())
 }
 
+/// Returns what is compared with the answer: the output, or the value that a function returned.
+pub(super) fn compared_output<'a>(
+    package: &ProblemPackage,
+    run: Option<&'a RunReport>,
+) -> Option<Output<'a>> {
+    match package.function {
+        Some(_) => output(run, RETURN_VALUE),
+        None => output(run, STDOUT),
+    }
+}
+
+/// In an interactive or multi-pass problem, the answer file is the validator's data instead.
+pub(super) fn has_expected_output(package: &ProblemPackage) -> bool {
+    !package.kind.interactive && !package.kind.multi_pass
+}
+
 /// Reads the beginning of a file, and also returns it as bytes.
-fn beginning(path: &Path) -> io::Result<(Excerpt, Vec<u8>)> {
+pub(super) fn beginning(path: &Path, max_bytes: u64) -> io::Result<(Excerpt, Vec<u8>)> {
     let file = File::open(path)?;
     let (bytes, mut content) = (file.metadata()?.len(), Vec::new());
-    file.take(EXCERPT_BYTES).read_to_end(&mut content)?;
-    let kept = if bytes > EXCERPT_BYTES {
+    file.take(max_bytes).read_to_end(&mut content)?;
+    let kept = if bytes > max_bytes {
         Kept::Cut
     } else {
         Kept::Whole

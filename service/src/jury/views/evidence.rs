@@ -39,6 +39,30 @@ pub struct TestcaseEvidence {
     pub notes: Vec<String>,
 }
 
+/// What a learner may see of the secret testcases of a submission.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FailedTestcaseView {
+    /// Null if no testcase has failed, or if the problem does not show it now.
+    pub testcase: Option<FailedTestcase>,
+}
+
+/// The first testcase that a submission failed. Each text has at most 2 KiB.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FailedTestcase {
+    /// 1 for the first testcase in judging order.
+    pub ordinal: u32,
+    /// The testcase name, such as `secret/group1/03`.
+    pub name: String,
+    /// It is `AC` if the output earned only a part of its points.
+    pub verdict: String,
+    pub input: Excerpt,
+    /// The expected output. Null for an interactive or multi-pass problem.
+    pub answer: Option<Excerpt>,
+    /// What the program printed, or its function returned. Null if it was not kept, or if the
+    /// package includes secret code with the program.
+    pub output: Option<Excerpt>,
+}
+
 /// The beginning of a file or an output.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Excerpt {

@@ -1,0 +1,97 @@
+//! The setting `showFailedTestcase` of a problem, and the decision whether it applies now.
+//!
+//! It is a record like the visibility, so that changing it makes no version and affects earlier
+//! submissions too.
+//!
+//! **Invariant**: a new problem does not inherit the setting of a deleted one with its name.
+
+use cluster::gateway::FAILED_TESTCASES;
+use contests::{ClockState, Contest, Phase};
+use judging::ids::{ProblemId, Timestamp};
+use judging::records::{PROBLEM, RecordType};
+use judging::submissions::Submission;
+use store::records::Transaction;
+
+use crate::{Caller, Refusal, Service};
+
+/// Exists while the setting is on. No problem's id has a slash.
+const SHOWS_FAILED_TESTCASE: RecordType<bool, 1> =
+    RecordType::new(PROBLEM, "~failed-testcase/{id}");
+
+impl Service {
+    /// Returns the setting of a problem.
+    pub(super) fn has_failed_testcase_setting(&self, id: &ProblemId) -> Result<bool, Refusal> {
+        let setting = self
+            .problems
+            .records
+            .get(&SHOWS_FAILED_TESTCASE.key([id]))?;
+        Ok(setting.unwrap_or(false))
+    }
+
+    /// Adds the setting to a transaction, if it changes. Returns whether it does.
+    pub(super) fn write_failed_testcase_setting(
+        &self,
+        tx: &mut Transaction,
+        id: &ProblemId,
+        is_on: bool,
+    ) -> Result<bool, Refusal> {
+        if self.has_failed_testcase_setting(id)? == is_on {
+            return Ok(false);
+        }
+        // An older gateway would leave the record when it deletes the problem.
+        if is_on && self.gateway_lacks(FAILED_TESTCASES) {
+            return Err(Refusal::UpgradeUnfinished(
+                "showFailedTestcase can be turned on once all gateways are upgraded".to_owned(),
+            ));
+        }
+        let key = SHOWS_FAILED_TESTCASE.key([id]);
+        if is_on {
+            tx.set(&key, &true);
+        } else {
+            tx.delete(&key);
+        }
+        Ok(true)
+    }
+
+    /// Whether a caller who may read a submission may see the testcase that it failed, now.
+    pub(crate) fn shows_failed_testcase(
+        &self,
+        caller: &Caller,
+        submission: &Submission,
+    ) -> Result<bool, Refusal> {
+        let id = &submission.problem;
+        let now = self.now();
+        let is_practice = submission.contest.is_none()
+            && !submission.is_snippet()
+            && !submission.extras.samples_only
+            && !submission.tenant.is_for_reruns();
+        let is_offered = is_practice
+            && self.has_failed_testcase_setting(id)?
+            && self.problems.library.is_for_current(submission)
+            && self.version_in_use(caller, id).is_some()
+            && !self.is_hidden_by_mistake(id, now);
+        if !is_offered {
+            return Ok(false);
+        }
+        for contest in self.contests_listing(id) {
+            if !has_public_results(&contest, now) {
+                return Ok(false);
+            }
+            // A platform reads with its own key, so the author counts as a reader too.
+            let author = self.access().team_of_author(&contest, submission)?;
+            let mut teams = caller.team_in(&contest).into_iter().chain(author);
+            if teams.any(|team| contest.clock(&team).state(now) == ClockState::Running) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Whether a contest is over, and its scoreboard is not frozen.
+fn has_public_results(contest: &Contest, now: Timestamp) -> bool {
+    let schedule = &contest.schedule;
+    let is_frozen =
+        schedule.freeze.is_some_and(|at| at < schedule.close()) && !schedule.is_thawed(now);
+    contest.phase(now) == Phase::Over && !is_frozen
+}

@@ -1,0 +1,123 @@
+//! Learners see the testcase that they failed, unless a contest needs it secret. The model test
+//! combines this with tenants, deletions and restarts.
+
+use serde_json::{Value, json};
+
+use super::{Arena, in_minutes};
+use crate::common::people::{Caller, admin, gavel};
+
+const WRONG: &str = "read n; echo $((n == 1 ? 1 : 7))";
+
+fn with_problem() -> Arena {
+    let arena = Arena::open();
+    let testcases = [1, 2].map(|n| json!({"input": format!("{n}\n"), "output": format!("{n}\n")}));
+    let problem =
+        json!({"id": "own", "visibility": "tenant", "timeLimitMs": 5000, "testcases": testcases});
+    arena.ok(&arena.organiser, "POST problems", &problem);
+    arena
+}
+
+fn set(arena: &Arena, is_on: bool) -> Value {
+    let body = json!({"showFailedTestcase": is_on});
+    arena.ok(&arena.organiser, "PATCH problems/own", &body)
+}
+
+fn judged(arena: &Arena, who: &Caller, mut body: Value) -> String {
+    body["problem"] = json!("own");
+    let id = who.submit(arena.url(), &body);
+    who.follow(arena.url(), &id);
+    id
+}
+
+fn failed(arena: &Arena, who: &Caller, id: &str) -> Value {
+    arena.get(who, &format!("submissions/{id}/failed-testcase"))["testcase"].take()
+}
+
+#[test]
+fn the_setting_shows_the_first_failed_testcase_of_earlier_submissions_too() {
+    let arena = with_problem();
+    let id = judged(&arena, &arena.guest, json!({"source": WRONG}));
+    assert_eq!(failed(&arena, &arena.guest, &id), Value::Null);
+    assert_eq!(set(&arena, true)["created"], false);
+    let expected = json!({
+        "ordinal": 2, "name": "secret/0002", "verdict": "WA",
+        "input": {"text": "2\n", "bytes": 2, "truncated": false},
+        "answer": {"text": "2\n", "bytes": 2, "truncated": false},
+        "output": {"text": "7\n", "truncated": false},
+    });
+    assert_eq!(failed(&arena, &arena.guest, &id), expected);
+    let path = format!("submissions/{id}/failed-testcase");
+    assert_eq!(arena.otters.get(arena.url(), &path).status, 404);
+    let setting = |who| arena.get(who, "problems/own")["showFailedTestcase"].take();
+    assert_eq!(
+        [&arena.organiser, &arena.guest].map(setting),
+        [json!(true), Value::Null]
+    );
+    let right = judged(&arena, &arena.guest, json!({"source": "cat"}));
+    assert_eq!(failed(&arena, &arena.guest, &right), Value::Null);
+
+    let key = admin(&arena.server.data(), "key add --tenant a --role admin");
+    let printed = |line: &str| {
+        let mut command = gavel(&format!("{line} --url {}", arena.url()));
+        let output = command
+            .env("GAVEL_KEY", key["token"].as_str().unwrap())
+            .output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    };
+    assert!(printed(&format!("watch {id}")).contains("--- answer\n2\n--- output\n7\n"));
+    printed("problem failed-testcase own hide");
+    assert_eq!(failed(&arena, &arena.guest, &id), Value::Null);
+}
+
+#[test]
+fn long_texts_are_cut_between_characters() {
+    let arena = with_problem();
+    let long = format!("x{}\n", "ä".repeat(5000));
+    let body = json!({"showFailedTestcase": true, "testcases": [{"input": long, "output": long}]});
+    arena.ok(&arena.organiser, "PATCH problems/own", &body);
+    let id = judged(&arena, &arena.guest, json!({"source": "cat; echo more"}));
+    let testcase = failed(&arena, &arena.guest, &id);
+    for part in ["input", "answer", "output"] {
+        assert_eq!(testcase[part]["text"], long[..2047], "{part}");
+        assert_eq!(testcase[part]["truncated"], true);
+    }
+}
+
+#[test]
+fn contests_and_virtual_clocks_keep_the_testcase_secret() {
+    let arena = with_problem();
+    set(&arena, true);
+    let of_guest = judged(&arena, &arena.guest, json!({"source": WRONG}));
+    let of_otter = judged(&arena, &arena.otters, json!({"source": WRONG}));
+    let shown = || {
+        let reads = [
+            (&arena.guest, &of_guest),
+            (&arena.organiser, &of_guest),
+            (&arena.otters, &of_otter),
+        ];
+        reads.map(|(who, id)| !failed(&arena, who, id).is_null())
+    };
+    assert_eq!(shown(), [true; 3]);
+    arena.create(&json!({
+        "startTime": in_minutes(60), "problems": [{"id": "own"}], "feedback": "full",
+        "virtualParticipation": true,
+    }));
+    assert_eq!(shown(), [false; 3]);
+    arena.edit(&json!({"startTime": in_minutes(-60)}));
+    let entry = json!({"source": WRONG, "contest": "final", "team": "otters"});
+    let in_contest = judged(&arena, &arena.otters, entry);
+    assert_eq!(shown(), [false; 3]);
+    for action in ["freeze", "end"] {
+        arena.act(action);
+        assert_eq!(shown(), [false; 3], "{action}");
+    }
+    arena.act("thaw");
+    assert_eq!(shown(), [true; 3]);
+    assert_eq!(failed(&arena, &arena.otters, &in_contest), Value::Null);
+    arena.ok(
+        &arena.guest,
+        "POST contests/final/clock",
+        &json!({"name": "Ghost"}),
+    );
+    assert_eq!(shown(), [false, false, true]);
+}
