@@ -194,7 +194,7 @@ test("archives and JSON files are uploaded, found in the list, and deleted", asy
   await write(page, "class Solution:\n    def successor(self, n): return n + 1");
   await button(page, "Submit").click();
   await expect(named(page, "Last submission")).toContainText("Accepted");
-  await page.getByRole("button", { name: "sample/0001" }).click();
+  await page.getByRole("button", { name: "Sample 1" }).click();
   await expect(named(page, "Returned value")).toContainText("9007199254740994");
 });
 
@@ -284,10 +284,10 @@ test("a design problem with a group is created in the form, and run on custom ar
   await button(page, "Add a parameter").last().click();
   await field(page, "Parameter 1").fill("n");
   await field(page, "Type of parameter 1").fill("long");
-  await button(page, "Add a group").click();
-  await field(page, "Group name").fill("small");
+  await button(page, "Add a subtask").click();
+  await field(page, "Subtask name").fill("small");
   await field(page, "Points").fill("30");
-  await field(page, "Group").selectOption({ label: "small" });
+  await field(page, "Subtask").selectOption({ label: "small" });
   const calls = (n: bigint) => `[["Counter", "after"], [[], [${n}]]]`;
   for (const n of [1n, 2n]) {
     await field(page, "Arguments (JSON)", `Testcase ${n}`).fill(calls(n));

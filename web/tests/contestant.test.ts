@@ -160,10 +160,10 @@ test("the problem page fills the window, and the feedback level is shown honestl
   await button(page, "Submit").click();
   const last = named(page, "Last submission");
   await expect(last).toContainText("2 of 2 testcases passed");
-  await last.getByRole("button", { name: "secret/2" }).click();
+  await last.getByRole("button", { name: "Testcase 2" }).click();
   await expect(last).toContainText("does not show the time and memory");
   await expect(last).not.toContainText("0 ms");
-  await last.getByRole("button", { name: "sample/1" }).click();
+  await last.getByRole("button", { name: "Sample 1" }).click();
   await expect(last).toContainText("exit code 0");
   expect(await page.evaluate(() => document.documentElement.scrollHeight)).toBe(900);
   expect((await editor()).height).toBeGreaterThan(17 * 21);
@@ -171,7 +171,7 @@ test("the problem page fills the window, and the feedback level is shown honestl
   await server.ask("/api/v1/contests/cup", { feedback: "verdict" }, "PATCH");
   await page.reload();
   await expect(last).toContainText("1 of 1 samples passed");
-  await expect(last.getByRole("button")).toHaveCount(1);
+  await expect(last.getByRole("button", { name: /^(Sample|Testcase)/ })).toHaveCount(1);
 });
 
 test("practice problems are sorted by title, searched and marked as solved", async ({ page, server }) => {

@@ -48,15 +48,15 @@ test("the signature, groups, checker and solutions of a problem are edited", asy
   }
   await expectSaved({ function: { parameters: [{ name: "nums" }] } });
 
-  await button(page, "Add a group").click();
-  await named(page, "Group name").fill("small");
-  await field(page, "Group", "Testcase 3").waitFor();
+  await button(page, "Add a subtask").click();
+  await named(page, "Subtask name").fill("small");
+  await field(page, "Subtask", "Testcase 3").waitFor();
   await save();
-  await expectError(field(page, "Group", "Testcase 3"), /^Group is missing/);
+  await expectError(field(page, "Subtask", "Testcase 3"), /^Subtask is missing/);
   await look(page, "edit-signature");
-  await field(page, "Group", "Testcase 3").selectOption({ label: "small" });
+  await field(page, "Subtask", "Testcase 3").selectOption({ label: "small" });
   await expectSaved({ groups: [{ name: "small" }], testcases: [{}, {}, { group: "small" }] });
-  await named(page, "Group name").fill("all");
+  await named(page, "Subtask name").fill("all");
   await named(page, "A solution is").selectOption("program");
   await expectSaved({ groups: [{ name: "all" }], testcases: [{}, {}, { group: "all" }] });
   expect(await server.ask("/api/v1/problems/two-sum/definition")).not.toHaveProperty("function");
@@ -64,11 +64,11 @@ test("the signature, groups, checker and solutions of a problem are edited", asy
   await link(page, "Testcases").click();
   await button(page, "Open sample/0001").click();
   await named(page, "Sample").uncheck();
-  await named(page, "Group").selectOption("all");
+  await named(page, "Subtask").selectOption("all");
   await button(page, "Save testcase").click();
   await expect(button(page, "Open secret/01-all/0002")).toBeVisible();
   await link(page, "Settings").click();
-  await button(page, "Remove group 1").click();
+  await button(page, "Remove subtask 1").click();
   await expectSaved({ groups: [], testcases: [{ sample: true }, { group: null }, { group: null }] });
 });
 

@@ -85,7 +85,9 @@ test("a problem with subtasks shows the total that counts, and why a subtask fai
   await expect(score).toHaveCount(0);
 
   await send(page, "Submit", "print(abs(2 * int(input())) % 100)");
-  await expect(counted).toHaveText([/20 \/ 20/, / 0 \/ 30/, / 0 \/ 50/]);
+  await expect(score).toContainText("Your score: 20 / 100");
+  await expect(last.getByRole("listitem")).toHaveText([/20 \/ 20/, / 0 \/ 30/, / 0 \/ 50/]);
+  await expect(counted).toHaveCount(0);
   await inView(page, "subtasks-2-first", score, named(page, "Subtasks"));
   await send(page, "Submit", "n = int(input())\nassert n > 0\nprint(2 * max(n, 10))");
   await expect(score).toContainText("Your score: 70 / 100");

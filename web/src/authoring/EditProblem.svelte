@@ -8,6 +8,7 @@
   import Loaded from "../parts/Loaded.svelte";
   import Title from "../parts/Title.svelte";
   import { editPath } from "../problem/ids";
+  import Feedback from "./Feedback.svelte";
   import { ManagedProblem } from "./managed.svelte";
   import Outdated from "./Outdated.svelte";
   import ProblemReport from "./ProblemReport.svelte";
@@ -58,7 +59,7 @@
     <div hidden={tab !== "Verify"}>
       {#key definition.hash}<Verify {id} total={definition.solutions.length} />{/key}
     </div>
-    {#if tab === "Publish"}<Publish {problem} {view} />
+    {#if tab === "Publish"}<Publish {problem} {view} /><Feedback {problem} {view} />
     {:else if tab === "Versions"}<Versions {problem} {view} />{/if}
   </div>
   {#if tab === "Preview"}<Loaded page={() => import("../problem/Problem.svelte")} props={{ id, isPreview: true }} />

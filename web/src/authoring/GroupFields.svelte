@@ -1,4 +1,4 @@
-<!-- The test groups of a problem. -->
+<!-- The subtasks of a problem. -->
 <script lang="ts">
   import Choice from "../parts/Choice.svelte";
   import Input from "../parts/Input.svelte";
@@ -20,12 +20,15 @@
 </script>
 
 <section class="card stack">
-  <h2>Groups</h2>
-  <p class="muted">Groups of testcases earn points. Without groups, a solution must pass all testcases.</p>
+  <h2>Subtasks</h2>
+  <p class="muted">
+    A subtask is a group of testcases that earns points. Without subtasks, a solution must pass all testcases. Teams see
+    the numbers of subtasks, and their names only with full feedback.
+  </p>
   {#each groups as group, index (group)}
     <fieldset class="fields">
-      <legend>Group {index + 1}</legend>
-      <Input label="Group name" field="groups[{index}].name" required disabled={isFixed} bind:value={group.name} />
+      <legend>Subtask {index + 1}</legend>
+      <Input label="Subtask name" field="groups[{index}].name" required disabled={isFixed} bind:value={group.name} />
       <Input
         label="Points"
         field="groups[{index}].points"
@@ -44,11 +47,11 @@
         bind:value={group.scoring}
       />
       {#if !isFixed}<button type="button" class="small" onclick={() => remove(index)}>
-          Remove group {index + 1}
+          Remove subtask {index + 1}
         </button>{/if}
     </fieldset>
   {/each}
   {#if !isFixed}<p>
-      <button type="button" bind:this={addButton} onclick={() => groups.push(newGroup())}>Add a group</button>
+      <button type="button" bind:this={addButton} onclick={() => groups.push(newGroup())}>Add a subtask</button>
     </p>{/if}
 </section>

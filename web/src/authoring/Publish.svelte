@@ -32,8 +32,8 @@
     {/each}
   </fieldset>
   <p class="muted">
-    Secret testcases and reference solutions are never published. A contest that lists the problem takes precedence: it
-    hides the problem until it starts, and then shows it to those who may view the contest.
+    This publishes no secret testcase or reference solution. A contest that lists the problem takes precedence: it hides
+    the problem until it starts, and then shows it to those who may view the contest.
   </p>
   <EditFailure action={saving} {problem} />
   <p><button class="primary" aria-disabled={saving.busy}>Save visibility</button></p>

@@ -119,12 +119,12 @@
       <button type="button" aria-disabled={opening.busy} onclick={() => opening.run(openTestcases)}>
         Edit all testcases
       </button>
-      <small>They are then saved together with the signature and the groups.</small>
+      <small>They are then saved together with the signature and the subtasks.</small>
     </p>
   {:else}
     <p class="muted">
       The testcases of this problem are too large for this form, or have settings that it cannot show. To add or remove
-      groups, upload a new version.
+      subtasks, upload a new version.
     </p>
   {/if}
   <Failure of={opening} />

@@ -1,6 +1,6 @@
 <!-- Lists the subtasks that a package defines in scoring.yaml. -->
 <script lang="ts">
-  import { points } from "../parts/format";
+  import { points, subtaskName } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import type { Schemas } from "../server/api";
 
@@ -15,9 +15,9 @@
   </p>
   {#if subtasks.length}
     <Table name="Subtasks" heads={["Subtask", "Points", "Aggregation", "Testcases", "Requires"]}>
-      {#each subtasks as subtask (subtask.name)}
+      {#each subtasks as subtask, at (subtask.name)}
         <tr>
-          <td>{subtask.name}</td>
+          <td>{subtaskName(subtask, at)}</td>
           <td>{points(subtask.points)}</td>
           <td>{subtask.aggregation}</td>
           <td>{subtask.testcases.length}</td>

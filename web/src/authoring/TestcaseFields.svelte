@@ -48,9 +48,9 @@
         <label><input type="checkbox" bind:checked={testcase.sample} /> Sample</label>
         {#if groups.length && !testcase.sample}
           <Choice
-            label="Group"
+            label="Subtask"
             field="{path}.group"
-            options={[["", "Choose a group"], ...groups.map(({ key, name }) => [key, name] as const)]}
+            options={[["", "Choose a subtask"], ...groups.map(({ key, name }) => [key, name] as const)]}
             bind:value={testcase.group}
           />
         {/if}

@@ -7,6 +7,7 @@
   import Choice from "../parts/Choice.svelte";
   import Failure from "../parts/Failure.svelte";
   import Text from "../parts/Text.svelte";
+  import { testcaseName } from "../parts/format";
   import { api, ApiError, unwrap, type Schemas } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import EditFailure from "./EditFailure.svelte";
@@ -80,7 +81,9 @@
 </script>
 
 <form class="card stack" aria-label="Testcase" onsubmit={(event) => saving.run(() => save().catch(refuse), event)}>
-  <h2 tabindex="-1" {@attach (heading) => heading.focus()}>{existing ? `Testcase ${name}` : "New testcase"}</h2>
+  <h2 tabindex="-1" {@attach (heading) => heading.focus()}>
+    {existing ? testcaseName({ ordinal: existing.number, testcase: existing.name }) : "New testcase"}
+  </h2>
   {#if name && !existing}<p class="note warn">The testcase {name} was deleted. Saving adds it as a new one.</p>{/if}
   <Failure of={stored} />
   {#if !existing || stored.value || isChanged()}
@@ -106,9 +109,9 @@
       <label><input type="checkbox" bind:checked={sample} /> Sample</label>
       {#if groups.length && !sample}
         <Choice
-          label="Group"
+          label="Subtask"
           field="group"
-          options={[["", "Choose a group"], ...groups.map((name) => [name, name] as const)]}
+          options={[["", "Choose a subtask"], ...groups.map((name) => [name, name] as const)]}
           bind:value={group}
         />
       {/if}

@@ -1,6 +1,6 @@
 <!-- Lists the testcases of a problem, and opens one of them for editing. -->
 <script lang="ts">
-  import { bytes, count, millis } from "../parts/format";
+  import { bytes, count, millis, subtaskName, testcaseName } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import { api, type Schemas } from "../server/api";
   import { confirmLeaving } from "../state/address.svelte";
@@ -30,7 +30,9 @@
 
   function kindOf({ sample, group, timeLimitMs, memoryLimitBytes }: Schemas["TestcaseSummary"]) {
     const limits = [timeLimitMs && millis(timeLimitMs), memoryLimitBytes && bytes(memoryLimitBytes)];
-    return [sample ? "sample" : "secret", group && `group ${group}`, ...limits].filter(Boolean).join(", ");
+    const index = definition.groups.findIndex(({ name }) => name === group);
+    const subtask = group && (index < 0 ? `group ${group}` : subtaskName({ name: group }, index));
+    return [sample ? "sample" : "secret", subtask, ...limits].filter(Boolean).join(", ");
   }
 
   function open(name?: string) {
@@ -75,7 +77,7 @@
     <Table name="Testcases" heads={["Name", "Actions", "Kind", "Input size", "Output size"]}>
       {#each all.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE) as testcase (testcase.name)}
         <tr>
-          <td>{testcase.name}</td>
+          <td>{testcaseName({ ordinal: testcase.number, testcase: testcase.name })} <small>{testcase.name}</small></td>
           <td>
             <button class="small" aria-label="Open {testcase.name}" onclick={() => open(testcase.name)}>Open</button>
             <button

@@ -59,7 +59,7 @@ export const LABELS: Record<keyof Settings, string> = {
   tolerance: "Tolerance",
   checker: "Checker",
   signature: "Signature",
-  groups: "Groups",
+  groups: "Subtasks",
   solutions: "Reference solutions",
 };
 

@@ -65,9 +65,10 @@ export function located(error: unknown, testcases: Testcase[], groups: Group[]) 
   if (!filled(testcases).length && error.field === "/testcases")
     return new ApiError("testcases: enter at least one testcase", error.status);
   const empty = groups.findIndex(({ name }) => error.message.endsWith(`groups: ${name} has no testcase`));
-  if (empty >= 0) return new ApiError(`groups[${empty}].name: no testcase is in this group yet`, error.status);
+  if (empty >= 0) return new ApiError(`groups[${empty}].name: no testcase is in this subtask yet`, error.status);
   const file = faultyFile(error);
-  const [, kind, group, number] = /^(\w+)\/(?:\d\d-(.+)\/)?(\d+)$/.exec(file?.name ?? "") ?? [];
+  const [, kind, position, number] = /^(\w+)\/(?:(\d\d)-.+\/)?(\d+)$/.exec(file?.name ?? "") ?? [];
+  const group = groups[Number(position) - 1]?.name;
   const all = bodiesOf(testcases, groups);
   const found = all.filter((one) => one.sample === (kind === "sample") && one.group === group)[Number(number) - 1];
   return file && found

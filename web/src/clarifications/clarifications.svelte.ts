@@ -79,6 +79,10 @@ export class Clarifications {
     );
   }
 
+  markOneRead(one: Clarification) {
+    this.#read.value = { ...this.#read.value, [one.id]: changedAt(one) };
+  }
+
   async #load() {
     const read = (query: Query) =>
       unwrap(api.GET("/api/v1/contests/{id}/clarifications", { params: { path: { id: this.#context.id }, query } }));

@@ -6,7 +6,11 @@
 
   const { id, tab, label }: { id: string; tab?: string; label?: string } = $props();
   const asked = $derived(id);
-  const first = new Reading(() => readContest(asked));
+  const first = new Reading(
+    () => readContest(asked),
+    undefined,
+    () => `contest ${asked}`,
+  );
 </script>
 
 {#if first.value}<Tabs first={first.value} path={tab ?? ""} part={label} />{:else if first.error}<Absent

@@ -1,6 +1,7 @@
 <!-- Shows the header of a contest and the page that the address names. -->
 <script lang="ts">
   import { untrack } from "svelte";
+  import Unread from "../clarifications/Unread.svelte";
   import Absent from "../parts/Absent.svelte";
   import Loaded from "../parts/Loaded.svelte";
   import { live } from "../server/live.svelte";
@@ -34,6 +35,8 @@
 {#if context.error}<Absent why={context.error} />
 {:else}
   <Header {context} path={shown} {part} />
+  <!-- These two pages show the announcements themselves. -->
+  {#if !context.isShow && !["overview", "clarifications"].includes(shown)}<Unread {context} />{/if}
   {#if !tab}<Absent />
   {:else if !mayOpen(tab, context)}<Absent why="This page is for {tab.audience}" />
   {:else}<Loaded page={tab.page} props={{ contest, context, part }} />{/if}

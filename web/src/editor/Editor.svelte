@@ -37,7 +37,11 @@
     submit,
   }: Props = $props();
   const keys = new Kept("keys", "Usual");
-  const offered = new Reading(() => unwrap(api.GET("/api/v1/languages")));
+  const offered = new Reading(
+    () => unwrap(api.GET("/api/v1/languages")),
+    undefined,
+    () => "languages",
+  );
   const languages = $derived(
     offered.value?.languages
       .filter((one) => one.state !== "off" && one.extensions.length && (!starterCode || one.id in starterCode))
@@ -165,7 +169,7 @@
   {#if starterCode && language}<button onclick={reset}>Reset</button>{/if}
   <input type="file" multiple hidden bind:this={chooser} onchange={openChosen} />
 </div>
-<Failure of={offered} /><Failure of={opening} />
+{#if !offered.value}<Failure of={offered} />{/if}<Failure of={opening} />
 {#if lastReplaced}
   <p class="row" role="status">
     <small class="clip">{lastReplaced.fileName} replaced your draft.</small>

@@ -52,6 +52,11 @@ export class Draft {
     return Boolean(this.#saved.value.sources[this.language]?.trim());
   }
 
+  /** Returns what the user has written in a language, which need not be the current one. */
+  writtenIn(language: string) {
+    return this.#saved.value.sources[language] ?? "";
+  }
+
   get isSaved() {
     return this.#saved.isSaved;
   }

@@ -4,7 +4,7 @@
   import Choice from "../parts/Choice.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
-  import { VERDICTS } from "../parts/format";
+  import { subtaskName, VERDICTS } from "../parts/format";
   import Input from "../parts/Input.svelte";
   import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
@@ -93,9 +93,9 @@
       {#if values.verdict === "AC" && jury.context.view.scoring !== "icpc" && subtasks.value?.length}
         <p class="muted">Or correct single subtasks. The others keep their points.</p>
         <div class="columns">
-          {#each subtasks.value as one (one.name)}
+          {#each subtasks.value as one, at (one.name)}
             <Input
-              label="Subtask {one.name}"
+              label={subtaskName(one, at)}
               placeholder={`${one.score}`}
               type="number"
               min="0"

@@ -14,7 +14,7 @@
 </script>
 
 <section class="stack" aria-label="Preview" aria-live="polite">
-  {#if read.error}<p class="muted">There is no preview for this input.</p>
+  {#if read.error}<p class="muted">There is no preview. {read.error}</p>
   {:else if read.value?.of === JSON.stringify(correction)}<Effects {context} preview={read.value.preview} />
   {:else}<p class="muted">Computing what changes…</p>{/if}
 </section>

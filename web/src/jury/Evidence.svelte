@@ -2,7 +2,7 @@
 <script lang="ts">
   import { textOf } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
-  import { count, millis } from "../parts/format";
+  import { count, millis, testcaseName } from "../parts/format";
   import Pair from "../parts/Pair.svelte";
   import Text from "../parts/Text.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
@@ -59,7 +59,7 @@
   <Failure of={evidence} />
   {#if shown}
     {#if shown.run}<Testcase run={{ ...shown.run, ...NO_OUTPUTS, judgeMessage }} />
-    {:else}<h3>{shown.testcase ?? `Testcase ${shown.ordinal}`}</h3>{/if}
+    {:else}<h3>{testcaseName({ ordinal: shown.ordinal, testcase: shown.testcase ?? "" })}</h3>{/if}
     {#if shown.rerun}<p class="muted">This is the jury’s run. It does not change the verdict.</p>{/if}
     {#if shown.run?.firstMeasurement}
       {const [first, second] = $derived([shown.run.firstMeasurement, shown.run])}

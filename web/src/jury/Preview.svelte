@@ -63,7 +63,9 @@
                   </div>
                 </div>
                 <div class="row verdicts">
-                  <Verdict of={one.before} /> → <Verdict of={one.after} />
+                  <Verdict of={{ ...one.before, contest: one.contest }} /> → <Verdict
+                    of={{ ...one.after, contest: one.contest }}
+                  />
                   <button
                     class="small"
                     aria-label="Runs of {shortNumber(one.submission)}"

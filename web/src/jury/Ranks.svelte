@@ -23,10 +23,10 @@
       heads={["Rank", "Team", scoring === "icpc" ? "Solved" : "Score", ...(hasPenalty(scoring) ? ["Time"] : [])]}
     >
       {#each shown as { contest, team, teamName, before, after } (`${contest} ${team}`)}
-        {const gain = $derived(before.rank - after.rank)}
+        {const gain = $derived(before.status || after.status ? 0 : before.rank - after.rank)}
         <tr>
           <td>
-            {@render figure(before.rank, after.rank)}
+            {@render figure(before.status ?? before.rank, after.status ?? after.rank)}
             {#if gain}<span class={["badge", gain > 0 ? "good" : "bad"]}>
                 {gain > 0 ? "▲" : "▼"}
                 {Math.abs(gain)}

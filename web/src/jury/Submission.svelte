@@ -104,7 +104,7 @@
         </p>
       {/if}
       {#if view.status === "done" && view.runs?.length}
-        <Judgement view={{ ...view, runs: [] }} />
+        <Judgement {view} showsRuns={false} />
         {#key view.generation}<Testcases {id} {view} />{/key}
       {:else}<Judgement {view} />{/if}
       {#if view.provenance}

@@ -21,10 +21,11 @@
   const { context, filter } = $derived(jury);
   const HEADS = ["Number", "Minute", "Team", "Problem", "Language", "Verdict", "Slowest run", "Testcases"];
   const given = $derived({ ...Object.fromEntries(Object.entries(filter).filter(([, it]) => it)), contest: context.id });
-  const newest = new Lines(() => given);
+  const hasSolvedFilter = $derived(jury.solved !== undefined);
+  const newest = new Lines(() => ({ ...given, solved: jury.solved }));
   const lists = [
     ...[{ verdict: "JE" }, { status: "queued" as const }, { status: "judging" as const }].map(
-      (urgent) => new Lines(() => (filter.verdict ? undefined : { ...given, ...urgent })),
+      (urgent) => new Lines(() => (filter.verdict || hasSolvedFilter ? undefined : { ...given, ...urgent })),
     ),
     newest,
   ];
@@ -38,7 +39,12 @@
   });
   const waiting = $derived(lines.filter((line) => !line.verdict).length);
   const errors = $derived(lines.filter(isError).length);
-  const isFiltered = $derived(Object.values(filter).some(Boolean));
+  const isFiltered = $derived(hasSolvedFilter || Object.values(filter).some(Boolean));
+
+  function showOnly(isSolved: string) {
+    // The context is shared state, which outlives this list.
+    Object.assign(jury, { solved: isSolved ? isSolved === "true" : undefined });
+  }
 </script>
 
 <Title of="{waiting ? `${waiting} waiting · ` : ''}Jury" />
@@ -56,7 +62,14 @@
         {/each}
       </select>
     {/each}
-    {#if jury.mayChange && isFiltered}<a class="button" href={jury.path("rejudgings", filter)}>Rejudge these…</a>{/if}
+    <select aria-label="Filter by result" bind:value={() => `${jury.solved ?? ""}`, showOnly}>
+      <option value="">All results</option>
+      <option value="true">Solved</option>
+      <option value="false">Not solved</option>
+    </select>
+    {#if jury.mayChange && isFiltered && !hasSolvedFilter}<a class="button" href={jury.path("rejudgings", filter)}>
+        Rejudge these…
+      </a>{/if}
   </div>
 </div>
 <Failure of={lists.find((list) => list.error) ?? newest} />
@@ -76,7 +89,6 @@
           <td class="language">{languageName(line.language)}</td>
           <td class="verdict">
             <Verdict of={line} />
-            {#if line.overridden}<small>overridden</small>{/if}
             {#if !line.verdict && jury.paused.includes(line.problem)}<small>paused</small>{/if}
           </td>
           <td class="slowest">

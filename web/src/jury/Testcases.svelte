@@ -1,7 +1,7 @@
 <!-- All testcases of a judgement, including those that were skipped, and the evidence of one. -->
 <script lang="ts">
   import Failure from "../parts/Failure.svelte";
-  import { millis, verdictOf } from "../parts/format";
+  import { millis, testcaseName, verdictOf } from "../parts/format";
   import Text from "../parts/Text.svelte";
   import { api, ApiError, unwrap } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
@@ -66,7 +66,7 @@
   {#each { length: total }, at (at)}
     {const run = $derived(own[at + 1] ?? repeated[at + 1])}
     {const result = $derived(run && verdictOf(run))}
-    {const text = $derived(run ? `${run.testcase}: ${result?.text}, ${millis(run.cpuMs)}` : "not run")}
+    {const text = $derived(run ? `${testcaseName(run)}: ${result?.text}, ${millis(run.cpuMs)}` : "not run")}
     <button
       class={[result?.tone, { later: !own[at + 1] }]}
       title={text}

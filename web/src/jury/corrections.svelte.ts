@@ -8,10 +8,10 @@ interface Question {
 }
 
 /**
- * The warnings about results and personal clocks. The lists of a preview also have teams without
- * results, and clocks that only follow the contest.
+ * The warnings about results, personal clocks and held submissions. The lists of a preview also
+ * have teams without results, and clocks that only follow the contest.
  */
-const NEEDS_REVIEW = /^((results|ranks|clocks) change|teams (leave|join) the scoreboard):/;
+const NEEDS_REVIEW = /^((results|ranks|clocks) change|teams (leave|join) the scoreboard):|^late submissions are held/;
 
 /** The question that `organising/Confirmation.svelte` shows. */
 export const asked = $state<{ question?: Question }>({});

@@ -13,6 +13,8 @@ export class JuryContext {
   readonly languages = new Reading(async () => (await unwrap(api.GET("/api/v1/languages"))).languages);
   /** The filter of the list, which stays while a submission is open. An empty value matches all. */
   readonly filter = $state({ problem: "", team: "", language: "", verdict: "" });
+  /** Filters that list too. A rejudging cannot select by it. */
+  solved = $state<boolean>();
   readonly open = $derived.by(() => this.rejudgings.value?.filter(isOpen) ?? []);
   /** The problems whose judging is paused. */
   readonly paused = $derived.by(() =>

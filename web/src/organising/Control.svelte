@@ -15,14 +15,18 @@
   import Pauses from "./Pauses.svelte";
 
   const { contest, context }: TabProps = $props();
+  /** The newest version of the scoring rules. */
+  const SCORING_VERSION = 3;
   const [acting, deleting] = [new Action(), new Action()];
   let minutes = $state(15);
   const isOver = $derived(contest.phase === "over");
   const readCheck = () =>
     unwrap(api.GET("/api/v1/contests/{id}/check", { params: { path: { id: context.id }, query: { limit: 1 } } }));
   const check = new Reading(async () => (contest.phase === "before" ? readCheck() : undefined));
-  const readOutdated = async () => (await readCheck()).findings.filter(({ code }) => code === "outdated_verdicts");
-  const outdated = new Reading(async () => (isOver && !contest.finalisedAt ? readOutdated() : []));
+  /** What an organiser should settle before the results are final. */
+  const readDoubts = async () =>
+    (await readCheck()).findings.filter(({ code }) => ["outdated_verdicts", "held_submissions"].includes(code));
+  const doubts = new Reading(async () => (isOver && !contest.finalisedAt ? readDoubts() : []));
   const steps = $derived(
     [
       { name: "Start", at: contest.startTime, isDone: contest.phase !== "before" },
@@ -37,12 +41,13 @@
   async function act({ name, question }: ContestAction) {
     const errors =
       name === "start" && check.value?.errors ? `The check found ${count(check.value.errors, "error")}. ` : "";
-    const problems = name === "finalise" ? (outdated.value = await readOutdated()).length : 0;
+    const found = name === "finalise" ? (doubts.value = await readDoubts()) : [];
+    const problems = found.filter(({ code }) => code === "outdated_verdicts").length;
     const stale = problems ? `Verdicts of ${count(problems, "problem")} came from outdated test data. ` : "";
     const text = question && errors + stale + question;
     // The contest can change while the user reads the preview.
     const { etag } = context.version;
-    if (["start", "end", "reopen"].includes(name)) {
+    if (["start", "end", "finalise", "reopen"].includes(name)) {
       if (!(await confirmCorrection(context.id, { action: name }, text))) return;
     } else if (text && !confirm(text)) return;
     await context.change((params) => api.POST(`/api/v1/contests/{id}/${name}`, { params }), etag);
@@ -64,7 +69,8 @@
 
   const publish = () =>
     edit({ scoreboardVisibility: "everyone" }, "Show the scoreboard to everybody who can view the contest?");
-  const upgrade = () => edit({ scoringVersion: 2 }, "Use the current scoring rules? This cannot be undone.");
+  const upgrade = () =>
+    edit({ scoringVersion: SCORING_VERSION }, "Use the current scoring rules? This cannot be undone.");
 
   async function remove() {
     if (!confirm(`Delete ${contest.name} with its teams and clarifications? This cannot be undone.`)) return;
@@ -97,7 +103,7 @@
 <section class="card stack">
   <h2>Actions</h2>
   <Failure of={acting} />
-  {#each outdated.value ?? [] as finding (finding.problem)}<Finding {context} {finding} />{/each}
+  {#each doubts.value ?? [] as finding (finding.problem)}<Finding {context} {finding} />{/each}
   {#each actionsOf(contest) as action (action.name)}
     <div class="action">
       <button class={action.look} aria-disabled={acting.busy} onclick={() => acting.run(() => act(action))}>
@@ -112,7 +118,7 @@
       <span class="muted">Shows the hidden scoreboard. Final results stay final.</span>
     </div>
   {/if}
-  {#if contest.scoringVersion === 1 && !contest.finalisedAt}
+  {#if (contest.scoringVersion ?? SCORING_VERSION) < SCORING_VERSION && !contest.finalisedAt}
     <div class="action">
       <button aria-disabled={acting.busy} onclick={() => acting.run(upgrade)}>Update scoring</button>
       <span class="muted">This contest keeps the rules of an older release. You see any difference first.</span>

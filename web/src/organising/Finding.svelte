@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { TabProps } from "../contest/tabs";
   import { query } from "../jury/words";
+  import { readable } from "../parts/readable";
   import type { Schemas } from "../server/api";
 
   const { context, finding }: { context: TabProps["context"]; finding: Schemas["ContestFinding"] } = $props();
@@ -15,7 +16,8 @@
     <!-- The link replaces the command at the end of the message. -->
     <bdi>{message.slice(0, message.lastIndexOf(";"))}</bdi>.
     <a href={context.path("jury", "rejudgings") + query({ problem: problem ?? undefined })}>Rejudge…</a>
-  {:else}<bdi>{message}</bdi>{/if}
+  {:else}<bdi>{readable(message)}</bdi>{/if}
+  {#if code === "held_submissions"}· <a href={context.path("jury", "late")}>Review them…</a>{/if}
 </p>
 
 <style>

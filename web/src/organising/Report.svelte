@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
   import { count, dateAndTime } from "../parts/format";
+  import { readable } from "../parts/readable";
   import Table from "../parts/Table.svelte";
   import type { Schemas } from "../server/api";
   import { path } from "../state/address.svelte";
@@ -34,7 +35,9 @@
     <b><bdi>{report.name}</bdi></b>{report.created ? ", a new contest" : ""}, from {dateAndTime(report.startTime)} to
     {dateAndTime(report.endTime)}{report.logos ? `, with ${count(report.logos, "logo")}` : ""}
   </p>
-  {#each report.warnings.filter((one) => !isMinor(one)) as warning, at (at)}<p class="note warn">{warning}</p>{/each}
+  {#each report.warnings.filter((one) => !isMinor(one)) as warning, at (at)}<p class="note warn">
+      {readable(warning)}
+    </p>{/each}
   {#if report.warnings.some(isMinor)}<small>
       Not used: {report.warnings
         .filter(isMinor)

@@ -4,6 +4,7 @@
   import { Reading } from "../server/requests.svelte";
   import Failure from "./Failure.svelte";
   import { moment } from "./format";
+  import { readable } from "./readable";
   import Table from "./Table.svelte";
 
   const { read }: { read: (before?: string) => Promise<Schemas["AuditPage"]> } = $props();
@@ -25,7 +26,7 @@
           <td title={entry.at}>{moment(entry.at)}</td>
           <td><bdi>{entry.user}</bdi></td>
           <td><span class="badge">{entry.action}</span></td>
-          <td class="wide" title={entry.detail}><bdi>{entry.detail.replace(LONG_ID, "")}</bdi></td>
+          <td class="wide" title={entry.detail}><bdi>{readable(entry.detail.replace(LONG_ID, ""))}</bdi></td>
         </tr>
       {/each}
     </Table>

@@ -6,7 +6,9 @@
   const move = (to: number) => (share = Math.min(MOST, Math.max(LEAST, Math.round(10 * to) / 10)));
 
   function onpointermove(event: PointerEvent & { currentTarget: HTMLElement }) {
-    const box = event.currentTarget.parentElement?.getBoundingClientRect();
+    let parent = event.currentTarget.parentElement;
+    if (parent && getComputedStyle(parent).display === "contents") parent = parent.parentElement;
+    const box = parent?.getBoundingClientRect();
     if (!box || !event.currentTarget.hasPointerCapture(event.pointerId)) return;
     move(100 * (isVertical ? (event.clientX - box.left) / box.width : (event.clientY - box.top) / box.height));
   }

@@ -5,4 +5,5 @@
   const shown = $derived(verdictOf(of));
 </script>
 
-<span class="badge {shown.tone}">{shown.text}</span>
+<span class="badge {shown.tone}">{shown.text}</span>{#if of.overridden}
+  <small>set by the jury</small>{/if}

@@ -1,4 +1,6 @@
 /** Formats numbers, times and verdicts for display. */
+import { me } from "../state/me.svelte";
+
 export const millis = (ms?: number | null) =>
   ms == null ? "" : ms < 1000 ? `${Math.round(ms)} ms` : `${+(ms / 1000).toFixed(2)} s`;
 
@@ -69,6 +71,28 @@ export interface Judged {
   message?: string | null;
   cancelled?: object | null;
   ignored?: boolean;
+  overridden?: boolean;
+  contest?: string | null;
+}
+
+/** Names a testcase by its number, which everybody sees. Only some may see the name of its file. */
+export const testcaseName = ({ ordinal, testcase }: { ordinal: number; testcase: string }) =>
+  `${testcase.startsWith("sample/") ? "Sample" : "Testcase"} ${ordinal}`;
+
+/** Names a subtask by its number, which everybody sees, and adds a name that says more. */
+export function subtaskName({ name }: { name: string }, index: number) {
+  const own = name.replace(/^\d\d-/, "");
+  const isNumber = Number(/^(?:subtask|group)?[ _-]?(\d+)$/i.exec(own)?.[1]) === index + 1;
+  return isNumber ? `Subtask ${index + 1}` : `Subtask ${index + 1} (${own})`;
+}
+
+/** Whether a submission has some points, in a contest that counts only solutions. */
+export function isRejectedTry({ verdict, solved, samplesOnly, contest }: Judged) {
+  const rules = contest && me.contest?.id === contest ? me.contest : undefined;
+  // Under version 1 of the rules, a partial score can solve a problem.
+  return (
+    verdict === "AC" && solved === false && !samplesOnly && rules?.scoring === "icpc" && rules.scoringVersion !== 1
+  );
 }
 
 /** Formats a score like "33.33 / 100". Rounding never makes it look full or zero. */
@@ -86,10 +110,13 @@ export function verdictOf(judged: Judged) {
   if (verdict === "AC" && judged.samplesOnly) return { text: "✓ Samples passed", tone: "good" };
   // A single testcase has no `solved`.
   const isPartial = verdict === "AC" && (solved === false || judged.message?.startsWith("partially correct"));
-  const word = !isPartial ? (VERDICTS[verdict] ?? verdict) : score === 0 ? "No points" : "Partly correct";
+  const isRejected = isRejectedTry(judged);
+  const partialWord = isRejected ? "Rejected" : score === 0 ? "No points" : "Partly correct";
+  const word = isPartial ? partialWord : (VERDICTS[verdict] ?? verdict);
   const name = score == null ? word : `${word}, ${scoreText(score, judged.maxScore)}`;
   if (ignored) return { text: `Ignored (${name})`, tone: "warn" };
-  if (isPartial) return score === 0 ? { text: `✗ ${name}`, tone: "bad" } : { text: `◐ ${name}`, tone: "warn" };
+  if (isPartial)
+    return isRejected || score === 0 ? { text: `✗ ${name}`, tone: "bad" } : { text: `◐ ${name}`, tone: "warn" };
   return verdict === "AC"
     ? { text: `✓ ${name}`, tone: "good" }
     : { text: `✗ ${name}`, tone: ["CE", "JE"].includes(verdict) ? "warn" : "bad" };

@@ -36,12 +36,17 @@
       return unwrap(api.GET("/api/v1/problems/{id}", byId(id)));
     },
     untrack(() => (entry ? undefined : POLL)),
+    () => `problem ${id}`,
   );
   const version = $derived(problem.value?.package);
-  const statement = new Reading(async () => {
-    const params = { path: { id }, query: { language: language.value } };
-    return version ? unwrap(api.GET("/api/v1/problems/{id}/statement", { params })) : undefined;
-  });
+  const statement = new Reading(
+    async () => {
+      const params = { path: { id }, query: { language: language.value } };
+      return version ? unwrap(api.GET("/api/v1/problems/{id}/statement", { params })) : undefined;
+    },
+    undefined,
+    () => `statement ${id}`,
+  );
 
   $effect(() => {
     if (!statement.value?.pending) return;
@@ -138,6 +143,23 @@
     }
     .workbench :global(.divider) {
       display: grid;
+    }
+  }
+  /* Solving.svelte puts its results below the statement, so that the editor keeps its height. */
+  @media screen and (min-width: 900px) and (min-height: 560px) and (max-height: 879px) {
+    .workbench {
+      display: grid;
+      grid-template:
+        "statement divider editor" minmax(0, 1fr)
+        "handle divider editor" auto
+        "results divider editor" auto
+        / calc(var(--statement) - 6px) 12px minmax(0, 1fr);
+    }
+    article {
+      grid-area: statement;
+    }
+    .workbench > :global(.divider) {
+      grid-area: divider;
     }
   }
   @media print {

@@ -1,12 +1,20 @@
 <!-- The points that count for a team's problem, and the subtasks that they come from. -->
 <script lang="ts">
   import { SCORINGS } from "../contest/words";
-  import { scoreText, subtaskTone } from "../parts/format";
+  import { scoreText, subtaskName, subtaskTone } from "../parts/format";
   import { api, unwrap } from "../server/api";
   import { Reading } from "../server/requests.svelte";
   import type { Entry } from "./entry";
 
-  const { entry, total, onchoose }: { entry: Entry; total: string; onchoose: (id: string) => void } = $props();
+  interface Props {
+    entry: Entry;
+    total: string;
+    /** The submission whose subtasks are shown below. */
+    shown?: string;
+    onchoose: (id: string) => void;
+  }
+
+  const { entry, total, shown, onchoose }: Props = $props();
   const { context, problem } = $derived(entry);
   const results = $derived(
     JSON.stringify([context.own.cell(problem), context.version.etag, context.own.lines.all.map((line) => line.score)]),
@@ -23,16 +31,16 @@
     <h2>Your score: {total}</h2>
     <small>{SCORINGS[context.view.scoring].counts}</small>
   </div>
-  {#if subtasks.value?.length}
+  {#if subtasks.value?.some((subtask) => subtask.submissionId !== shown)}
     <ul aria-label="Subtasks that count">
       {#each subtasks.value as subtask, at (at)}
         <li>
           <button
             class={subtaskTone(subtask)}
-            title={subtask.message ?? "Show the submission"}
+            title="Show the submission"
             onclick={() => onchoose(subtask.submissionId)}
           >
-            <span class="clip">Subtask {subtask.name}</span> <b>{scoreText(subtask.score, subtask.maxScore)}</b>
+            <span class="clip">{subtaskName(subtask, at)}</span> <b>{scoreText(subtask.score, subtask.maxScore)}</b>
           </button>
         </li>
       {/each}

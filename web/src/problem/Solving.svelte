@@ -1,6 +1,7 @@
-<!-- Edits, runs and submits a solution, and shows the results below the editor. -->
+<!-- Edits, runs and submits a solution, and shows the results. -->
 <script lang="ts">
   import { tick, untrack } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
   import { JURY } from "../contest/context.svelte";
   import { isPractising } from "../contest/phase";
   import { Draft } from "../editor/draft.svelte";
@@ -22,7 +23,7 @@
   import type { Entry } from "./entry";
   import { absoluteId } from "./ids";
   import Score from "./Score.svelte";
-  import { repeats, send } from "./submitting";
+  import { load, repeats, send } from "./submitting";
   import Tries from "./Tries.svelte";
 
   const {
@@ -46,7 +47,14 @@
   const draftName = $derived(`problem/${entry?.problem ?? id}`);
   const draft = $derived(new Draft(draftName, { starterCode: () => starterCode }));
   const [trials, running, submitting] = [new Trials(), new Action(), new Action()];
-  const shares = { usual: new Kept("editor-share", 64), failure: new Kept("editor-share-after-crash", 52) };
+  const loading = new Action();
+  /** In a low window, the results take their room from the statement instead of the editor. */
+  const isLow = new MediaQuery("(min-width: 900px) and (min-height: 560px) and (max-height: 879px)");
+  const shares = $derived(
+    isLow.current
+      ? { usual: new Kept("statement-height", 66), failure: new Kept("statement-height-after-crash", 40) }
+      : { usual: new Kept("editor-share", 64), failure: new Kept("editor-share-after-crash", 61) },
+  );
   let wantsOwnInput = $state(false);
   const hasOwnInput = $derived(takesInput && (wantsOwnInput || !hasSamples));
   /** The submissions that were made on this page, and the earlier one that the user chose. */
@@ -99,8 +107,10 @@
   });
   const hasFailedSample = $derived(failed?.testcase.startsWith("sample/") || latest?.verdict === "CE");
   const verdict = $derived(fresh && view?.id === fresh ? view.verdict : undefined);
-  /** Values, errors and subtasks need more room than a verdict. */
-  const needsRoom = $derived(trials.all.length || sampleRun || hasFailedSample || latest?.subtasks?.length);
+  /** Values, errors and subtasks need more room than a verdict. Practice may show a secret testcase. */
+  const needsRoom = $derived(
+    trials.all.length || sampleRun || hasFailedSample || (failed && isPractice) || latest?.subtasks?.length,
+  );
   const share = $derived(needsRoom ? shares.failure : shares.usual);
   const outcome = $derived(trials.all[0]?.result?.outcome ?? latest?.endedAt);
   const hasResults = $derived(Boolean(trials.all.length || sampleRun || view || tries.length));
@@ -151,6 +161,10 @@
     practised.again();
   }
 
+  async function loadShown() {
+    if (view?.id && view.language) await load(draft, view.id, view.language, Boolean(takesAnswers));
+  }
+
   const run = $derived(hasSamples || takesInput ? () => running.run(startRun).then(reveal) : undefined);
   const submit = () => submitting.run(createSubmission).then(reveal);
 
@@ -194,10 +208,14 @@
         <button class="primary" aria-disabled={submitting.busy} onclick={submit}>Submit</button>
       </div>
     </div>
-    <Failure of={running} /><Failure of={submitting} />
+    <Failure of={running} /><Failure of={submitting} /><Failure of={loading} />
   </section>
   {#if hasResults}
-    <Divider name="Height of the editor" isVertical={false} bind:share={share.value} />
+    <Divider
+      name={isLow.current ? "Height of the statement" : "Height of the editor"}
+      isVertical={false}
+      bind:share={share.value}
+    />
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
     <div class="results stack" tabindex="0" bind:this={results}>
       {#if trials.all.length}<section class="card stack" aria-label="Runs">
@@ -219,11 +237,18 @@
         {const name = $derived(shownId === last ? "Last submission" : "Earlier submission")}
         <div class="card stack">
           {#if entry && total}<div class={{ second: (hasFailedSample && !view?.score) || isPractice }}>
-              <Score {entry} {total} onchoose={choose} />
+              <Score {entry} {total} shown={shownId} onchoose={choose} />
             </div>{/if}
           <section class="stack" aria-label={name}>
             <div class="row">
               <h2 class="eyebrow">{name}</h2>
+              {#if view?.language}<button
+                  class="small"
+                  aria-disabled={loading.busy}
+                  onclick={() => loading.run(loadShown)}
+                >
+                  Load into the editor
+                </button>{/if}
               <Alerts />
             </div>
             {#if view}{#key view.id}<Judgement
@@ -293,6 +318,29 @@
     }
     .results .card {
       padding: 0.5rem 0.75rem 0.75rem;
+    }
+  }
+  /* Problem.svelte defines these areas at the same size. */
+  @media screen and (min-width: 900px) and (min-height: 560px) and (max-height: 879px) {
+    .solving {
+      display: contents;
+    }
+    .solving > section {
+      grid-area: editor;
+    }
+    .note {
+      padding-block: 0;
+      font-size: 0.8rem;
+      line-height: 1.3;
+    }
+    .solving > :global(.divider) {
+      grid-area: handle;
+      height: 12px;
+    }
+    .results {
+      grid-area: results;
+      /* A percentage would refer to its own row. The headers take about this much of the window. */
+      max-height: calc((100dvh - 11rem) * (100 - var(--share)) / 100);
     }
   }
 </style>

@@ -1,4 +1,5 @@
-/** Sends submissions. */
+/** Sends submissions, and brings them back into the editor. */
+import type { Draft } from "../editor/draft.svelte";
 import { textOf } from "../parts/encoding";
 import { api, byId, unwrap, type Schemas } from "../server/api";
 
@@ -34,4 +35,17 @@ export async function repeats(body: Body, id: string) {
   return (
     (body.language ?? language) === language && textsOf(files) === textsOf(body.files ?? [{ content: body.source }])
   );
+}
+
+/** Replaces a draft with a submission. It asks first if that would lose something. */
+export async function load(draft: Draft, id: string, language: string, takesAnswers: boolean) {
+  const { files } = await unwrap(api.GET("/api/v1/submissions/{id}/source", byId(id)));
+  // The editor holds one text in UTF-8. Anything else is attached unchanged.
+  const source = files.length === 1 && !takesAnswers ? files[0]?.content : undefined;
+  const written = draft.writtenIn(language).trim();
+  const losesText = source != null && written && written !== source.replace(/\r\n?/g, "\n").trim();
+  if ((losesText || draft.files.length) && !confirm("Replace your program with this submission?")) return;
+  if (source != null) draft.write(source, language);
+  else if (!takesAnswers) draft.switchTo(language);
+  draft.files = source == null ? files : [];
 }

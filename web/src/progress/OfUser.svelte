@@ -65,7 +65,7 @@
     {:else}<p class="muted">No problem has been tried yet.</p>{/if}
     {#if progress.value.pending}<small>Pending submissions wait for a verdict, or for a scoreboard to thaw.</small>{/if}
     {#if progress.value.incomplete}<p class="note warn">
-        There are too many submissions. The oldest are not counted.
+        Not everything is counted. There are too many submissions, or a scoreboard is unavailable.
       </p>{/if}
   </section>
   <div class="row">

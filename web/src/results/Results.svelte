@@ -15,7 +15,7 @@
   const { contest, context }: TabProps = $props();
   const FOR_STAFF: [File, string][] = [
     ["scoreboard.html", "One page that needs no server, to publish or print."],
-    ["results.csv", "Ranks, awards and each problem's result, for a spreadsheet."],
+    ["results.csv", "Ranks, awards and each problem's result, for a spreadsheet. It has logins and student numbers."],
     ["results.tsv", "The ICPC's format for results."],
     ["event-feed.ndjson", "All events, from which “gavel scoreboard” computes the results again."],
     ["sources.zip", "The source code of all submissions, by team and problem."],

@@ -2,6 +2,7 @@
 import { ApiError, Transport } from "gavel-client";
 import createClient from "openapi-fetch";
 import type { components, paths } from "../../generated/api";
+import { readable } from "../parts/readable";
 
 export type Schemas = components["schemas"];
 
@@ -32,7 +33,7 @@ export async function unwrap<T>(
 export const byId = (id: string) => ({ params: { path: { id } } });
 
 export function sentence(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = readable(error instanceof Error ? error.message : String(error));
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

@@ -1,8 +1,19 @@
 /** Reactive request state for components. */
-import { tick } from "svelte";
+import { tick, untrack } from "svelte";
+import { SvelteMap } from "svelte/reactivity";
 import { clearFields, showAtField } from "../parts/fields";
 import { isRetryable, sentence } from "./api";
 import { live } from "./live.svelte";
+
+/** The last values of the queries that have a key, the oldest first. */
+const seen = new SvelteMap<string, unknown>();
+const MAX_SEEN = 200;
+
+function remember(key: string, value: unknown) {
+  seen.delete(key);
+  seen.set(key, value);
+  for (const oldest of [...seen.keys()].slice(0, -MAX_SEEN)) seen.delete(oldest);
+}
 
 /**
  * A query that runs again when its arguments change, after a reconnection and after a retryable
@@ -14,20 +25,34 @@ export class Reading<T> {
   #asked = $state(0);
   #pending?: Promise<void>;
 
-  /** With `every`, also polls that many milliseconds after each response. */
-  constructor(read: () => Promise<T>, every?: number) {
+  /**
+   * With `every`, also polls that many milliseconds after each response. With `keyOf`, a later
+   * query with the same key starts from this one's value while the server cannot be reached.
+   */
+  constructor(read: () => Promise<T>, every?: number, keyOf?: () => string) {
     $effect(() => {
       void [live.returns, this.#asked];
       let isWanted = true;
+      const key = keyOf?.();
+      const lastKnown = () => (key === undefined ? undefined : (seen.get(key) as T | undefined)) ?? this.value;
+      // A request into a dead network can take minutes to fail.
+      untrack(() => live.behind && (this.value = lastKnown()));
       const settle = (value: T | undefined, error: string, again?: number) => {
         if (!isWanted) return;
         [this.value, this.error] = [value, error];
         if (again) setTimeout(() => isWanted && this.again(), again);
       };
       this.#pending = read().then(
-        (value) => settle(value, "", every),
-        (error) =>
-          isRetryable(error) ? settle(this.value, sentence(error), 3000) : settle(undefined, sentence(error)),
+        (value) => {
+          // A query that waits for another one has no value yet.
+          if (key !== undefined && value !== undefined && isWanted) remember(key, value);
+          settle(value, "", every);
+        },
+        (error) => {
+          if (isRetryable(error)) return settle(lastKnown(), sentence(error), 3000);
+          if (key !== undefined) seen.delete(key);
+          settle(undefined, sentence(error));
+        },
       );
       return () => (isWanted = false);
     });

@@ -32,7 +32,12 @@
       {view.user} · {languageName(view.language ?? "")}
     </small>
     <Standing {history} />
-    <Judgement {view} samples={statement.value?.samples} signature={described.value?.function} />
+    <Judgement
+      {view}
+      samples={statement.value?.samples}
+      signature={described.value?.function}
+      isReplaced={Boolean(history.earlier.value)}
+    />
     <Judgements {history} />
     {#each sources.value.files as file (file.name)}<Source {file} language={view.language ?? ""} />{/each}
   {/if}

@@ -1,8 +1,9 @@
 <!-- Live judging progress: a square per testcase, and the details of the first failure. -->
 <script lang="ts">
-  import { scoreText, subtaskTone, verdictOf } from "../parts/format";
+  import { isRejectedTry, scoreText, subtaskName, subtaskTone, testcaseName, verdictOf } from "../parts/format";
   import Text from "../parts/Text.svelte";
   import type { Schemas } from "../server/api";
+  import { FailedTestcase } from "./failed.svelte";
   import FirstError from "./FirstError.svelte";
   import type { Progress } from "./followed.svelte";
   import Testcase from "./Testcase.svelte";
@@ -14,17 +15,25 @@
     showLine?: (line: number) => void;
     /** The user's own arguments, on which the function ran. */
     args?: string;
+    /** Whether a later judgement has replaced this one. */
+    isReplaced?: boolean;
+    /** False if the page shows the testcases itself. */
+    showsRuns?: boolean;
   }
 
-  const { view, samples = [], signature, showLine, args }: Props = $props();
+  const { view, samples = [], signature, showLine, args, isReplaced, showsRuns = true }: Props = $props();
   let chosen = $state<number>();
-  const runs = $derived(view.runs ?? []);
+  const runs = $derived((showsRuns && view.runs) || []);
+  const failed = new FailedTestcase(() => (isReplaced ? {} : view));
   const run = $derived(
     runs.find((one) => one.ordinal === chosen) ??
+      runs.find((one) => one.ordinal === failed.ordinal) ??
       runs.find((one) => one.verdict !== "AC") ??
       (view.samplesOnly && view.verdict ? runs[0] : undefined),
   );
   const sample = $derived(samples.find((one) => one.name === run?.testcase));
+  const secret = $derived(run && !sample ? failed.complete(run, Boolean(signature)) : undefined);
+  const isRejected = $derived(isRejectedTry(view));
   const isCustom = $derived(runs[0]?.testcase === "sample/(custom)");
   const { text, tone } = $derived(verdictOf(isCustom && view.verdict === "AC" ? { verdict: "OK" } : view));
   const isSample = (run: Schemas["RunView"]) => run.testcase.startsWith("sample/");
@@ -35,6 +44,12 @@
   /** Without points, a failed sample comes before the subtasks and a long row of squares. */
   const isSampleFirst = $derived(!view.score && runs.some((one) => isSample(one) && one.verdict !== "AC"));
   const hasFewSquares = $derived(total <= 6);
+
+  /** The server's reason for a lost subtask begins with the file name of a testcase. */
+  function withTestcaseName(message: string) {
+    const cause = view.runs?.find((one) => message.startsWith(`${one.testcase}: `));
+    return cause ? testcaseName(cause) + message.slice(cause.testcase.length) : message;
+  }
 </script>
 
 {#snippet squares()}
@@ -43,8 +58,8 @@
       {#each runs as one (one.ordinal)}{const result = $derived(verdictOf(one))}
         <button
           class={result.tone}
-          title={one.testcase}
-          aria-label="{one.testcase}: {result.text}"
+          title={testcaseName(one)}
+          aria-label="{testcaseName(one)}: {result.text}"
           aria-pressed={one === run}
           onclick={() => (chosen = one.ordinal)}
         >
@@ -60,16 +75,17 @@
     <ul aria-label="Subtasks">
       {#each view.subtasks as subtask, at (at)}
         <li>
-          <span class={["badge", subtaskTone(subtask)]}>
-            Subtask {subtask.name}: {scoreText(subtask.score, subtask.maxScore)}
+          <span class={["badge", !(isRejected && subtask.score) && subtaskTone(subtask)]}>
+            {subtaskName(subtask, at)}: {scoreText(subtask.score, subtask.maxScore)}
           </span>
-          {#if subtask.message}<small>{subtask.message}</small>{/if}
+          {#if subtask.message}<small>{withTestcaseName(subtask.message)}</small>{/if}
         </li>
       {/each}
     </ul>
   {/if}
 {/snippet}
 
+{#if view.overridden}<p class="note warn">The jury has set this verdict. The testcases show what was measured.</p>{/if}
 <div class="row">
   <div class="verdict {tone}">
     <b>{text}</b>
@@ -81,18 +97,21 @@
   </div>
   {#if hasFewSquares}{@render squares()}{/if}
 </div>
+{#if isRejected && !view.ignored}<p>
+    Only the full score solves a problem in this contest, so this is a rejected try.
+  </p>{/if}
 {#if !isSampleFirst}{@render subtasks()}{/if}
 {#if view.verdict === "CE"}
   {#if view.compile?.message}<FirstError output={view.compile.message} {showLine} />{:else}<p>{view.message}</p>{/if}
 {/if}
 {#if !hasFewSquares && !isSampleFirst}{@render squares()}{/if}
 {#if run}<Testcase
-    {run}
+    run={secret?.run ?? run}
     {signature}
     language={view.language}
     title={isCustom ? "Your arguments" : sample && `Sample ${samples.indexOf(sample) + 1}`}
     {showLine}
-    sample={isCustom ? { input: args } : sample}
+    sample={isCustom ? { input: args } : (sample ?? secret?.sample)}
     isMeasured={!view.feedback || isSample(run)}
     hasVerdict={run.verdict !== view.verdict}
   />{/if}
@@ -125,6 +144,9 @@
     padding: 0;
     list-style: none;
     overflow-wrap: anywhere;
+  }
+  .note {
+    padding-block: 0.25rem;
   }
   .squares {
     gap: 4px;

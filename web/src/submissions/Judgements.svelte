@@ -31,7 +31,7 @@
             {one.generation}{one.current ? ", current" : ""}
           </button>
         </td>
-        <td><Verdict of={{ ...one, status: "done" }} /></td>
+        <td><Verdict of={{ ...one, status: "done", contest: history.view?.contest, overridden: false }} /></td>
         {#if rejudgingPath}
           <td class="wide">
             {#if one.rejudging}<a href={rejudgingPath(one.rejudging)}>{CAUSES.rejudging}</a>

@@ -13,4 +13,3 @@
   </p>
 {:else if view?.ignored}<p class="note warn">The jury ignores this submission. It does not count on the scoreboard.</p>
 {/if}
-{#if view?.overridden}<p class="note warn">The jury has set this verdict. The testcases show what was measured.</p>{/if}

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import { textOf } from "../parts/encoding";
-  import { bytes, count, millis } from "../parts/format";
+  import { bytes, count, millis, testcaseName } from "../parts/format";
   import Text from "../parts/Text.svelte";
   import Verdict from "../parts/Verdict.svelte";
   import { nameArguments } from "../problem/arguments";
@@ -19,7 +19,7 @@
     title?: string;
     language?: string;
     /** The input and the expected output, if they are known. */
-    sample?: Partial<Schemas["Sample"]>;
+    sample?: Partial<Schemas["Sample"]> & { outputTruncated?: boolean };
     signature?: Schemas["FunctionSignature"] | null;
     showLine?: (line: number) => void;
     /** False if the contest hides the measurements, which the server then sends as zeros. */
@@ -33,17 +33,19 @@
   const hasTraceback = $derived(run.verdict === "RTE" && Boolean(run.stderr || run.stderrBase64));
   const isCall = $derived(Boolean(signature) || run.returnValue != null);
   const printed = $derived((run.stdout ?? run.stdoutBase64) == null ? undefined : textOf(run.stdout, run.stdoutBase64));
+  const isAnswerCut = $derived(sample?.outputTruncated ?? sample?.truncated);
   const actual = $derived(isCall ? run.returnValue : printed);
   const [wrong, right] = $derived(
     run.verdict === "WA" && actual != null && sample?.output != null
       ? firstDifference(actual, sample.output, {
           isJson: isCall,
           isUnordered: Boolean(signature?.ignoreOrder),
-          isCut: Boolean(sample.truncated || (isCall ? run.returnValueTruncated : run.stdoutTruncated)),
+          isCut: Boolean(isAnswerCut || (isCall ? run.returnValueTruncated : run.stdoutTruncated)),
         })
       : [],
   );
   const details = $derived([
+    !title && run.testcase,
     `CPU ${millis(run.cpuMs)}`,
     `wall-clock ${millis(run.wallMs)}`,
     bytes(run.memoryBytes),
@@ -56,7 +58,7 @@
 </script>
 
 <div class="row">
-  <h3>{title ?? run.testcase}</h3>
+  <h3>{title ?? testcaseName(run)}</h3>
   {#if hasVerdict}<Verdict of={run} />{/if}
   {#if isMeasured && run.message && run.verdict !== "AC"}<span>{run.message}</span>{/if}
 </div>
@@ -72,7 +74,7 @@
     {#if sample?.output != null}<Text
         name="Expected"
         text={sample.output}
-        cut={sample.truncated}
+        cut={isAnswerCut}
         marked={right}
         tone="good"
       />{/if}
@@ -88,7 +90,7 @@
   </div>
 {/if}
 {#if ((isCall || hasTraceback) && printed) || run.outputExpired}<Output of={run} />{/if}
-{#if showLine && sample && run.verdict !== "AC" && printed == null && actual == null}<small>
+{#if showLine && title && sample && run.verdict !== "AC" && printed == null && actual == null}<small>
     “Run samples” shows what your program printed, if the problem allows that.
   </small>{/if}
 {#if !hasTraceback}<Errors of={run} />{/if}

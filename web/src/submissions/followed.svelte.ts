@@ -35,10 +35,14 @@ export class Followed {
   #heard = $state.raw<Progress>();
 
   constructor(id: () => string | undefined) {
-    this.stored = new Reading(async () => {
-      const asked = id();
-      return asked ? unwrap(api.GET("/api/v1/submissions/{id}", byId(asked))) : undefined;
-    });
+    this.stored = new Reading(
+      async () => {
+        const asked = id();
+        return asked ? unwrap(api.GET("/api/v1/submissions/{id}", byId(asked))) : undefined;
+      },
+      undefined,
+      () => `submission ${id()}`,
+    );
     $effect(() => {
       const submissionId = id();
       this.#heard = submissionId ? { id: submissionId } : undefined;

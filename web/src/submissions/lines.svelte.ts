@@ -12,6 +12,7 @@ export interface Filter {
   team?: string;
   problem?: string;
   verdict?: string;
+  solved?: boolean;
   language?: string;
   status?: Line["status"];
 }
@@ -20,7 +21,7 @@ const PAGE = 50;
 const STEPS = ["queued", "judging", "done"];
 
 const fits = (line: Line, filter: Filter) =>
-  Object.entries(filter).every(([key, value]) => !value || line[key as keyof Filter] === value);
+  Object.entries(filter).every(([key, value]) => (value ?? "") === "" || line[key as keyof Filter] === value);
 const resultOf = ({ verdict, score, ignored }: Line) => `${verdict} ${score} ${ignored}`;
 
 export class Lines {
