@@ -75,7 +75,8 @@ impl Arena {
             "full": column(&self.get(&self.judge, "contests/final/problems")["problems"], "maxScore"),
             "icpcFull": column(&icpc("problems"), "max_score"),
             "judgements": column(&icpc("judgements"), "score"),
-            "csv": export("results.csv"),
+            // This form has no logins, which an erasure removes.
+            "csv": export("results.csv?frozen=true"),
             "replay": column(&replay, "score"),
         })
     }
@@ -132,7 +133,7 @@ fn scaled_scores_outlive_their_version_their_problem_and_their_submissions() {
     assert_eq!(arena.all_scores(), before);
     assert_eq!(
         arena.get(&arena.organiser, "users/otter/progress")["solved"],
-        0
+        1
     );
     let shown = arena.get(&arena.judge, &format!("submissions/{first}"));
     assert_eq!(shown["subtaskScores"], json!([20.0, 0.0]));

@@ -17,7 +17,7 @@ use crate::common::people::Caller;
 /// the frozen submissions if it names one.
 const ROUTES: &str = "
 POST /api/v1/submissions
-GET /api/v1/submissions ?contest=final ?contest=final&limit=1 ?contest=final&verdict=AC ?contest=final&status=done ?contest=final&status=queued ?team=otters ?problem=sum ?contest=final&samplesOnly=false
+GET /api/v1/submissions ?contest=final ?contest=final&limit=1 ?contest=final&verdict=AC ?contest=final&solved=true ?contest=final&solved=false ?contest=final&status=done ?contest=final&status=queued ?team=otters ?problem=sum ?contest=final&samplesOnly=false
 GET /healthz
 GET /readyz
 GET /metrics
@@ -83,8 +83,8 @@ POST /api/v1/contests/{id}/balloons/{team}/{problem}
 DELETE /api/v1/contests/{id}/balloons/{team}/{problem}
 GET /api/v1/contests/{id}/resolver
 GET /api/v1/contests/{id}/exports/{file} ?frozen=true
-GET /api/v1/submissions/{id}/runs/{ordinal} ?generation=1 ?generation=2 ?rerun=true
 GET /api/v1/submissions/{id}/failed-testcase
+GET /api/v1/submissions/{id}/runs/{ordinal} ?generation=1 ?generation=2 ?rerun=true
 GET /api/v1/submissions/{id}/runs/{ordinal}/input
 GET /api/v1/submissions/{id}/runs/{ordinal}/answer
 POST /api/v1/submissions/{id}/run-remaining
