@@ -1,8 +1,7 @@
 //! The current contests, assembled from their records and this server's contest files.
 //!
 //! [`Registry::current`] returns an immutable set that includes every acknowledged write. A file
-//! takes effect here at once, even while its changes cannot be stored: the broker may be down, or
-//! an older gateway may still be running.
+//! takes effect here at once, even while its changes cannot be stored: the broker may be down.
 
 mod index;
 mod registry;

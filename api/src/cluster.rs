@@ -139,7 +139,6 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         )
         .route("/copies/{hash}", web::put().to(copies::hold))
         .route("/workspaces", web::get().to(super::tunnels::open))
-        .route("/inventory", web::get().to(inventory))
         .route("/packages/{hash}", web::get().to(packages::package))
         .route("/packages/{hash}/files", web::post().to(packages::files))
         .route("/artifacts/{hash}", web::get().to(artifact))
@@ -215,13 +214,6 @@ async fn problems(state: web::Data<ClusterState>) -> HttpResponse {
         hash: package.hash,
     });
     HttpResponse::Ok().json(current.collect::<Vec<_>>())
-}
-
-/// Returns which packages were uploaded and deleted, and when.
-async fn inventory(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
-    let inventory = state.problems.inventory().map_err(|_| absent())?;
-    let inventory = Arc::clone(&inventory.borrow());
-    Ok(HttpResponse::Ok().json(inventory.as_ref()))
 }
 
 /// Returns an artifact. Source and output limits bound its size, so it is verified and sent from

@@ -125,7 +125,6 @@ async fn nothing_is_answered_without_the_secret() {
         wire::package(ContentHash::of(b"another")),
         wire::artifact(hash),
         wire::snapshot(),
-        wire::inventory(),
         "/cluster/v1/problems".to_owned(),
         "/cluster/v1/nothing".to_owned(),
     ] {
@@ -231,11 +230,6 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
         (StatusCode::OK, Value::Array(expected)),
         "by id"
     );
-    let hash = fixture.upload("3\n");
-    let (status, _, body) = fixture.ask(&wire::inventory()).await;
-    let uploaded =
-        json!([{ "problem": "sum", "hash": hash, "at": 1, "number": 0, "fate": "uploaded" }]);
-    assert_eq!((status, body), (StatusCode::OK, uploaded));
     let unknown = ContentHash::of(b"another");
     for (path, status, code) in [
         (wire::package(unknown), 404, "not_found"),
@@ -300,33 +294,16 @@ async fn a_large_package_leaves_in_small_pieces() {
     let package = Arc::new(packages::load(&root).unwrap());
     fixture.state.problems.insert(Arc::clone(&package));
     let path = web::Path::from(package.hash.to_string());
-    let request = TestRequest::get().to_http_request();
-    let answer = super::packages::package(fixture.state.clone(), path, request);
+    let all = Bytes::from_static(&[0xff]);
+    let answer = super::packages::files(fixture.state.clone(), path, all);
     let answer = answer.await.unwrap();
     let mut body = Box::pin(answer.into_body());
-    let promised = body.as_ref().size();
     let (mut sent, mut largest) = (0, 0);
     while let Some(piece) = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await {
         let bytes = piece.unwrap().len();
         sent += bytes as u64;
         largest = largest.max(bytes);
     }
-    assert_eq!(promised, actix_web::body::BodySize::Sized(sent));
     assert!(sent > 64 << 20);
     assert!(largest < 256 << 10, "{largest}");
-}
-
-#[actix_web::test]
-async fn an_older_gateway_gets_version_1_of_the_snapshot_with_its_hash() {
-    let fixture = Fixture::new();
-    let app = init_service(App::new().configure(|app| configure(app, fixture.state.clone()))).await;
-    let credentials = (header::AUTHORIZATION, format!("Bearer {SECRET}"));
-    let request = TestRequest::get()
-        .uri(&wire::snapshot())
-        .insert_header(credentials);
-    let response = call_service(&app, request.to_request()).await;
-    let hash = response.headers().get(wire::BLAKE3).unwrap().clone();
-    let body = actix_web::test::read_body(response).await;
-    assert!(body.starts_with(b"gavel-snapshot-1"));
-    assert_eq!(hash, ContentHash::of(&body).to_string());
 }

@@ -1,13 +1,12 @@
 //! Decides whether this process does the work that a cluster needs only once, such as sending
-//! webhooks. The leader does. If the leader does not keep up with the stream, or has a version
-//! without feeds, the other gateways stand in for it, so such work must be safe to repeat.
+//! webhooks. The leader does. If the leader does not keep up with the stream, the other gateways
+//! stand in for it, so such work must be safe to repeat.
 
 use actors::in_full;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::records::FEED;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
 
@@ -118,7 +117,7 @@ impl Replica {
         self.members.each(|member| {
             let state = member.state;
             let is_other = member.name != self.log.shared.name;
-            if is_other && state.leads && state.reads.iter().any(|kind| kind == FEED) {
+            if is_other && state.leads {
                 leader = leader.max(state.seq);
             }
         });

@@ -18,7 +18,6 @@ mod leader;
 mod listed;
 mod live;
 mod members;
-mod package_lists;
 mod peer_checks;
 
 mod records;
@@ -40,10 +39,7 @@ pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
 pub use listed::{ToolchainMismatch, Versions, is_same_version};
 pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
-pub use members::{
-    Announcement, FAILED_TESTCASES, FUNCTION_NAMES, FUNCTION_SHAPES, Members, Peer, SCORING_2,
-    SCORING_3, TESTCASE_SELECTION,
-};
+pub use members::{Announcement, FAILED_TESTCASES, Members, RELEASED_ABILITIES, SCORING_3};
 pub use peer_checks::PeerChecks;
 
 pub use records::StreamRecords;

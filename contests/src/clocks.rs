@@ -171,16 +171,6 @@ impl Contest {
         self.schedule.excludes(id, team) && !self.is_virtual(team)
     }
 
-    /// Returns whether it has a rule that a gateway of 0.2.0 would ignore.
-    #[must_use]
-    pub fn needs_upgrade(&self) -> bool {
-        !self.settings.scoreboard_visibility.is_everyone()
-            || self.settings.max_tries.is_some()
-            || self.settings.virtual_participation
-            || self.schedule.window.is_some()
-            || !self.teams.extra_times.0.is_empty()
-    }
-
     /// Moves the starts that were assigned in `old` with the start of the contest: all of them if
     /// the whole contest is postponed, and otherwise those that would fall outside of it. A clock
     /// that has started is not moved.

@@ -175,8 +175,7 @@ impl Assembly {
     }
 }
 
-/// Returns the writes that turn `old` into `new`, in two steps. Beside an older gateway, steps
-/// are stored one after the other, and the second one completes the change.
+/// Returns the writes that turn `old` into `new`: its parts, and then its head and file.
 #[must_use]
 pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     let (mut before, after) = (old.map(parts).unwrap_or_default(), parts(new));

@@ -427,12 +427,10 @@ PYTHON
 # The three ways to install, each in a clean system.
 check_install() { as_root deploy/install-check; }
 
-# Three releases, built from history, each in one cluster with the current version.
+# The last release, built from history, in one cluster with the current version.
 tests_upgrade() {
-  GAVEL_TEST_RELEASED=$(deploy/released)
-  GAVEL_TEST_PREVIOUS=$(deploy/released 0e0a293)
-  GAVEL_TEST_0_3_0=$(deploy/released 83e43fd)
-  export GAVEL_TEST_RELEASED GAVEL_TEST_PREVIOUS GAVEL_TEST_0_3_0
+  GAVEL_TEST_RELEASED=${GAVEL_TEST_RELEASED:-$(deploy/released)}
+  export GAVEL_TEST_RELEASED
   run_cluster_tests
 }
 

@@ -201,7 +201,9 @@ impl From<LogError> for Refusal {
 impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         match error {
-            RecordError::UpgradeUnfinished { .. } => Self::UpgradeUnfinished(error.to_string()),
+            RecordError::UpgradeUnfinished { .. } | RecordError::OutdatedMember(_) => {
+                Self::UpgradeUnfinished(error.to_string())
+            }
             RecordError::Conflict => Self::Contended,
             RecordError::Prevented => Self::PreconditionFailed,
             RecordError::DiskFull => Self::DiskFull,

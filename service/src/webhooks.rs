@@ -195,7 +195,6 @@ impl Service {
             webhook: self.validate_webhook(caller, asked)?,
             since: (self.webhooks.log.last_seq(), self.now()),
         };
-        self.check_events(&one.webhook).await?;
         self.begin_delivering().await?;
         retrying(|| async {
             let mut tx = self.webhooks.records.begin([webhooks_of(tenant)]).await?;
@@ -217,14 +216,6 @@ impl Service {
         })
         .await?;
         Ok(one.view(Some(secret)))
-    }
-
-    /// Checks that all members of the cluster can read a webhook's events.
-    pub(crate) async fn check_events(&self, webhook: &Webhook) -> Result<(), Refusal> {
-        match webhook.events.contains(&Stage::Rejudged) {
-            true => self.check_rejudging_support().await,
-            false => Ok(()),
-        }
     }
 
     /// Removes a webhook and drops its pending deliveries.

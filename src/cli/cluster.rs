@@ -141,16 +141,7 @@ fn status(options: &Options) -> anyhow::Result<()> {
             "Gateways: last agreed at {}",
             gavel_service::views::times::iso(at)
         ),
-        None => println!("Gateways: not compared yet; all known gateways need version 0.4.0"),
-    }
-    let older = Vec::from_iter(status.commits.waiting_for).join(", ");
-    match (status.commits.started, older.is_empty()) {
-        (true, _) => println!("Commits: started"),
-        (false, true) => println!("Commits: start with the next change"),
-        (false, false) => println!(
-            "Commits: waiting for the upgrade or removal of {}",
-            plain(&older)
-        ),
+        None => println!("Gateways: not compared yet"),
     }
     if response.get("reason").is_some() {
         println!("warning: the broker cannot be used: {}", text("reason"));

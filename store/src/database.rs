@@ -113,6 +113,7 @@ impl Database {
     }
 
     /// Returns the settled rows of all tables, with prefixed keys.
+    #[cfg(test)]
     pub(crate) fn everything(
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {

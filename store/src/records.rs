@@ -9,7 +9,6 @@ pub(crate) mod commit_log;
 pub(crate) mod commits;
 mod growth;
 mod hooks;
-mod legacy;
 pub(crate) mod recent_changes;
 pub(crate) mod record_sets;
 mod scanning;
@@ -21,10 +20,8 @@ mod turns;
 
 use std::sync::Arc;
 
-use futures_util::future::{BoxFuture, ready, try_join_all};
+use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
-use judging::amendments::Amendment;
-use judging::events::Event;
 use judging::records::commits::MAX_COMMIT_BYTES;
 use judging::records::{Commit, MAX_BYTES, Prefix, RecordSet, RecordType, TypedKey, Write};
 use serde::Serialize;
@@ -60,19 +57,10 @@ pub trait RecordLog: Send + Sync + 'static {
     /// Resolves when the store has durably decided a commit, with whether it was accepted.
     fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>>;
 
-    /// Waits until records of these kinds can be written. Returns false if they must be written one
-    /// by one, because a reader of the log knows no commits.
-    fn takes_commits(&self, _kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
-        ready(Ok(true)).boxed()
-    }
-
     /// Whether other servers read the log too.
     fn is_shared(&self) -> bool {
         false
     }
-
-    /// Appends amendments outside a commit.
-    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>>;
 
     /// Returns what waits until the store has every acknowledged change, unless it always has.
     fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
@@ -91,6 +79,9 @@ pub enum RecordError {
         /// The kind of record that it does not read.
         kind: String,
     },
+    /// A member of the cluster is too old to run beside this version.
+    #[error("{0}")]
+    OutdatedMember(String),
     /// It has more than [`MAX_BYTES`].
     #[error("the record is too large: it may have at most {MAX_BYTES} bytes")]
     TooLarge,
@@ -340,12 +331,6 @@ impl RecordLog for Store {
         self.apply_commit(commit)
             .map_err(RecordError::Write)
             .boxed()
-    }
-
-    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
-        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
-        let appended = self.log().append(events.collect());
-        appended.map_ok(drop).map_err(RecordError::Write).boxed()
     }
 }
 

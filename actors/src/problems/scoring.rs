@@ -90,8 +90,6 @@ pub enum Unknown {
     IsGone,
     /// If the problem has another version. A missing directory may be back at the next start.
     IsGoneIfReplaced,
-    /// Not yet, because an older gateway announces its uploads only afterwards.
-    MayArrive,
 }
 
 /// Writes of rules. Each step must be durable before the next, or all must be in one commit.
@@ -247,8 +245,6 @@ impl ProblemLibrary {
                 writes.add(problem, &package);
             } else if self.marks(|it| it.has(problem, version)) {
                 is_complete &= self.check_files(problem, version) != Err(Unavailable::Arriving);
-            } else if !is_marked && unknown == Unknown::MayArrive {
-                is_complete = false;
             } else if (unknown == Unknown::IsGone || is_marked || in_use.is_some())
                 && records.get(&key)?.is_none()
             {

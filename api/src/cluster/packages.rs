@@ -6,22 +6,19 @@
 
 use std::sync::Arc;
 
-use actix_web::body::SizedStream;
-use actix_web::http::header::ACCEPT;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpResponse, web};
 use actors::problems::UploadError;
-use cluster::transfer::{FileStream, ManifestStream, PackageTar, wire};
+use cluster::transfer::{FileStream, ManifestStream, wire};
 use judging::ids::ContentHash;
-use judging::packages::{Leniency, PackageError, ProblemPackage, members};
+use judging::packages::{Member, ProblemPackage, members};
 
 use super::{ClusterState, absent, parse, pieces};
 use crate::error::ApiError;
 
-/// Streams the manifest of a package. An older member does not ask for it, and gets a tar archive.
+/// Streams the manifest of a package.
 pub(super) async fn package(
     state: web::Data<ClusterState>,
     hash: web::Path<String>,
-    request: HttpRequest,
 ) -> Result<HttpResponse, ApiError> {
     let hash = parse(&hash)?;
     let limits = state.problems.limits().get(hash);
@@ -29,17 +26,10 @@ pub(super) async fn package(
     if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
         response.insert_header((wire::TIME_LIMITS, limits));
     }
-    let accepted = request.headers().get(ACCEPT);
-    if accepted.is_some_and(|it| it == wire::MANIFEST) {
-        let (held, members) = open(state, hash, members).await?;
-        let manifest = ManifestStream::new(members);
-        let body = pieces((held, manifest), |(_, manifest)| manifest.next_piece());
-        return Ok(response.content_type(wire::MANIFEST).streaming(body));
-    }
-    let (held, tar) = open(state, hash, PackageTar::of).await?;
-    let length = tar.length();
-    let body = SizedStream::new(length, pieces((held, tar), |(_, tar)| tar.next_piece()));
-    Ok(response.content_type("application/x-tar").body(body))
+    let (held, members) = open(state, hash).await?;
+    let manifest = ManifestStream::new(members);
+    let body = pieces((held, manifest), |(_, manifest)| manifest.next_piece());
+    Ok(response.content_type(wire::MANIFEST).streaming(body))
 }
 
 /// Streams the contents of the files that the body selects.
@@ -48,7 +38,7 @@ pub(super) async fn files(
     hash: web::Path<String>,
     selection: web::Bytes,
 ) -> Result<HttpResponse, ApiError> {
-    let (held, members) = open(state, parse(&hash)?, members).await?;
+    let (held, members) = open(state, parse(&hash)?).await?;
     let files = FileStream::new(members, &selection);
     Ok(HttpResponse::Ok()
         .content_type("application/octet-stream")
@@ -56,11 +46,10 @@ pub(super) async fn files(
 }
 
 /// Finds a package in the library or among the uploads that are being tried, and lists its files.
-async fn open<T: Send + 'static>(
+async fn open(
     state: web::Data<ClusterState>,
     hash: ContentHash,
-    list: fn(&std::path::Path, &Leniency) -> Result<T, PackageError>,
-) -> Result<(Arc<ProblemPackage>, T), ApiError> {
+) -> Result<(Arc<ProblemPackage>, Vec<Member>), ApiError> {
     let opened = web::block(move || {
         let package = match (
             state.problems.with_hash(hash),
@@ -73,7 +62,7 @@ async fn open<T: Send + 'static>(
             }
             (Err(error), None) => return Err(ApiError::internal("find a package", &error)),
         };
-        let listed = list(&package.root, &package.leniency);
+        let listed = members(&package.root, &package.leniency);
         let listed = listed.map_err(|error| ApiError::internal("list a package", &error))?;
         Ok((package, listed))
     });

@@ -1,11 +1,9 @@
 //! Sends a snapshot of the store to another gateway.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek, Write};
+use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::body::SizedStream;
 use actix_web::http::header;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -13,12 +11,10 @@ use actors::in_full;
 use cluster::stream_log::StreamLog;
 use cluster::transfer::wire;
 use futures_util::stream::poll_fn;
-use judging::ids::ContentHash;
-use judging::reserve::CheckedFile;
 use store::Store;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::{ClusterState, pieces};
+use super::ClusterState;
 use crate::error::{ApiError, Code};
 
 const PIECE_BYTES: usize = 128 << 10;
@@ -45,17 +41,12 @@ pub(super) async fn send(
     let Ok(permit) = Arc::clone(&state.exporting).try_acquire_owned() else {
         return Err(busy("another snapshot is in progress; retry later"));
     };
-    let store = state.store.clone();
-    let response = if request.headers().contains_key(wire::SNAPSHOT_VERSION) {
-        version_2(store, permit)
-    } else {
-        version_1(store, permit).await
-    };
-    response.map_err(|error| ApiError::internal("send a snapshot", &error))
+    stream(state.store.clone(), permit)
+        .map_err(|error| ApiError::internal("send a snapshot", &error))
 }
 
 /// Sends the snapshot while it is exported. A failure breaks the response off.
-fn version_2(store: Store, permit: OwnedSemaphorePermit) -> io::Result<HttpResponse> {
+fn stream(store: Store, permit: OwnedSemaphorePermit) -> io::Result<HttpResponse> {
     let (sender, mut receiver) = mpsc::channel(QUEUED_PIECES);
     let export = move || {
         let _permit = permit;
@@ -88,34 +79,4 @@ impl Write for BodyWriter<'_> {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
-}
-
-/// Older gateways need the hash before the body, so their snapshot is written to a file first.
-async fn version_1(store: Store, permit: OwnedSemaphorePermit) -> io::Result<HttpResponse> {
-    let written = web::block(move || (write_file(&store), permit)).await;
-    let (written, permit) = written.map_err(io::Error::other)?;
-    let (file, hash) = written?;
-    let length = file.metadata()?.len();
-    let pieces = pieces((file, permit), |(file, _)| {
-        let mut piece = Vec::new();
-        file.take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
-        Ok((!piece.is_empty()).then_some(piece))
-    });
-    Ok(HttpResponse::Ok()
-        .content_type("application/octet-stream")
-        .insert_header((wire::BLAKE3, hash.to_string()))
-        .body(SizedStream::new(length, pieces)))
-}
-
-/// The file is unlinked, so its space is freed when the transfer or the process ends.
-fn write_file(store: &Store) -> io::Result<(File, ContentHash)> {
-    let path = store.directory().join("snapshot.made");
-    let mut out = BufWriter::new(CheckedFile::new(File::create(&path)?, store.directory()));
-    let mut file = File::open(&path)?;
-    std::fs::remove_file(&path)?;
-    let written = store.write_snapshot_version_1(&mut out);
-    written.map_err(|error| io::Error::other(in_full(&error)))?;
-    let hash = blake3::Hasher::new().update_reader(&file)?.finalize();
-    file.rewind()?;
-    Ok((file, ContentHash(*hash.as_bytes())))
 }

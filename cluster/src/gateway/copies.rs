@@ -9,7 +9,6 @@ use actors::problems::{ProblemLibrary, VersionKey};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::packages::ProblemPackage;
-use judging::records::REVISION;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::members::Members;
@@ -103,8 +102,7 @@ impl Copies {
     fn peers(&self) -> Vec<String> {
         let mut urls = Vec::new();
         self.members.each(|it| {
-            let holds = it.state.reads.iter().any(|kind| kind == REVISION);
-            if holds && it.state.name != self.name && it.silent_ms < MAX_SILENCE_MS {
+            if it.state.name != self.name && it.silent_ms < MAX_SILENCE_MS {
                 urls.extend(it.state.url.clone());
             }
         });

@@ -221,9 +221,8 @@ impl ClusterLanguages {
         cache.table
     }
 
-    /// Keeps the records up to date and reports mismatches. Runs forever. Every gateway does this,
-    /// because the leader may have an older version. One that is behind waits, since it would
-    /// replace recorded toolchains that it has not read.
+    /// Keeps the records up to date and reports mismatches. Runs forever. A gateway that is behind
+    /// waits, since it would replace recorded toolchains that it has not read.
     pub async fn record(self: Arc<Self>, records: Records, is_behind: impl Fn() -> bool) {
         let mut away_since = BTreeMap::new();
         let mut reported = BTreeSet::new();

@@ -21,7 +21,6 @@ fn announcement(role: Role, name: &str) -> Announcement {
         seq: None,
         reads: Vec::new(),
         records: None,
-        record_buckets: Vec::new(),
         waiting_builds: 0,
         waiting_trials: 0,
         repairing: false,
@@ -117,4 +116,21 @@ fn what_rests_with_a_gateway_is_no_judgement_and_not_lost() {
     });
     assert!(members.is_judged(judgement));
     assert_eq!(members.running().len(), 2, "two of one name");
+}
+
+#[test]
+fn members_before_0_4_are_outdated() {
+    for (version, is_outdated) in [
+        ("", true),
+        ("0.1.0", true),
+        ("0.3.9", true),
+        ("0.4.0", false),
+        ("0.10.0", false),
+        ("1.0.0-rc.1", false),
+        (env!("CARGO_PKG_VERSION"), false),
+    ] {
+        let member = serde_json::json!({"role": "gateway", "name": "g1", "version": version});
+        let member: Announcement = serde_json::from_value(member).unwrap();
+        assert_eq!(member.is_outdated(), is_outdated, "{version}");
+    }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use actors::calibration::Calibration;
 use actors::pool::PoolKind;
 use judging::ids::{JudgementId, LanguageId};
-use judging::records::PACKAGE;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use supervision::clock::Clock;
@@ -30,25 +29,22 @@ const ROUND: Millis = 2500;
 /// recover.
 const UNFIT: Millis = 5000;
 
-/// The entry of [`Announcement::reads`] by which a process says that it supports samples-only
-/// submissions and the jury's runs of all testcases.
-pub const TESTCASE_SELECTION: &str = "testcase-selection";
+/// The oldest version whose members can run beside this one, as its major and minor number.
+const OLDEST_VERSION: [u32; 2] = [0, 4];
 
-/// The entry by which a process says that it supports what 0.3.0 added to function problems.
-pub const FUNCTION_SHAPES: &str = "function-shapes";
-
-/// The entry by which a gateway says that it has version 2 of the scoring rules.
-pub const SCORING_2: &str = "scoring-2";
+/// The entries of [`Announcement::reads`] without which members of 0.4.0 refuse some requests.
+pub const RELEASED_ABILITIES: [&str; 4] = [
+    "testcase-selection",
+    "function-shapes",
+    "function-names",
+    "scoring-2",
+];
 
 /// The entry by which a gateway says that it has version 3 of the scoring rules.
 pub const SCORING_3: &str = "scoring-3";
 
 /// The entry by which a gateway says that it knows the setting `showFailedTestcase` of problems.
 pub const FAILED_TESTCASES: &str = "failed-testcases";
-
-/// The entry by which a process says that it escapes reserved names in a function's signature, and
-/// knows `priority_queue_version`.
-pub const FUNCTION_NAMES: &str = "function-names";
 
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -72,8 +68,7 @@ pub struct Announcement {
     /// Gateways only: the sequence number of the last event that it has read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
-    /// Gateways only: the digest of its uploaded packages. A gateway with a different digest
-    /// requests the list.
+    /// Gateways only: the digest of its uploaded packages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inventory: Option<String>,
     /// The kinds of records and of submissions that it supports.
@@ -82,9 +77,6 @@ pub struct Announcement {
     /// Gateways only: the digest of its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub records: Option<String>,
-    /// Gateways of 0.3.0 only: checksums of parts of its records, while another's digest differs.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub record_buckets: Vec<u32>,
     /// Gateways only: the number of imported problems whose tests wait for a judgehost.
     #[serde(default)]
     pub waiting_builds: usize,
@@ -148,6 +140,26 @@ pub struct Announcement {
 }
 
 impl Announcement {
+    /// Whether the member is too old to run beside this version.
+    #[must_use]
+    pub fn is_outdated(&self) -> bool {
+        let mut numbers = self.version.split('.').map(|it| it.parse().unwrap_or(0));
+        let version: [u32; 2] = std::array::from_fn(|_| numbers.next().unwrap_or(0));
+        version < OLDEST_VERSION
+    }
+
+    /// Tells the operator what to do about a member that [is outdated](Self::is_outdated).
+    #[must_use]
+    pub fn upgrade_advice(&self) -> String {
+        let [major, minor] = OLDEST_VERSION;
+        format!(
+            "{} {}: it is older than {major}.{minor}.0 and cannot run beside this version; \
+             upgrade it or stop it",
+            self.role.name(),
+            self.name
+        )
+    }
+
     /// Returns whether this is a gateway that would ignore records of this kind.
     fn ignores_kind(&self, kind: &str) -> bool {
         self.role == Role::Gateway && !self.reads.iter().any(|read| read == kind)
@@ -159,24 +171,12 @@ impl Announcement {
     }
 }
 
-/// A gateway that serves its uploaded packages to other gateways.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Peer {
-    /// The gateway's name.
-    pub name: String,
-    /// The gateway's URL.
-    pub url: String,
-    /// The digest of its uploaded packages.
-    pub inventory: String,
-}
-
 /// The live processes of the cluster.
 pub struct Members {
     clock: Arc<dyn Clock>,
     presence: Mutex<Presence<Announcement>>,
     gateways: watch::Sender<Vec<String>>,
     own: Mutex<OwnStatus>,
-    peers: watch::Sender<Vec<Peer>>,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
     /// The number of announcements received.
@@ -200,7 +200,6 @@ impl Members {
             presence: Mutex::new(Presence::new(FORGET_AFTER)),
             gateways: watch::Sender::new(configured.clone()),
             own: Mutex::new(OwnStatus::starting()),
-            peers: watch::Sender::default(),
             configured,
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
@@ -229,16 +228,11 @@ impl Members {
             .members(now)
             .filter_map(|member| member.state.url.clone());
         let mut urls: Vec<String> = self.configured.iter().cloned().chain(announced).collect();
-        let is_older = |member: Member<'_, Announcement>| member.state.ignores_kind(PACKAGE);
-        let by_lists = presence.members(now).any(is_older);
-        let peers = presence.members(now).filter(|_| by_lists);
-        let peers = peers.filter_map(peer).collect();
         drop(presence);
         self.announcements.fetch_add(1, Ordering::Release);
         urls.sort();
         urls.dedup();
         replace(&self.gateways, urls);
-        replace(&self.peers, peers);
         heard == Heard::New
     }
 
@@ -263,13 +257,6 @@ impl Members {
         self.gateways.subscribe()
     }
 
-    /// Watches the gateways whose package lists must be requested. The list is empty once all
-    /// gateways support package records.
-    #[must_use]
-    pub fn peers(&self) -> watch::Receiver<Vec<Peer>> {
-        self.peers.subscribe()
-    }
-
     /// Records that this process has started or stopped receiving announcements.
     pub(super) fn listens(&self, listens: bool) {
         *self.listening.lock() = listens.then(|| self.now());
@@ -287,6 +274,17 @@ impl Members {
         let mut members = presence.members(self.now());
         let found = members.find(|member| member.state.ignores_kind(kind));
         found.map(|member| member.name.to_owned())
+    }
+
+    /// Names a live member that is too old, with advice. `role` restricts the search.
+    #[must_use]
+    pub fn outdated(&self, role: Option<Role>) -> Option<String> {
+        let presence = self.presence.lock();
+        let mut members = presence
+            .members(self.now())
+            .filter(|member| role.is_none_or(|role| role == member.role));
+        let found = members.find(|member| member.state.is_outdated());
+        found.map(|member| member.state.upgrade_advice())
     }
 
     /// Calls `look` for each member.
@@ -445,14 +443,6 @@ impl Drop for RestingGuard<'_> {
             resting.swap_remove(at);
         }
     }
-}
-
-fn peer(member: Member<'_, Announcement>) -> Option<Peer> {
-    Some(Peer {
-        name: member.name.to_owned(),
-        url: member.state.url.clone()?,
-        inventory: member.state.inventory.clone()?,
-    })
 }
 
 /// Sets a watched value, and notifies its receivers only when it changes.

@@ -1,15 +1,14 @@
 //! Writes records and commits through the stream. A record is written only if every live gateway
-//! supports its kind, and commits start only when every known gateway reads them.
+//! supports its kind, and a commit only if none is outdated.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
-use judging::amendments::Amendment;
-use judging::events::Event;
-use judging::records::{AUDIT, CLUSTER, Commit, PACKAGE, REQUEST, RecordSet, SCORING};
-use store::event_log::{EventLog, LogError};
+use judging::records::{CLUSTER, Commit, RecordSet};
+use store::event_log::LogError;
 use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
@@ -24,10 +23,6 @@ use crate::stream_log::{PUBLISH_TIMEOUT, StreamLog};
 const KEY: &str = "ev.record";
 /// Interval between checks whether writing can start.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The kinds that a gateway can ignore without giving a wrong answer. One that ignores the records
-/// of packages compares lists instead, and reads scoring rules from the packages.
-/// One that ignores requests ignores their idempotency keys too.
-const OPTIONAL_KINDS: [&str; 5] = [AUDIT, CLUSTER, PACKAGE, REQUEST, SCORING];
 
 /// The record log of a cluster, backed by the stream.
 #[derive(Clone)]
@@ -47,8 +42,9 @@ pub struct StreamRecords {
 impl RecordLog for StreamRecords {
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
         Box::pin(async move {
-            if !OPTIONAL_KINDS.contains(&&*set.kind) {
-                self.check_support(&[&set.kind]).await?;
+            // The known gateways are recorded even if one of them is outdated.
+            if set.kind != CLUSTER {
+                self.check_support(BTreeSet::from([set.kind.as_str()]))?;
             }
             let message = StreamMessage::Record(set);
             let published = self.log.shared.publish_event(&message, KEY).await;
@@ -58,6 +54,16 @@ impl RecordLog for StreamRecords {
 
     fn commit(&self, mut commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {
         Box::pin(async move {
+            if self.is_blocked() {
+                return Err(RecordError::CutOff);
+            }
+            match roster::await_members(&self.members).await {
+                Err(_) if !self.log.shared.has_broker() => return Err(RecordError::CutOff),
+                known => known?,
+            }
+            let kinds = commit.writes.iter().map(|write| write.kind.as_str());
+            self.check_support(BTreeSet::from_iter(kinds))?;
+            roster::mark_commits(&Records::new(&self.log.shared.store, self.clone())).await?;
             let repaired = tokio::time::timeout(PUBLISH_TIMEOUT, async {
                 while self.is_anyone_repairing() {
                     tokio::time::sleep(POLL_INTERVAL).await;
@@ -80,23 +86,6 @@ impl RecordLog for StreamRecords {
         true
     }
 
-    fn takes_commits(&self, kinds: Vec<&'static str>) -> BoxFuture<'_, Result<bool, RecordError>> {
-        Box::pin(async move {
-            if self.is_blocked() {
-                return Err(RecordError::CutOff);
-            }
-            self.check_support(&kinds).await?;
-            let records = Records::new(&self.log.shared.store, self.clone());
-            roster::start_commits(&records, &self.members).await
-        })
-    }
-
-    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
-        let events = amendments.into_iter().map(Box::new).map(Event::Amended);
-        let appended = self.log.append(events.collect());
-        appended.map_ok(drop).map_err(|it| self.explain(it)).boxed()
-    }
-
     fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
         let passed = self.barrier.pass().map_err(|stale| match stale {
             Stale::Behind => RecordError::Behind,
@@ -107,15 +96,14 @@ impl RecordLog for StreamRecords {
 }
 
 impl StreamRecords {
-    /// Waits until all members are known, and fails if a gateway would ignore one of these kinds.
-    async fn check_support(&self, kinds: &[&str]) -> Result<(), RecordError> {
-        match roster::await_members(&self.members).await {
-            Err(_) if !self.log.shared.has_broker() => return Err(RecordError::CutOff),
-            known => known?,
+    /// Fails if a live gateway is outdated or would ignore one of these kinds.
+    fn check_support(&self, kinds: BTreeSet<&str>) -> Result<(), RecordError> {
+        if let Some(advice) = self.members.outdated(Some(Role::Gateway)) {
+            return Err(RecordError::OutdatedMember(advice));
         }
-        for kind in kinds.iter().filter(|it| !OPTIONAL_KINDS.contains(it)) {
+        for kind in kinds {
             if let Some(member) = self.members.gateway_ignoring(kind) {
-                let kind = (*kind).to_owned();
+                let kind = kind.to_owned();
                 return Err(RecordError::UpgradeUnfinished { member, kind });
             }
         }

@@ -20,7 +20,7 @@ use crate::rules::presence::{MEMBERS_MAX, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
-/// The marker after which gateways write commits.
+/// Precedes the first commit. Gateways of 0.4.0 rely on the rules of commits only after it.
 const COMMITS_STARTED: RecordType<bool, 0> = RecordType::new(CLUSTER, "commits");
 
 /// The interval between comparisons of the live gateways with the known ones.
@@ -34,12 +34,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct KnownGateway {
     /// The URL of its cluster listener.
     pub url: Option<String>,
-    /// Whether its version reads commits.
+    /// Whether its version reads commits. Only gateways of 0.4.0 use this.
     pub reads_commits: bool,
     /// The id of its last process, if that has shut down cleanly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Uuid>,
-    /// Whether its version follows histories and compares digests.
+    /// Whether its version follows histories. Only gateways of 0.4.0 use this.
     #[serde(default)]
     pub reads_histories: bool,
 }
@@ -121,8 +121,7 @@ impl PeerChecks {
     }
 }
 
-/// Whether the cluster has started to write commits. It does so with the first change after every
-/// known gateway can read them.
+/// Whether the records are from a cluster that has written a commit.
 ///
 /// # Errors
 /// [`RecordError`] when the records cannot be read.
@@ -130,31 +129,12 @@ pub fn commits_started(records: &Records) -> Result<bool, RecordError> {
     Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
 }
 
-/// Starts commits if every known gateway reads them. Returns whether they have started.
-///
-/// # Errors
-/// [`RecordError`] when the members are unknown, or the records cannot be read or written.
-pub async fn start_commits(records: &Records, members: &Members) -> Result<bool, RecordError> {
-    if commits_started(records)? {
-        return Ok(true);
-    }
-    await_members(members).await?;
-    records.catch_up().await?;
-    let gateways = with_live(known_gateways(records)?, members);
-    if gateways.iter().all(|(_, it)| it.reads_commits) {
+/// Writes the marker that precedes the first commit, unless it exists.
+pub(super) async fn mark_commits(records: &Records) -> Result<(), RecordError> {
+    if !commits_started(records)? {
         records.set(&COMMITS_STARTED.key([]), &true).await?;
     }
-    commits_started(records)
-}
-
-/// Whether every known gateway is known to follow histories.
-pub(crate) fn all_read_histories(store: &store::Store, members: &Members) -> bool {
-    let known = known_gateways(&Records::new(store, store.clone()));
-    known.is_ok_and(|known| {
-        with_live(known, members)
-            .iter()
-            .all(|it| it.1.reads_histories)
-    })
+    Ok(())
 }
 
 /// Waits until this process has heard from all live members.
@@ -187,12 +167,6 @@ async fn update(records: &Records, members: &Members) -> Result<(), RecordError>
         }
         let (name, gateway) = entry;
         records.set(&GATEWAYS.key([&name]), &gateway).await?;
-        if !gateway.reads_commits && commits_started(records)? {
-            tracing::error!(
-                gateway = name,
-                "an older gateway has joined and misses all changes: upgrade it or stop it"
-            );
-        }
     }
     Ok(())
 }

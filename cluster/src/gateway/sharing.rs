@@ -16,7 +16,6 @@ use futures_util::stream::FuturesUnordered;
 use supervision::clock::Clock;
 use tokio::sync::{Notify, watch};
 
-use super::members::Peer;
 use crate::transfer::{Transfer, TransferError};
 
 /// Interval between checks for failed work to retry.
@@ -29,11 +28,7 @@ const FETCHES: usize = 4;
 /// The task that replicates packages, with its dependencies.
 #[derive(Clone)]
 pub struct Sharing {
-    /// The name of this gateway.
-    pub name: String,
-    /// The gateways that serve their package lists.
-    pub peers: watch::Receiver<Vec<Peer>>,
-    /// The client that fetches from them.
+    /// The client that fetches from other gateways.
     pub transfer: Transfer,
     /// The library that stores the packages.
     pub library: ProblemLibrary,
@@ -64,7 +59,6 @@ impl Sharing {
     pub async fn run(self, gateways: watch::Receiver<Vec<String>>) {
         tokio::join!(
             self.fetch_missing(gateways),
-            self.exchange_lists(),
             self.fill_bucket(),
             self.report_changes()
         );

@@ -12,8 +12,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::Housekeeping;
 use super::gauges::KINDS;
-use crate::messages::{Notice, RELAYED_WAKES, TO_ALL, UpcomingPackages, Wake, key_of_host};
+use crate::messages::{Notice, TO_ALL, UpcomingPackages, Wake, key_of_host};
 use crate::publisher::Publisher;
+use crate::rules::presence::Role;
 use crate::rules::waking::{Candidate, Waking};
 use crate::topology::{JobQueue, Topology, WakeQueue, depth};
 
@@ -127,7 +128,7 @@ impl Relay<'_> {
     async fn report(&mut self) -> Result<(), lapin::Error> {
         let mut hosts = 0;
         self.gateway.members.each(|member| {
-            hosts += usize::from(member.state.reads.iter().any(|it| it == RELAYED_WAKES));
+            hosts += usize::from(member.role == Role::Judgehost);
         });
         self.depths.retain(|_, count| *count > 0);
         let (depths, relays) = (self.depths.clone(), hosts >= RELAY_FROM);
@@ -182,7 +183,7 @@ impl Relay<'_> {
         let mut hosts = Vec::new();
         self.gateway.members.each(|member| {
             let host = member.state;
-            if host.reads.iter().any(|it| it == RELAYED_WAKES)
+            if host.role == Role::Judgehost
                 && host.serves.contains(&queue.pool)
                 && host.broken.iter().all(|it| it.0 != queue.pool)
                 && !(host.draining || host.unfit.is_some() || wake.unable.contains(member.name))
@@ -200,8 +201,7 @@ impl Relay<'_> {
     }
 }
 
-/// Tells the judgehosts which packages to fetch in advance. Runs forever. Every gateway does this,
-/// because the leader may be of an older version.
+/// Tells the judgehosts which packages to fetch in advance. Runs forever.
 pub async fn announce_packages(
     publisher: Publisher,
     topology: Topology,

@@ -97,8 +97,8 @@ async fn linked(
     }
 }
 
-/// Returns whether the queues for runs exist. Older gateways do not declare them, and a judgehost
-/// may not. A failed check closes its channel, so each check opens a new one.
+/// Returns whether the queues for runs exist. An older topology lacks them until a gateway starts.
+/// A failed check closes its channel, so each check opens a new one.
 async fn has_queues_of_runs(
     shared: &Shared,
     connection: &Connection,

@@ -29,8 +29,7 @@ pub(super) async fn accepts(
         response.map(|it| it.status().as_u16())
     });
     match status.await {
-        // A gateway older than 0.3.0 lacks the route, but checks the secret first.
-        Ok(Ok(204 | 404)) => Ok(Some(true)),
+        Ok(Ok(204)) => Ok(Some(true)),
         Ok(Ok(401)) => Ok(Some(false)),
         Ok(Err(error)) if error.contains("invalid peer certificate") => Err(error),
         _ => Ok(None),

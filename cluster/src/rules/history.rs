@@ -131,8 +131,6 @@ pub struct Peer {
     pub instance: Uuid,
     /// Its last sequence number.
     pub seq: u64,
-    /// Whether its version knows no histories. Only the phase of `standing` is set then.
-    pub is_older: bool,
     /// What it has announced.
     pub standing: Standing,
 }
@@ -278,8 +276,7 @@ impl Survey {
     fn is_serving(&self, peer: &Peer) -> bool {
         let since = self.markers.last().map_or(0, |it| it.history.start);
         let is_here = |it: Checkpoint| (since..=self.end).contains(&it.offset);
-        peer.standing.phase == Phase::Serving
-            && (peer.is_older || peer.standing.checkpoint.is_some_and(is_here))
+        peer.standing.phase == Phase::Serving && peer.standing.checkpoint.is_some_and(is_here)
     }
 
     /// Whether a peer has nothing but this stream, and less than the replica. That happens if an
@@ -292,7 +289,6 @@ impl Survey {
         let is_placed = peer.standing.phase == Phase::Serving || peer.standing.rank.is_none();
         is_unrelated
             && is_placed
-            && !peer.is_older
             && !own.is_empty
             && !self.has_position
             && self.first == 0

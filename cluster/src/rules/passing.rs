@@ -118,8 +118,7 @@ impl Passed {
         self.languages = languages;
     }
 
-    /// Records that a judgehost did not start the job because of a pause. It counts as a refusal,
-    /// so that a gateway of version 0.3.0 requeues it with a delay.
+    /// Records that a judgehost did not start the job because of a pause. It counts as a refusal.
     #[must_use]
     pub fn paused(self) -> Self {
         Self {

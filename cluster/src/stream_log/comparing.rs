@@ -11,10 +11,10 @@ use uuid::Uuid;
 use super::Shared;
 use super::detached::Detached;
 use super::joining::HistorySource;
-use crate::gateway::roster::all_read_histories;
 use crate::messages::StreamMessage;
 use crate::rules::agreement::Comparison;
 use crate::rules::history::{Base, Peer, Phase, StartMarker};
+use crate::rules::presence::Role;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The number of events that the first digest has one by one. Writes wait while they are read.
@@ -63,7 +63,7 @@ async fn check(
     let mut all_agree = members.are_known() && own.history.is_some();
     for peer in peers
         .iter()
-        .filter(|it| !it.is_older && it.standing.phase == Phase::Serving)
+        .filter(|it| it.standing.phase == Phase::Serving)
     {
         let older = earlier
             .remove(&peer.instance)
@@ -78,7 +78,8 @@ async fn check(
         shared.standing.state.lock().announced.agreed_at = Some(shared.clock.now());
     }
     let has_none = own.history.is_none() && peers.iter().all(|it| it.standing.history.is_none());
-    if has_none && members.are_known() && all_read_histories(&shared.store, members) {
+    // An outdated gateway would skip the marker.
+    if has_none && members.are_known() && members.outdated(Some(Role::Gateway)).is_none() {
         shared
             .publish_to_stream(&first_marker(&shared.store)?)
             .await?;

@@ -61,26 +61,18 @@ impl HistorySource {
             if member.role != Role::Gateway || member.name == own || !is_recent(member.silent_ms) {
                 return;
             }
-            let (says, status) = (member.state, member.state.status.as_ref());
-            let standing = status
-                .and_then(|it| it.agreement.clone())
-                .map(|it| it.standing);
-            let mut peer = Peer {
-                name: says.name.clone(),
-                url: says.url.clone(),
-                instance: status.map(|it| it.instance).unwrap_or_default(),
-                seq: says.seq.unwrap_or(0),
-                is_older: standing.is_none(),
-                standing: standing.unwrap_or_default(),
-            };
-            if peer.is_older && !says.repairing {
-                peer.standing.phase = match status.is_none_or(|it| it.lag_ms.is_some_and(is_recent))
-                {
-                    true => Phase::Serving,
-                    false => Phase::Waiting,
-                };
+            let says = member.state;
+            if let Some(status) = &says.status
+                && let Some(agreement) = &status.agreement
+            {
+                peers.push(Peer {
+                    name: says.name.clone(),
+                    url: says.url.clone(),
+                    instance: status.instance,
+                    seq: says.seq.unwrap_or(0),
+                    standing: agreement.standing.clone(),
+                });
             }
-            peers.push(peer);
         });
         peers
     }
@@ -88,16 +80,7 @@ impl HistorySource {
     /// Returns the peers that count for a replica that has been waiting for this long.
     fn peers_after(&self, own: &str, waited: Duration) -> Vec<Peer> {
         let mut peers = self.live_peers(own);
-        // An older gateway is slow to announce that it has begun to refill the stream.
-        for peer in peers
-            .iter_mut()
-            .filter(|it| it.is_older && waited < OUTDATED)
-        {
-            peer.standing.phase = Phase::Attaching;
-        }
-        peers.retain(|it| {
-            it.is_older || it.standing.phase != Phase::Attaching || waited < ATTACH_WAIT
-        });
+        peers.retain(|it| it.standing.phase != Phase::Attaching || waited < ATTACH_WAIT);
         peers
     }
 }

@@ -1,7 +1,7 @@
 //! The markers of the read barrier. When a gateway reads its own marker, it has applied everything
 //! that was in the stream when it sent the marker.
 //!
-//! A marker is an empty list of released submissions, which every older gateway can read.
+//! A marker is an empty list of released submissions.
 
 use std::pin::pin;
 use std::time::Duration;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::{Inventory, ProblemLibrary};
+use actors::problems::ProblemLibrary;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared as SharedFuture};
 use judging::ids::{ContentHash, ProblemId};
@@ -27,7 +27,7 @@ use super::config::TransferConfig;
 use super::download::{Download, Source};
 use super::entry::{Entry, PinnedPackage, check_id};
 use super::error::{Attempt, TransferError, Wanted};
-use super::fetch::{Failure, Fetch};
+use super::fetch::{Failure, Fetch, OUTDATED};
 use super::gateways::Gateways;
 use super::wire;
 
@@ -36,8 +36,6 @@ use super::wire;
 const DOWNLOADS: usize = 4;
 /// Maximum artifact size in bytes, far above the limit for submissions.
 const MAX_ARTIFACT: u64 = 64 << 20;
-/// Maximum size of a package list in bytes, enough for a hundred thousand versions.
-const MAX_INVENTORY: u64 = 32 << 20;
 
 /// Fetches from gateways; cheap to clone. Its methods need a tokio runtime.
 #[derive(Clone)]
@@ -183,25 +181,6 @@ impl Transfer {
         .unwrap_or(Err(TransferError::Ended))
     }
 
-    /// Fetches one gateway's list of uploaded and deleted packages.
-    ///
-    /// # Errors
-    /// [`TransferError`].
-    pub async fn inventory(&self, gateway: &str) -> Result<Inventory, TransferError> {
-        let (shared, gateway) = (Arc::clone(&self.shared), gateway.to_owned());
-        supervision::blocking(move || match shared.inventory(&gateway) {
-            Ok(inventory) => Ok(inventory),
-            Err(Failure::Own(error)) => Err(error),
-            Err(Failure::NotThere) => Err(TransferError::NotFound(Wanted::Inventory)),
-            Err(Failure::Gateway(failure)) => Err(TransferError::Failed {
-                wanted: Wanted::Inventory,
-                attempts: vec![Attempt { gateway, failure }],
-            }),
-        })
-        .await
-        .unwrap_or(Err(TransferError::Ended))
-    }
-
     /// Returns the running download of a package, or starts one.
     fn flight(&self, id: ProblemId, hash: ContentHash) -> Flight {
         let mut flights = self.shared.flights.lock();
@@ -292,37 +271,17 @@ impl Shared {
         }
     }
 
-    fn inventory(&self, gateway: &str) -> Result<Inventory, Failure> {
-        let mut response = self.fetch.get(gateway, &wire::inventory())?;
-        let body = response.body_mut().with_config().limit(MAX_INVENTORY);
-        let text = body.read_to_vec().map_err(broke_off)?;
-        let inventory: Inventory = serde_json::from_slice(&text)
-            .map_err(|error| Failure::Gateway(format!("sent no list of packages: {error}")))?;
-        for problem in inventory.problems() {
-            check_id(problem).map_err(|error| Failure::Gateway(error.to_string()))?;
-        }
-        Ok(inventory)
-    }
-
     fn snapshot(&self, gateway: &str, to: &Path) -> Result<(), Failure> {
         let response = self.fetch.get(gateway, &wire::snapshot())?;
-        let expected = response.headers().get(wire::BLAKE3);
-        let expected: Option<ContentHash> =
-            expected.and_then(|value| value.to_str().ok()?.parse().ok());
-        // Version 2 contains its hashes, and the import checks them.
-        if expected.is_none() && number(&response, wire::SNAPSHOT_VERSION) != Some(2) {
-            return Err(Failure::Gateway(
-                "did not send the hash of its snapshot".to_owned(),
-            ));
+        // The snapshot contains its hashes, and the import checks them.
+        if header(&response, wire::SNAPSHOT_VERSION) != Some("2") {
+            return Err(Failure::Gateway(OUTDATED.to_owned()));
         }
         let mut staged = to.as_os_str().to_owned();
         staged.push(".part");
         let staged = PathBuf::from(staged);
         let copied = copy(response.into_body().into_reader(), &staged);
-        let kept = copied.and_then(|found| match expected.is_none_or(|it| it == found) {
-            true => rename(&staged, to).map_err(Failure::Own),
-            false => Err(wrong(gateway, Wanted::Snapshot, found)),
-        });
+        let kept = copied.and_then(|()| rename(&staged, to).map_err(Failure::Own));
         if kept.is_err() && staged.exists() {
             fs::remove_file(&staged).map_err(TransferError::disk("remove", &staged))?;
         }
@@ -330,11 +289,10 @@ impl Shared {
     }
 }
 
-/// Copies a stream into a file, syncs it, and returns the hash of the content.
-fn copy(mut from: impl Read, to: &Path) -> Result<ContentHash, Failure> {
+/// Copies a stream into a file, and syncs it.
+fn copy(mut from: impl Read, to: &Path) -> Result<(), Failure> {
     let failed = || TransferError::disk("write", to);
     let mut file = File::create(to).map_err(failed())?;
-    let mut hasher = blake3::Hasher::new();
     let mut piece = vec![0; 128 << 10];
     loop {
         let read = match from.read(&mut piece) {
@@ -342,11 +300,10 @@ fn copy(mut from: impl Read, to: &Path) -> Result<ContentHash, Failure> {
             Ok(read) => read,
             Err(error) => return Err(broke_off(error.into())),
         };
-        hasher.update(&piece[..read]);
         file.write_all(&piece[..read]).map_err(failed())?;
     }
     file.sync_all().map_err(failed())?;
-    Ok(ContentHash(*hasher.finalize().as_bytes()))
+    Ok(())
 }
 
 fn rename(staged: &Path, to: &Path) -> Result<(), TransferError> {
@@ -356,10 +313,6 @@ fn rename(staged: &Path, to: &Path) -> Result<(), TransferError> {
     };
     let dir_handle = File::open(dir).and_then(|dir| dir.sync_all());
     dir_handle.map_err(TransferError::disk("sync", dir))
-}
-
-pub(super) fn number(response: &Response<Body>, header: &str) -> Option<u64> {
-    self::header(response, header)?.parse().ok()
 }
 
 pub(super) fn header<'a>(response: &'a Response<Body>, name: &str) -> Option<&'a str> {

@@ -14,12 +14,11 @@ use ureq::http::Response;
 use super::assembly::Assembly;
 use super::bucket::PackageBucket;
 use super::cache::Reservation;
-use super::client::{Shared, header, number, wrong};
+use super::client::{Shared, header, wrong};
 use super::entry::Entry;
 use super::error::{Attempt, TransferError, Wanted};
-use super::fetch::Failure;
+use super::fetch::{Failure, OUTDATED};
 use super::manifest::{self, Manifest};
-use super::unpack::unpack;
 use super::wire;
 
 /// A place that may have a package.
@@ -40,7 +39,7 @@ impl Source {
 
 /// The first response of a source that has the package.
 enum Found {
-    /// A manifest, or a tar archive from an older gateway.
+    /// A manifest.
     Gateway(Box<Response<Body>>),
     Bucket(PackageBucket, Manifest),
 }
@@ -141,7 +140,7 @@ impl<'a> Download<'a> {
                 let measured = measured.and_then(|text| serde_json::from_str(text).ok());
                 match header(&response, "content-type") {
                     Some(wire::MANIFEST) => (self.by_content(source, *response)?, measured),
-                    _ => (self.by_archive(*response)?, measured),
+                    _ => return Err(Failure::Gateway(OUTDATED.to_owned())),
                 }
             }
             Found::Bucket(bucket, manifest) => {
@@ -177,15 +176,6 @@ impl<'a> Download<'a> {
             }
         }
         Ok(assembly.finish())
-    }
-
-    fn by_archive(&self, response: Response<Body>) -> Result<Reservation<'a>, Failure> {
-        let cache = &self.shared.cache;
-        cache.check_size(number(&response, "content-length").unwrap_or_default())?;
-        let mut room = cache.reserve()?;
-        let (archive, files) = (Counted(response.into_body().into_reader()), room.files());
-        unpack(archive, &files, |bytes| room.take(bytes))?;
-        Ok(room)
     }
 
     fn assembly<'m>(&self, manifest: &'m Manifest) -> Result<Assembly<'a, 'm>, Failure> {

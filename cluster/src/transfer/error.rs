@@ -17,8 +17,6 @@ pub enum Wanted {
     Artifact(ContentHash),
     /// A snapshot of a gateway's store.
     Snapshot,
-    /// The list of a gateway's uploaded packages.
-    Inventory,
 }
 
 impl fmt::Display for Wanted {
@@ -27,7 +25,6 @@ impl fmt::Display for Wanted {
             Self::Package(hash) => write!(f, "problem package {hash}"),
             Self::Artifact(hash) => write!(f, "artifact {hash}"),
             Self::Snapshot => f.write_str("a snapshot"),
-            Self::Inventory => f.write_str("the list of uploaded packages"),
         }
     }
 }

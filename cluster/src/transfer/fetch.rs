@@ -16,7 +16,9 @@ use super::wire;
 
 /// Maximum bytes read from an error response.
 const REFUSAL: u64 = 4096;
-/// How long an older gateway may take to export its snapshot before it sends the first byte.
+/// Describes a response in a format that is no longer read.
+pub(super) const OUTDATED: &str = "sent an unknown format; upgrade it if it is older than 0.4.0";
+/// How long a gateway may take to export the next piece of its snapshot.
 const EXPORTING: Duration = Duration::from_secs(300);
 /// How long a gateway may take to respond to an upload.
 const UNPACKING: Duration = Duration::from_secs(120);
@@ -102,7 +104,7 @@ impl Fetch {
         checked(response)
     }
 
-    /// Requests the manifest of a package. An older gateway responds with a tar archive.
+    /// Requests the manifest of a package.
     pub(super) fn manifest(
         &self,
         gateway: &str,

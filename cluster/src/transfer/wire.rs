@@ -4,15 +4,12 @@ use judging::ids::ContentHash;
 
 /// The path prefix of every route.
 pub const BASE: &str = "/cluster/v1";
-/// The header with the hash of a snapshot's body.
-pub const BLAKE3: &str = "x-gavel-blake3";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
-/// is sent. Without this header it is version 1, which comes with [`BLAKE3`].
+/// is sent.
 pub const SNAPSHOT_VERSION: &str = "x-gavel-snapshot-version";
 /// The header with the time limits that a gateway measured for a package, if any, as JSON.
 pub const TIME_LIMITS: &str = "x-gavel-time-limits";
-/// The media type of a package's manifest. A request that accepts it gets no tar archive, unless
-/// the gateway is older than 0.3.0.
+/// The media type of a package's manifest.
 pub const MANIFEST: &str = "application/vnd.gavel.manifest.v1";
 
 /// Whether a text has the scheme of a gateway's URL.
@@ -21,7 +18,7 @@ pub fn is_url(text: &str) -> bool {
     text.starts_with("http://") || text.starts_with("https://")
 }
 
-/// Returns the path of a package's manifest or tar archive.
+/// Returns the path of a package's manifest.
 #[must_use]
 pub fn package(hash: ContentHash) -> String {
     format!("{BASE}/packages/{hash}")
@@ -43,12 +40,6 @@ pub fn artifact(hash: ContentHash) -> String {
 #[must_use]
 pub fn snapshot() -> String {
     format!("{BASE}/snapshot")
-}
-
-/// Returns the path of the list of uploaded and deleted packages.
-#[must_use]
-pub fn inventory() -> String {
-    format!("{BASE}/inventory")
 }
 
 /// Returns the path at which a judgehost claims the trial of an upload.

@@ -1,7 +1,7 @@
 //! The names that the bundled languages reserve. A language escapes its own keywords, and a
 //! signature cannot use the few names that a driver needs.
 
-use super::signature::{Method, Signature};
+use super::signature::Method;
 
 const PYTHON: &str = "False None True and as assert async await break class continue def del elif \
     else except finally for from global if import in is lambda nonlocal not or pass raise return \
@@ -97,22 +97,6 @@ impl Method {
             "Java" if has(OF_OBJECTS, name) && !overrides && !overloads => format!("{name}_"),
             _ => escaped(language, name),
         }
-    }
-}
-
-impl Signature {
-    /// Whether it has a name that some language reserves. Gavel 0.3.0 refuses those.
-    #[must_use]
-    pub fn has_reserved_names(&self) -> bool {
-        let methods = || self.methods.iter();
-        let parameters = methods()
-            .flat_map(|it| &it.parameters)
-            .chain(&self.parameters);
-        let mut names = parameters
-            .map(|it| &it.name)
-            .chain(methods().map(|it| &it.name))
-            .chain([&self.name]);
-        names.any(|it| reserved_in(it).is_some()) || methods().any(|it| has(OF_OBJECTS, &it.name))
     }
 }
 

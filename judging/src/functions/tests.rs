@@ -45,8 +45,7 @@ fn signatures_are_usable_in_every_language() {
     signature("f", &[("a", "List<List<char[]>>")]).unwrap();
     check("f", &[("a", "void")], "must not be void");
     check("f", &[("a", "List<int>[]")], "unknown type");
-    assert!(signature("lambda", &[]).unwrap().has_reserved_names());
-    assert!(!signature("f", &[]).unwrap().has_reserved_names());
+    signature("lambda", &[]).unwrap();
     check("main", &[], "name: \"main\" is reserved");
     check("two sum", &[], "name: \"two sum\" must begin with a letter");
     check(&"a".repeat(65), &[], "at most 64 ASCII letters");
@@ -58,11 +57,7 @@ fn signatures_are_usable_in_every_language() {
         ("Match", "Rust", "r#match"),
         ("crate", "Rust", "crate_"),
     ] {
-        assert!(
-            signature("f", &[(name, "int")])
-                .unwrap()
-                .has_reserved_names()
-        );
+        signature("f", &[(name, "int")]).unwrap();
         assert_eq!(
             [language, "Python"].map(|it| escaped(it, name)),
             [expected, name]

@@ -433,7 +433,6 @@ mod archives;
 mod cache;
 mod dirt;
 mod errors;
-mod extensions;
 mod function;
 mod named_files;
 mod names;

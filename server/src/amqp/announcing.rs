@@ -10,8 +10,8 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASES, FUNCTION_NAMES,
-    FUNCTION_SHAPES, Members, SCORING_2, SCORING_3, TESTCASE_SELECTION,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASES, Members,
+    RELEASED_ABILITIES, SCORING_3,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::messages::RELAYED_WAKES;
@@ -39,14 +39,12 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         url: None,
         seq: None,
         inventory: None,
-        reads: vec![
-            TESTCASE_SELECTION.to_owned(),
-            FUNCTION_SHAPES.to_owned(),
-            FUNCTION_NAMES.to_owned(),
-            records::REJUDGING.to_owned(),
-        ],
+        reads: RELEASED_ABILITIES
+            .iter()
+            .chain([&records::REJUDGING])
+            .map(ToString::to_string)
+            .collect(),
         records: None,
-        record_buckets: Vec::new(),
         waiting_builds: 0,
         waiting_trials: 0,
         repairing: false,
@@ -86,8 +84,8 @@ pub(crate) fn gateway_announcer(
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
-            .chain([&TESTCASE_SELECTION, &FUNCTION_SHAPES, &SCORING_2])
-            .chain([&SCORING_3, &FAILED_TESTCASES])
+            .chain(&RELEASED_ABILITIES)
+            .chain(&[SCORING_3, FAILED_TESTCASES])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),

@@ -161,8 +161,6 @@ impl Gateway {
         }
         let link = &self.link;
         Some(Sharing {
-            name: link.name.clone(),
-            peers: link.members.peers(),
             transfer: transfer.clone(),
             library: problems.clone(),
             clock: Arc::clone(&self.clock),

@@ -37,7 +37,7 @@ pub(super) struct Account {
     /// an older gateway erases it with the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) person_id: Option<String>,
-    /// This is a record of its own, which an older gateway must not overlook.
+    /// This is a record of its own.
     #[serde(skip)]
     pub(super) disabled: bool,
 }

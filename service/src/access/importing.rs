@@ -18,7 +18,6 @@ use super::accounts::{Account, blank, check_password, generated_password};
 use super::aggregates::{credentials, validity_of};
 use super::records::{ACCOUNTS, CHANGED_RIGHTS, PASSWORDS, SESSIONS};
 use super::{Access, Secret};
-use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Rights, Role, Scope};
 
@@ -112,8 +111,6 @@ struct Existing<'a> {
     /// The contest before the import.
     contest: Option<&'a Contest>,
     by_name: HashMap<&'a str, &'a Account>,
-    /// False while an older gateway would overlook members. Teams are then tenant-wide.
-    has_members: bool,
     now: Timestamp,
 }
 
@@ -149,17 +146,10 @@ impl Existing<'_> {
 
     fn plan(&self, name: &str, kind: &AccountKind) -> Result<PlannedAccount, Refusal> {
         let (rights, joins): (Rights, _) = match kind {
-            AccountKind::Team(team) if self.has_members => {
+            AccountKind::Team(team) => {
                 check_id("the id of its team", team)?;
                 (Role::User.into(), Some(TeamId(team.clone())))
             }
-            AccountKind::Team(team) => (
-                Rights {
-                    team: Some(team.clone()),
-                    ..Role::Team.into()
-                },
-                None,
-            ),
             AccountKind::Balloon => (Role::Balloon.into(), None),
             AccountKind::Judge => (Role::Judge.into(), None),
             AccountKind::Admin => (Role::Admin.into(), None),
@@ -225,18 +215,10 @@ impl Access {
             tenant,
             contest,
             by_name: all.iter().map(|it| (&*it.name, it)).collect(),
-            has_members: are_bound(&self.records)?,
         };
-        if !existing.has_members {
-            notes.warn("until all gateways are upgraded, accounts get their team in all contests");
-        }
         let (mut plan, mut seen) = (Vec::new(), HashSet::new());
         let logins = existing.new_logins(listed);
         for entry in listed {
-            if entry.kind == AccountKind::Balloon && !existing.has_members {
-                notes.warn("until all gateways are upgraded, balloon runners are left out");
-                continue;
-            }
             let given = entry.password.clone().map(Secret);
             let name = match (&entry.login, &entry.kind) {
                 (None, AccountKind::Team(team)) => logins[team].clone(),

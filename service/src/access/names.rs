@@ -9,7 +9,6 @@ use super::Access;
 use super::accounts::Account;
 use super::records::CHANGED_RIGHTS;
 use crate::Refusal;
-use crate::identities::are_bound;
 
 impl Access {
     /// Makes a new account a new user if a removed account had its name. Otherwise it is the user
@@ -24,7 +23,7 @@ impl Access {
             .store()
             .record(ACCOUNT, &account.key())?
             .is_some();
-        if was_used && are_bound(&self.records)? {
+        if was_used {
             let key = USER_HOLDERS.key([&account.tenant, &account.name]);
             let previous = self.records.get(&key)?.unwrap_or_default();
             tx.set(&key, &previous.successor(self.now()));

@@ -20,7 +20,6 @@ use super::Access;
 use super::accounts::Account;
 use crate::contests::Part;
 use crate::contests::members::{MembersByTeam, TeamMember};
-use crate::identities::are_bound;
 use crate::{Caller, Refusal, Rights, Role};
 
 /// An account plays for this team in this contest.
@@ -84,7 +83,7 @@ impl Rights {
 }
 
 impl Access {
-    /// Checks that a balloon runner plays for no team, and that every gateway can read its role.
+    /// Checks that a balloon runner plays for no team.
     pub(super) fn check_runner(
         &self,
         rights: &Rights,
@@ -95,10 +94,6 @@ impl Access {
         }
         if rights.team.is_some() || !participations.is_empty() {
             return Err(Refusal::invalid("the role balloon cannot have a team"));
-        }
-        if !are_bound(&self.records)? {
-            let sentence = "the role balloon needs all gateways to be upgraded";
-            return Err(Refusal::UpgradeUnfinished(sentence.to_owned()));
         }
         Ok(())
     }

@@ -20,7 +20,6 @@ use utoipa::ToSchema;
 use super::aggregates::Part;
 use crate::access::random;
 use crate::commands::retrying;
-use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -210,18 +209,6 @@ impl Service {
                     .iter()
                     .any(|it| it.phase(now) != Phase::Over)
         })
-    }
-
-    /// Fails if an older gateway would show what a contest hides, or score it differently.
-    pub(super) fn check_gateways_know(&self, contest: &Contest) -> Result<(), Refusal> {
-        if contest.needs_upgrade() && !are_bound(&self.contests.records)? {
-            return Err(Refusal::UpgradeUnfinished(
-                "hidden scoreboards, personal clocks and limits on tries are available once all \
-                 gateways are upgraded"
-                    .to_owned(),
-            ));
-        }
-        Ok(())
     }
 }
 

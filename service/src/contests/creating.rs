@@ -214,7 +214,6 @@ impl Service {
         contest.settings.scoring_version = Settings::SCORING_VERSION;
         body.apply(&mut contest, self.now())?;
         contest.settings.scoring_version = self.shared_scoring_version();
-        self.check_gateways_know(&contest)?;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;

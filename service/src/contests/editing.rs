@@ -18,7 +18,7 @@ use super::aggregates::Part;
 use super::views::{ContestForm, ContestView};
 use super::{changes, logos, previews};
 use crate::commands::retrying;
-use crate::identities::{Requested, are_bound};
+use crate::identities::Requested;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
@@ -153,8 +153,7 @@ impl Service {
         check_provisional(&old)?;
         body.clone().apply(&mut edit.new, now)?;
         if edit.new.settings.scoring_version != old.settings.scoring_version {
-            self.check_scoring_support(edit.new.settings.scoring_version)
-                .await?;
+            self.check_scoring_support(edit.new.settings.scoring_version)?;
         }
         if edit.new.schedule.start != old.schedule.start
             && old.phase(now) != Phase::Before
@@ -297,7 +296,6 @@ impl Service {
             }
         }
         edit.new.update_overtime();
-        self.check_gateways_know(&edit.new)?;
         let (boards, old, new) = (
             Arc::clone(&self.contests.boards),
             Arc::clone(&edit.old),
@@ -377,10 +375,6 @@ impl Service {
                 .split()
                 .is_some_and(|(owner, _)| owner == OPERATOR)
             {
-                if self.resolve_for(&new.tenant, &id) != id && !are_bound(&self.contests.records)? {
-                    let sentence = format!("problems[{index}].id: your own problem {id} hides it");
-                    return Err(Refusal::invalid(sentence));
-                }
                 listed.id = id;
             }
             listed.is_granted = caller.is_operator();

@@ -50,35 +50,6 @@ impl Service {
         }
     }
 
-    /// Fails if a tenant's new problem would take the place of one of the operator's in a contest
-    /// that has submissions. They would share a column, and could not be rejudged together. Bound
-    /// contests keep their problem, so this matters only beside an older gateway.
-    pub(crate) fn check_replaces_nothing(&self, id: &ProblemId) -> Result<(), Refusal> {
-        let Some((owner, name)) = id.split() else {
-            return Ok(());
-        };
-        let shared = ProblemId::from(name);
-        if crate::identities::are_bound(&self.contests.records)?
-            || self.resolve_for(owner, &shared) == *id
-            || self.contests.library.in_use(&shared).is_none()
-        {
-            return Ok(());
-        }
-        let (all, now) = (self.contests.registry.current(), self.now());
-        let running = all
-            .naming(&shared)
-            .filter(|it| it.tenant == owner && it.is_open(now) && it.lists(&shared));
-        for contest in running {
-            if self.has_submissions(&contest.id)? {
-                return Err(Refusal::Conflict(format!(
-                    "the running contest {} uses the operator's problem {name}; choose another id",
-                    contest.id
-                )));
-            }
-        }
-        Ok(())
-    }
-
     /// Checks a submission to a problem that the caller cannot see. The result may depend on the
     /// contest, but not on whether such a problem exists.
     pub(crate) fn may_take_part_blindly(

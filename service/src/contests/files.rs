@@ -45,9 +45,6 @@ impl Service {
             let Some(steps) = registry.file_writes(id)? else {
                 return Ok(());
             };
-            if let Some(contest) = self.find_contest(id) {
-                self.check_gateways_know(&contest)?;
-            }
             let detail = match registry.files().valid.get(id) {
                 Some(file) => format!("applied the version {:.12}", file.hash()),
                 None => "the file was removed".to_owned(),

@@ -299,7 +299,6 @@ impl Service {
             &requested,
         )?;
         logos::write_used(&mut edit, &prepared.import.logos)?;
-        self.check_gateways_know(&edit.new)?;
         edit.write(caller, "import");
         self.access()
             .create_accounts(&mut edit.tx, caller, &edit.new.id, &prepared.accounts)?;

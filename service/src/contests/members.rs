@@ -11,7 +11,6 @@ use utoipa::ToSchema;
 
 use super::aggregates::Part;
 use crate::commands::retrying;
-use crate::identities::are_bound;
 use crate::operations::audit::{self, Subject};
 use crate::paging::PageQuery;
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -81,13 +80,6 @@ impl Service {
     ) -> Result<(), Refusal> {
         self.organised(caller, id)?;
         caller.needs(Scope::Admin)?;
-        if !are_bound(&self.contests.records)? {
-            return Err(Refusal::UpgradeUnfinished(
-                "teams can have members once all gateways are upgraded; until then, set the team \
-                 of the account"
-                    .to_owned(),
-            ));
-        }
         self.store_file(id).await?;
         retrying(|| async {
             let accounts = Aggregate::accounts_of(&self.organised(caller, id)?.tenant);

@@ -31,8 +31,7 @@ impl Service {
         };
         let (all, server) = (self.contests.registry.current(), Caller::command("server"));
         for contest in Vec::from_iter(all.by_id.values().filter(|it| is_due(it))) {
-            self.check_scoring_support(Settings::SCORING_VERSION)
-                .await?;
+            self.check_scoring_support(Settings::SCORING_VERSION)?;
             let form = ContestForm { summary: true };
             let mut edit = self.begin_edit(&server, &contest.id, form, &[]).await?;
             if is_due(&edit.old) {

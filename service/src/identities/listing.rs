@@ -16,7 +16,6 @@ use judging::tenants::OPERATOR;
 use store::records::Transaction;
 use store::{Store, StoreError};
 
-use super::are_bound;
 use crate::{Caller, Refusal, Role, Service};
 
 /// What a request says about the problems of a contest, beyond their names.
@@ -76,9 +75,6 @@ impl Service {
         (old, new): (Option<&Contest>, &mut Contest),
         requested: &Requested,
     ) -> Result<(), Refusal> {
-        if !are_bound(&self.identities.records)? {
-            return Ok(());
-        }
         for index in 0..new.problems.len() {
             let name = new.problems[index].id.clone();
             let Some(id) = self.newly_listed((old, new), &name, requested) else {

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use actors::problems::VersionState;
-use cluster::gateway::roster::{commits_started, start_commits};
 use contests::records::BINDINGS;
 use contests::{Contest, Phase};
 use judging::definitions::Visibility;
@@ -17,7 +16,7 @@ use judging::identities::{Binding, Holder, PROBLEM_HOLDERS};
 use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::Aggregate;
 use store::Filter;
-use store::records::{RecordError, Records, without_hook};
+use store::records::without_hook;
 
 use super::listing::{Attempt, last_attempts};
 use super::report::{DIFFERENCES, IdentityDifference};
@@ -25,15 +24,10 @@ use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
-/// The interval of checks whether a cluster is ready, and the delay after a failure.
+/// The delay after a failure.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Submissions per read of the store.
 const PAGE: usize = 200;
-
-/// Whether every reader of the records knows identities.
-pub(crate) fn are_bound(records: &Records) -> Result<bool, RecordError> {
-    Ok(!records.are_shared() || commits_started(records)?)
-}
 
 impl Service {
     /// Migrates as soon as that is possible, and returns when it is done.
@@ -45,28 +39,19 @@ impl Service {
 
     /// Migrates if that is possible now. Returns whether it is done.
     pub async fn try_to_bind_identities(&self) -> bool {
-        if let Err(error) = self.migrate_once().await {
+        if let Err(error) = self.prepare_identities().await {
             tracing::debug!(%error, "the identities are not bound yet");
         }
         self.identities.migrated.initialized()
     }
 
-    /// Starts the commits of a cluster if it can, and waits for the migration. Call it before a
-    /// transaction that creates or deletes a problem, or creates a contest.
+    /// Waits for the migration. Call it before a transaction that creates or deletes a problem, or
+    /// creates a contest.
     pub(crate) async fn prepare_identities(&self) -> Result<(), Refusal> {
-        if let Some(members) = &self.identities.availability.members {
-            start_commits(&self.identities.records, members).await?;
-        }
-        self.migrate_once().await
-    }
-
-    async fn migrate_once(&self) -> Result<(), Refusal> {
-        if are_bound(&self.identities.records)? {
-            self.identities
-                .migrated
-                .get_or_try_init(|| without_hook(Box::pin(self.migrate())))
-                .await?;
-        }
+        self.identities
+            .migrated
+            .get_or_try_init(|| without_hook(Box::pin(self.migrate())))
+            .await?;
         Ok(())
     }
 

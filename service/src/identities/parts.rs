@@ -8,14 +8,13 @@ use store::Store;
 use store::records::Records;
 use tokio::sync::OnceCell;
 
-use crate::{LanguageAvailability, Parts};
+use crate::Parts;
 
 pub(crate) struct IdentityParts {
     pub(super) store: Store,
     pub(super) records: Records,
     pub(super) library: ProblemLibrary,
     pub(super) registry: Arc<Registry>,
-    pub(super) availability: Arc<LanguageAvailability>,
     /// Set once this process has bound the references that it found at its start.
     pub(super) migrated: OnceCell<()>,
 }
@@ -27,7 +26,6 @@ impl IdentityParts {
             records: parts.records.clone(),
             library: parts.problems.clone(),
             registry: Arc::clone(&parts.contests),
-            availability: Arc::clone(&parts.availability),
             migrated: OnceCell::new(),
         }
     }

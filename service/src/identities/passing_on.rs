@@ -12,7 +12,6 @@ use judging::records::Aggregate;
 use store::Filter;
 use store::records::Transaction;
 
-use super::are_bound;
 use super::listing::last_attempts;
 use crate::{Refusal, Service};
 
@@ -25,9 +24,6 @@ impl Service {
         asked: Option<Visibility>,
     ) -> Result<Vec<String>, Refusal> {
         let (parts, now) = (&self.identities, self.now());
-        if !are_bound(&parts.records)? {
-            return Ok(Vec::new());
-        }
         let holder = parts.store.problem_holder(id)?;
         let filter = Filter {
             problem: Some(id.clone()),
@@ -89,11 +85,9 @@ impl Service {
 
     /// Ends the identity of a problem whose last version is being deleted.
     pub(crate) fn end_identity(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
-        if are_bound(&self.identities.records)? {
-            self.bind_references(tx, id)?;
-            let holder = self.identities.store.problem_holder(id)?;
-            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(self.now()));
-        }
+        self.bind_references(tx, id)?;
+        let holder = self.identities.store.problem_holder(id)?;
+        tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(self.now()));
         Ok(())
     }
 
@@ -104,9 +98,6 @@ impl Service {
         tx: &mut Transaction,
         id: &ProblemId,
     ) -> Result<Vec<String>, Refusal> {
-        if !are_bound(&self.identities.records)? {
-            return Ok(Vec::new());
-        }
         let (mut running, mut upcoming, now) = (0, 0, self.now());
         for (contest, binding) in self.bind_references(tx, id)? {
             let name = ProblemId::from(id.name_for(&contest.tenant));
@@ -134,10 +125,7 @@ impl Service {
     pub(crate) fn resume_loans(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
         let now = self.now();
         let is_unfinished = |it: &Arc<Contest>| it.phase(now) != Phase::Over;
-        if !are_bound(&self.identities.records)?
-            || self.is_hidden_by_mistake(id, now)
-            || self.contests_with(id).iter().any(is_unfinished)
-        {
+        if self.is_hidden_by_mistake(id, now) || self.contests_with(id).iter().any(is_unfinished) {
             return Ok(());
         }
         for (contest, binding) in self.bind_references(tx, id)? {

@@ -5,7 +5,6 @@ use judging::records::{CONTEST, RecordType};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::are_bound;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -16,7 +15,7 @@ pub(super) const DIFFERENCES: RecordType<IdentityDifference, 2> =
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IdentityReport {
-    /// False until the first change in a cluster whose gateways all have version 0.3.0 or later.
+    /// Always true, because the report waits for the migration.
     bound: bool,
     differences: Vec<IdentityDifference>,
     reused_ids: Vec<ReusedId>,
@@ -47,10 +46,7 @@ impl Service {
     /// Returns the report for the tenants that the caller manages.
     pub async fn identity_report(&self, caller: &Caller) -> Result<IdentityReport, Refusal> {
         caller.needs(Scope::Admin)?;
-        let bound = are_bound(&self.identities.records)?;
-        if bound {
-            self.prepare_identities().await?;
-        }
+        self.prepare_identities().await?;
         let (mut differences, mut reused_ids) = (Vec::new(), Vec::new());
         let all = self.identities.registry.current();
         for contest in all.by_id.values() {
@@ -69,7 +65,7 @@ impl Service {
             }
         }
         Ok(IdentityReport {
-            bound,
+            bound: true,
             differences,
             reused_ids,
         })

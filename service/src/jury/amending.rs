@@ -7,7 +7,7 @@ use contests::scoreboards::Change;
 use judging::amendments::{Action, Amendment, Current};
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, ProblemId, SubmissionId};
-use judging::records::{Aggregate, REJUDGING};
+use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
@@ -63,18 +63,6 @@ impl Service {
             )));
         }
         Ok(found)
-    }
-
-    /// Checks that all members of the cluster support rejudgings and decisions. An older gateway
-    /// would go on showing the first verdicts.
-    pub(crate) async fn check_rejudging_support(&self) -> Result<(), Refusal> {
-        self.member_lacking(REJUDGING)
-            .await?
-            .map_or(Ok(()), |member| {
-                Err(Refusal::UpgradeUnfinished(format!(
-                    "{member} does not support rejudgings and jury decisions: upgrade it or stop it"
-                )))
-            })
     }
 
     /// Returns the changes that a scoreboard would get from amendments.

@@ -9,9 +9,7 @@ use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::stream_log::Agreement;
 use judging::ids::Timestamp;
-use judging::records::REVISION;
 use serde::{Deserialize, Serialize};
-use store::records::{RecordError, Records};
 use utoipa::ToSchema;
 
 use crate::{Caller, Refusal, Scope, Service};
@@ -54,13 +52,13 @@ pub struct AbsentMember {
     pub stopped: bool,
 }
 
-/// Whether changes are atomic, conditional commits.
+/// The state of commits, by which a cluster makes all changes.
 #[derive(Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CommitsView {
-    /// Commits start with the first change after every known gateway can read them.
+    /// Whether the cluster has written its first commit.
     pub started: bool,
-    /// The older gateways that must be upgraded or removed first.
+    /// The running gateways that are too old. Changes are refused until they are gone.
     pub waiting_for: BTreeSet<String>,
 }
 
@@ -98,6 +96,7 @@ impl Service {
         } else if !members.are_known() {
             status.warn("this gateway has not heard all members, so the list may be incomplete");
         }
+        status.check_versions();
         status.check_members();
         status.check_secrets();
         status.check_agreement();
@@ -108,7 +107,8 @@ impl Service {
             if hears_itself {
                 status.add_absent(&known, &drained, members.are_known());
             }
-            status.add_commits(records, known)
+            status.commits.started = commits_started(records)?;
+            Ok(())
         });
         if let Err(error) = listed {
             status.warn(format!("the known gateways cannot be listed: {error}"));
@@ -144,14 +144,7 @@ impl MemberView {
 
     /// Returns the reason why the member cannot work, other than a drain or a shutdown.
     fn fault(&self) -> Option<&str> {
-        let Some(status) = &self.says.status else {
-            let ignores = "it is older than 0.3.0 and ignores that it is drained";
-            return self
-                .says
-                .unfit
-                .as_deref()
-                .or(self.drained.then_some(ignores));
-        };
+        let status = self.says.status.as_ref()?;
         let not_ready = status
             .not_ready
             .as_deref()
@@ -168,6 +161,16 @@ impl ClusterStatus {
 
     fn with_role(&self, role: Role) -> impl Iterator<Item = &MemberView> {
         self.members.iter().filter(move |it| it.says.role == role)
+    }
+
+    fn check_versions(&mut self) {
+        let all = self.members.iter().map(|member| &member.says);
+        for outdated in all.filter(|says| says.is_outdated()) {
+            self.warnings.push(outdated.upgrade_advice());
+            if outdated.role == Role::Gateway {
+                self.commits.waiting_for.insert(outdated.name.clone());
+            }
+        }
     }
 
     fn check_members(&mut self) {
@@ -200,28 +203,15 @@ impl ClusterStatus {
     }
 
     fn check_agreement(&mut self) {
-        let has_history = self
-            .members
-            .iter()
-            .filter_map(MemberView::agreement)
-            .any(|it| it.standing.history.is_some());
-        for member in self
-            .members
-            .iter()
-            .filter(|it| it.says.role == Role::Gateway)
-        {
-            let warning = match member.agreement() {
-                Some(it) if it.stores_set_aside > 0 => {
-                    "the cluster did not take all of its old data; read \
+        for member in &self.members {
+            if member.agreement().is_some_and(|it| it.stores_set_aside > 0) {
+                self.warnings.push(format!(
+                    "{}: the cluster did not take all of its old data; read \
                      store.aside-*/not-handed-over.txt in its data directory, repeat what you need, \
-                     and delete that store"
-                }
-                None if has_history => {
-                    "it is too old to be compared with the others; upgrade or stop it"
-                }
-                _ => continue,
-            };
-            self.warnings.push(format!("{}: {warning}", member.id()));
+                     and delete that store",
+                    member.id()
+                ));
+            }
         }
     }
 
@@ -280,32 +270,5 @@ impl ClusterStatus {
                 stopped,
             });
         }
-    }
-
-    fn add_commits(
-        &mut self,
-        records: &Records,
-        known: Vec<(String, KnownGateway)>,
-    ) -> Result<(), RecordError> {
-        let gateways = self.with_role(Role::Gateway).map(|it| &it.says);
-        let older = gateways.filter(|it| it.reads.iter().all(|kind| kind != REVISION));
-        let mut older = BTreeSet::from_iter(older.map(|it| it.name.clone()));
-        self.commits.started = commits_started(records)?;
-        if self.commits.started {
-            for name in older {
-                self.warn(format!(
-                    "gateway {name}: it cannot read commits and serves outdated data; upgrade or stop it"
-                ));
-            }
-        } else {
-            older.extend(
-                known
-                    .into_iter()
-                    .filter(|it| !it.1.reads_commits)
-                    .map(|it| it.0),
-            );
-            self.commits.waiting_for = older;
-        }
-        Ok(())
     }
 }

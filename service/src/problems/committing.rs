@@ -176,7 +176,6 @@ impl Service {
     ) -> Result<UploadedView, Refusal> {
         let (id, package) = (&held.pending.id, &held.package);
         self.check_unchanged(&held.pending)?;
-        self.check_replaces_nothing(id)?;
         let change = self.visibility_change(id, visibility);
         let warnings = match self.problems.library.in_use(id) {
             None => self.begin_identity(tx, id, visibility)?,
@@ -186,10 +185,7 @@ impl Service {
             Some(_) if change.is_some() => self.resume_loans(tx, id).map(|()| Vec::new())?,
             Some(_) => Vec::new(),
         };
-        // Beside an older gateway, these are separate steps. One that would ignore the visibility
-        // makes the first fail, and no secret is visible in between.
-        let is_last = change == Some(Visibility::Public) && !self.is_first_of_tenant(id);
-        self.write_visibility(tx, id, change.filter(|_| !is_last));
+        self.write_visibility(tx, id, change);
         let entry = self.next_entry(id, package.hash, VersionState::Uploaded)?;
         let record = held.bytes.map(|bytes| VersionRecord {
             entry,
@@ -205,7 +201,6 @@ impl Service {
             tx.write_all(step);
         }
         tx.write_all(record.map(|it| it.write()));
-        self.write_visibility(tx, id, change.filter(|_| is_last));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));
         let mut detail = format!("{:.12}, {shown:?}", package.hash.to_string());
         let is_new = self.problems.library.in_use(id).is_none();
@@ -232,7 +227,8 @@ impl Service {
     ) -> Result<Entry, Refusal> {
         let library = &self.problems.library;
         let mut entry = library.next_entry((id.clone(), hash), fate, self.now());
-        if commits_started(&self.problems.records)? {
+        // A single server may have the records of a cluster.
+        if self.is_replica() || commits_started(&self.problems.records)? {
             entry.mark.number = Mark::COMMITTED;
         }
         Ok(entry)

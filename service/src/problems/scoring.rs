@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use actors::problems::{RuleWrites, Unknown};
 use judging::ids::ProblemId;
-use judging::records::SCORING;
 
 use super::{ProblemError, blocking};
 use crate::{Refusal, Service};
@@ -21,7 +20,7 @@ const BATCH: usize = 64;
 
 impl Service {
     /// Makes the scores of a problem independent of its versions. Call it before the problem
-    /// changes or loses a version. It usually writes nothing. An older gateway stores no rules with
+    /// changes or loses a version. It usually writes nothing. Version 0.2.0 stored no rules with
     /// a version, so this may wait briefly for the files of one.
     pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
         self.repeat_while_arriving(|| async {
@@ -66,15 +65,12 @@ impl Service {
             due.extend(self.blocking(store::Store::submitted_problems).await?);
             *is_listed = true;
         }
-        let unknown = match &self.problems.availability.members {
-            Some(all) if !all.are_known() || all.gateway_ignoring(SCORING).is_some() => {
-                Unknown::MayArrive
-            }
-            _ => Unknown::IsGoneIfReplaced,
-        };
         let all = Vec::from_iter(due.iter().cloned());
         for batch in all.chunks(BATCH) {
-            for problem in self.store_rules(batch.to_vec(), unknown).await? {
+            for problem in self
+                .store_rules(batch.to_vec(), Unknown::IsGoneIfReplaced)
+                .await?
+            {
                 due.remove(&problem);
             }
         }

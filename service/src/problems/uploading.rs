@@ -95,7 +95,6 @@ impl Service {
         self.may_upload(caller)?;
         let (service, by) = (Arc::clone(self), caller.clone());
         let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
-        self.check_replaces_nothing(&id)?;
         let owner = self.owner_of(&id).to_owned();
         let mut pending = PendingVersion {
             _turn: self.problems_turn(&owner).await?,

@@ -217,7 +217,6 @@ impl Service {
             self.write_failed_testcase_setting(tx, id, false)?;
             self.end_identity(tx, id)?;
         }
-        // Beside an older gateway, the writes are not atomic, and no old version may come into use.
         for hash in newest_first.iter().rev() {
             let entry = self.next_entry(id, *hash, VersionState::Deleted)?;
             tx.write_all([VersionRecord::from(entry).write()]);

@@ -233,15 +233,9 @@ impl Service {
         caller: &Caller,
         submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
-        if submission.is_snippet() || submission.extras.webhook.is_some() {
-            Box::pin(self.get_ready_for(&submission)).await?;
-        }
-        if submission.extras.samples_only || submission.extras.rerun_with.is_some() {
-            Box::pin(self.check_testcase_selection()).await?;
-        }
-        if let Some(extension) = self.extension_to_check(&submission) {
-            Box::pin(self.check_extension_support(extension)).await?;
-            Box::pin(self.check_function_support(&submission)).await?;
+        self.check_member_versions()?;
+        if submission.extras.webhook.is_some() {
+            Box::pin(self.begin_delivering()).await?;
         }
         if submission.contest.is_some() {
             Box::pin(self.enter(caller, &submission)).await?;
@@ -268,24 +262,6 @@ impl Service {
             .reception
             .accept(submission, &client)
             .await?)
-    }
-
-    /// Checks that all gateways support runs and webhooks, and starts webhook delivery if needed.
-    /// An older gateway would drop a submission's extras and send runs to judgehosts that cannot
-    /// handle them.
-    async fn get_ready_for(&self, submission: &Submission) -> Result<(), Refusal> {
-        let members = self.submissions.availability.members.as_ref();
-        if let Some(name) = members.and_then(|all| all.gateway_ignoring(judging::records::WEBHOOK))
-        {
-            return Err(Refusal::UpgradeUnfinished(format!(
-                "gateway {name} does not support runs or webhooks: upgrade it or stop it"
-            )));
-        }
-        if let Some(webhook) = &submission.extras.webhook {
-            self.check_events(webhook).await?;
-            self.begin_delivering().await?;
-        }
-        Ok(())
     }
 
     /// Checks that a new submission is allowed: the problem exists, the language is available and

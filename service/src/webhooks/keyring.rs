@@ -238,10 +238,12 @@ impl Service {
         let mut tx = records.begin([Aggregate::new("webhook-keys", "")]).await?;
         let keyring = self.keyring()?;
         if let Some(history) = keyring.resealed(sealed) {
-            // A gateway that merely starts must not begin commits: an older one may still return.
-            match commits_started(records)? {
-                true => tx.set(&KEY_HISTORY.key([]), &history),
-                false => records.set(&KEY_HISTORY.key([]), &history).await?,
+            // A gateway that merely starts writes no commit. If it has started before the gateway
+            // with the data by mistake, that commit would conflict and be set aside.
+            if commits_started(records)? {
+                tx.set(&KEY_HISTORY.key([]), &history);
+            } else {
+                records.set(&KEY_HISTORY.key([]), &history).await?;
             }
         }
         tx.commit().await?;

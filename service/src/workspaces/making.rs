@@ -10,7 +10,7 @@ use judging::codes::Code;
 use judging::ids::{ContentHash, TenantId, UserId};
 use judging::snippets::{MOST_FILE_BYTES, check_path};
 use uuid::Uuid;
-use workspaces::link::{Refused, StartOptions};
+use workspaces::link::StartOptions;
 use workspaces::profiles::LONGEST_INSTRUCTIONS;
 use workspaces::state::{Head, contender, printable};
 
@@ -123,16 +123,6 @@ impl Service {
         let host =
             self.directory()
                 .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
-        if wish.git_ref.is_some() && !host.checks_out_refs {
-            let why = format!("the host {} must be upgraded to check out a ref", host.name);
-            return Err(Refused::NotNow(why).into());
-        }
-        let is_new = wish.check.is_some() || !wish.instructions.is_empty() || wish.regenerate;
-        if is_new && !host.checks_builds {
-            let fields = "check, instructions and regenerate";
-            let why = format!("the host {} must be upgraded for {fields}", host.name);
-            return Err(Refused::NotNow(why).into());
-        }
         let hash = || {
             ContentHash::of(
                 serde_json::json!([profiles, asked.is_race, wish])

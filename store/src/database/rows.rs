@@ -84,6 +84,7 @@ impl Rows {
     }
 
     /// Iterates over sled's rows, with prefixed keys. If a key occurs twice, the later row wins.
+    #[cfg(test)]
     pub(crate) fn stored(
         &self,
     ) -> impl Iterator<Item = Result<(sled::IVec, sled::IVec), StoreError>> {

@@ -93,10 +93,6 @@ impl RecordLog for Behind {
     fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {
         self.0.commit(commit)
     }
-
-    fn amend(&self, amendments: Vec<Amendment>) -> BoxFuture<'_, Result<(), RecordError>> {
-        self.0.amend(amendments)
-    }
 }
 
 #[tokio::test]

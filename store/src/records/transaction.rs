@@ -9,7 +9,7 @@ use serde::Serialize;
 use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
-use super::{RecordError, Records, hooks, legacy};
+use super::{RecordError, Records, hooks};
 use crate::StoreError;
 
 /// A larger commit is built on a thread that may block, because each write reads the old record.
@@ -23,15 +23,11 @@ const MANY_WRITES: usize = 256;
 pub struct Transaction {
     records: Records,
     conditions: BTreeMap<Aggregate, Condition>,
-    steps: Vec<Step>,
+    /// The last write of each record, by kind and key.
+    writes: BTreeMap<(&'static str, String), Write>,
+    amendments: Vec<Amendment>,
     turns: Vec<OwnedMutexGuard<()>>,
     response: Option<String>,
-}
-
-/// What one call has added to a transaction.
-pub(super) enum Step {
-    Writes(Vec<Write>),
-    Amendments(Vec<Amendment>),
 }
 
 impl Records {
@@ -47,7 +43,8 @@ impl Records {
         let mut transaction = Transaction {
             records: self.clone(),
             conditions: BTreeMap::new(),
-            steps: Vec::new(),
+            writes: BTreeMap::new(),
+            amendments: Vec::new(),
             turns: Vec::new(),
             response: None,
         };
@@ -106,17 +103,14 @@ impl Transaction {
 
     /// Adds writes. Each replaces an earlier one of the same record.
     pub fn write_all(&mut self, writes: impl IntoIterator<Item = Write>) {
-        let writes = last_of_each(writes);
-        if !writes.is_empty() {
-            self.steps.push(Step::Writes(writes));
+        for write in writes {
+            self.writes.insert((write.kind, write.key.clone()), write);
         }
     }
 
     /// Changes judgements.
     pub fn amend(&mut self, amendments: Vec<Amendment>) {
-        if !amendments.is_empty() {
-            self.steps.push(Step::Amendments(amendments));
-        }
+        self.amendments.extend(amendments);
     }
 
     /// Gives the body of the request's response to the hook. A retry gets it if this server stops
@@ -139,7 +133,7 @@ impl Transaction {
     /// [`RecordError::Conflict`] if an aggregate has changed. After [`RecordError::Write`], the
     /// commit may still take effect.
     pub async fn commit(self) -> Result<(), RecordError> {
-        if self.steps.is_empty() {
+        if self.is_empty() {
             return Ok(());
         }
         self.commit_with_hook().await
@@ -150,22 +144,23 @@ impl Transaction {
         if let Some(hook) = &hook {
             hook.prepare(&mut self, response)?;
         }
-        if self.steps.is_empty() {
+        if self.is_empty() {
             return Ok(());
         }
+        let changed = self.conditions.values().filter(|it| it.changes);
+        let id = CommitId(Uuid::new_v4());
+        let revisions = Vec::from_iter(changed.map(|it| REVISIONS.key([&it.aggregate]).write(&id)));
+        self.write_all(revisions);
         let built;
-        (built, self) = if self.write_count() > MANY_WRITES {
-            let done = supervision::blocking(move || (self.build(), self)).await;
+        (built, self) = if self.writes.len() > MANY_WRITES {
+            let done = supervision::blocking(move || (self.build(id), self)).await;
             done.map_err(|error| RecordError::Read(StoreError::Broken(error.to_string())))?
         } else {
-            (self.build(), self)
+            (self.build(id), self)
         };
-        let (commit, kinds) = built?;
-        let id = commit.id;
+        let commit = built?;
         self.records.check_room(&commit.writes)?;
-        if !self.records.log.takes_commits(kinds).await? {
-            legacy::write(&self.records, self.steps).await?;
-        } else if !self.records.log.commit(commit).await? {
+        if !self.records.log.commit(commit).await? {
             metrics::counter!("gavel_commit_conflicts_total").increment(1);
             return Err(RecordError::Conflict);
         }
@@ -187,47 +182,23 @@ impl Transaction {
         }))
     }
 
-    fn write_count(&self) -> usize {
-        let each = self.steps.iter().map(|step| match step {
-            Step::Writes(writes) => writes.len(),
-            Step::Amendments(_) => 0,
-        });
-        each.sum()
+    fn is_empty(&self) -> bool {
+        self.writes.is_empty() && self.amendments.is_empty()
     }
 
-    /// Returns the commit and the kinds of its records.
-    fn build(&self) -> Result<(Commit, Vec<&'static str>), RecordError> {
-        let id = CommitId(Uuid::new_v4());
-        let (mut writes, mut amendments) = (Vec::new(), Vec::new());
-        for step in &self.steps {
-            match step {
-                Step::Writes(more) => writes.extend_from_slice(more),
-                Step::Amendments(more) => amendments.extend_from_slice(more),
-            }
-        }
-        let kinds = BTreeSet::from_iter(writes.iter().map(|it| it.kind));
-        let changed = self.conditions.values().filter(|it| it.changes);
-        writes.extend(changed.map(|it| REVISIONS.key([&it.aggregate]).write(&id)));
+    fn build(&self, id: CommitId) -> Result<Commit, RecordError> {
         let stamp = |write| self.records.stamp(write).map(RecordSet::committed);
-        let writes = last_of_each(writes).into_iter().map(stamp);
+        let writes = self.writes.values().cloned().map(stamp);
         let commit = Commit {
             id,
             conditions: self.conditions.values().cloned().collect(),
             writes: writes.collect::<Result<_, _>>()?,
-            amendments,
+            amendments: self.amendments.clone(),
             restored: false,
         };
         if commit.bytes() > MAX_COMMIT_BYTES {
             return Err(RecordError::CommitTooLarge);
         }
-        Ok((commit, Vec::from_iter(kinds)))
+        Ok(commit)
     }
-}
-
-fn last_of_each(writes: impl IntoIterator<Item = Write>) -> Vec<Write> {
-    let mut last = BTreeMap::new();
-    for write in writes {
-        last.insert((write.kind, write.key.clone()), write);
-    }
-    last.into_values().collect()
 }

@@ -6,7 +6,6 @@
 //! the current one.
 
 mod parts;
-mod version_1;
 mod version_2;
 
 use std::fs::{self, File};
@@ -36,15 +35,6 @@ impl Store {
     /// See [`Store::export_all`].
     pub fn write_snapshot(&self, out: &mut dyn Write) -> Result<(), StoreError> {
         version_2::write(self, out)
-    }
-
-    /// Writes a snapshot in the format that older gateways read. This needs disk space for a
-    /// temporary copy of the store. Blocks.
-    ///
-    /// # Errors
-    /// See [`Store::export_all`].
-    pub fn write_snapshot_version_1(&self, out: &mut dyn Write) -> Result<(), StoreError> {
-        version_1::write(self, out)
     }
 
     /// Exports the store, and the artifacts that arrived ahead of the events that refer to them.
@@ -138,14 +128,11 @@ fn import(shared: &Shared, from: &Path) -> Result<(), StoreError> {
 /// Loads a snapshot into a new database and stores its artifacts.
 fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<(), StoreError> {
     let mut input = BufReader::new(File::open(from).map_err(at(from))?);
-    let read = match &read_array(&mut input)? {
-        version_1::MAGIC => version_1::read,
-        version_2::MAGIC => version_2::read,
-        _ => return Err(invalid("it has an unknown format")),
-    };
+    if &read_array(&mut input)? != version_2::MAGIC {
+        return Err(invalid("it has an unknown format"));
+    }
     let mut loader = Loader::create(next)?;
-    read(&mut input, &mut |part| match part {
-        Part::Row(key, value) => loader.put(key, Some(value)),
+    version_2::read(&mut input, &mut |part| match part {
         Part::Rows(rows) => loader.add_exported(&rows),
         Part::Artifact(hash, content) => shared.artifacts.write(std::iter::once((&hash, &content))),
     })?;
@@ -184,14 +171,6 @@ mod tests {
             restored: false,
             key_free_at: None,
         }
-    }
-
-    type Export = fn(&Store, &mut dyn Write) -> Result<(), StoreError>;
-
-    #[tokio::test]
-    async fn a_peer_becomes_what_the_other_one_is() {
-        check_round_trip(Store::write_snapshot).await;
-        check_round_trip(Store::write_snapshot_version_1).await;
     }
 
     /// Commits an event, and waits for it, whenever a piece of the snapshot is written.
@@ -242,7 +221,8 @@ mod tests {
         }
     }
 
-    async fn check_round_trip(export: Export) {
+    #[tokio::test]
+    async fn a_peer_becomes_what_the_other_one_is() {
         let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let store = open(here.path());
         let mut large = submission(2, "user");
@@ -257,7 +237,9 @@ mod tests {
         let early = store
             .keep_artifact(b"its event comes later".to_vec())
             .unwrap();
-        export(&store, &mut File::create(&file).unwrap()).expect("it exports");
+        store
+            .write_snapshot(&mut File::create(&file).unwrap())
+            .expect("it exports");
         let peer = open(there.path());
         peer.log()
             .append(vec![accepted(7)])

@@ -125,15 +125,19 @@ async fn check_skipped(name: &str, break_it: impl Fn(&Package) -> MockResponse) 
 #[tokio::test]
 async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
     check_skipped("breaks off", |package| {
-        MockResponse::Half(package.tar.clone())
+        package.with_files(MockResponse::Half(Vec::new(), package.files.concat()))
     })
     .await;
     check_skipped("stalls", |package| {
-        MockResponse::Stalled(package.tar.clone())
+        package.with_files(MockResponse::Stalled(package.files.concat()))
     })
     .await;
-    check_skipped("another package", |_| whole(Package::new("lie").tar)).await;
-    check_skipped("no archive", |_| whole(vec![b'<'; 4096])).await;
+    check_skipped("another package", |_| Package::new("lie").sent()).await;
+    check_skipped("other contents", |package| {
+        package.with_files(whole(vec![b'x'; package.files.concat().len()]))
+    })
+    .await;
+    check_skipped("no manifest", |_| whole(vec![b'<'; 4096])).await;
     check_skipped("nothing", |_| whole(Vec::new())).await;
     for line in [
         "{",
@@ -153,17 +157,6 @@ async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
     .await;
     check_skipped("another secret", |_| {
         MockResponse::Whole(401, Vec::new(), Vec::new())
-    })
-    .await;
-    check_skipped("with a link", |_| {
-        let mut header = tar::Header::new_gnu();
-        header.set_entry_type(tar::EntryType::Symlink);
-        header.set_size(0);
-        let mut archive = tar::Builder::new(Vec::new());
-        archive
-            .append_link(&mut header, "problem.yaml", "/etc/passwd")
-            .unwrap();
-        whole(archive.into_inner().unwrap())
     })
     .await;
 }
@@ -285,14 +278,9 @@ async fn an_artifact_is_what_its_hash_says() {
 #[tokio::test]
 async fn a_snapshot_arrives_whole_or_not_at_all() {
     let content = b"facts".repeat(100_000);
-    let expected_hash = ContentHash::of(&content).to_string();
-    let with_hash = |body: &[u8]| {
-        let headers = vec![(wire::BLAKE3, expected_hash.clone())];
-        MockResponse::Whole(200, headers, body.to_vec())
-    };
+    let version_2 = vec![(wire::SNAPSHOT_VERSION, "2".to_owned())];
     let bad = [
-        with_hash(&content[1..]),
-        MockResponse::Half(content.clone()),
+        MockResponse::Half(version_2.clone(), content.clone()),
         whole(content.clone()),
     ];
     let bad = bad.map(|response| Gateway::of(wire::snapshot(), response));
@@ -301,9 +289,13 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
     let to = fixture.dir.path().join("snapshot");
     let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
     let error = transfer.snapshot(urls.clone(), &to).await.unwrap_err();
-    assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 3));
+    assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2));
+    assert!(error.to_string().contains("older than 0.4.0"), "{error}");
     assert_eq!(names(fixture.dir.path()), ["cache"]);
-    let good = Gateway::of(wire::snapshot(), with_hash(&content));
+    let good = Gateway::of(
+        wire::snapshot(),
+        MockResponse::Whole(200, version_2, content.clone()),
+    );
     urls.push(good.url.clone());
     transfer.snapshot(urls, &to).await.unwrap();
     assert!(fs::read(&to).unwrap() == content);

@@ -3,13 +3,13 @@
 
 use std::collections::HashMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
 use std::time::Duration;
 
-use cluster::transfer::{PackageTar, Secret, Transfer, TransferConfig, wire};
+use cluster::transfer::{FileStream, ManifestStream, Secret, Transfer, TransferConfig, wire};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
 use tokio::sync::watch;
@@ -22,11 +22,15 @@ pub(crate) enum MockResponse {
     /// Status, headers, body.
     Whole(u16, Vec<(&'static str, String)>, Vec<u8>),
     /// Sends the headers and half of the body, then closes the connection.
-    Half(Vec<u8>),
+    Half(Vec<(&'static str, String)>, Vec<u8>),
     /// Sends the headers and half of the body, then stalls.
     Stalled(Vec<u8>),
     /// Waits at the barrier twice, then responds.
     Held(Arc<Barrier>, Box<MockResponse>),
+    /// A package's manifest, and the response to the request for its files.
+    Package(Vec<u8>, Box<MockResponse>),
+    /// Sends those of these files that the request selects.
+    Files(Vec<Vec<u8>>),
 }
 
 /// A mock gateway that runs until the process ends.
@@ -62,12 +66,20 @@ impl Gateway {
 
 /// Serves one request per connection. A client that disconnects is not an error.
 fn serve(mut stream: &TcpStream, responses: &HashMap<String, MockResponse>, asked: &AtomicUsize) {
-    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    let mut reader = BufReader::new(stream);
+    let mut lines = reader.by_ref().lines().map_while(Result::ok);
     let Some(first) = lines.next() else { return };
     let headers: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
-    asked.fetch_add(1, Ordering::SeqCst);
     let proved = headers.contains(&format!("authorization: Bearer {SECRET}"));
     let path = first.split(' ').nth(1).unwrap_or_default();
+    // Both requests for a package count as one. The second has a selection of one byte.
+    if let Some(package) = path.strip_suffix("/files") {
+        let mut selection = [0];
+        let _ = reader.read_exact(&mut selection);
+        let _ = send(&mut stream, files_of(&responses[package], selection[0]));
+        return;
+    }
+    asked.fetch_add(1, Ordering::SeqCst);
     let response = match responses.get(path) {
         Some(response) if proved => response.clone(),
         None if proved => missing(),
@@ -76,13 +88,23 @@ fn serve(mut stream: &TcpStream, responses: &HashMap<String, MockResponse>, aske
     let _ = send(&mut stream, response);
 }
 
+fn files_of(response: &MockResponse, selection: u8) -> MockResponse {
+    match response {
+        MockResponse::Held(_, inner) | MockResponse::Package(_, inner) => {
+            files_of(inner, selection)
+        }
+        MockResponse::Files(all) => {
+            let selected = (0..all.len()).filter(|index| (selection >> index) & 1 == 1);
+            whole(selected.flat_map(|index| all[index].clone()).collect())
+        }
+        other => other.clone(),
+    }
+}
+
 fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> {
     match response {
         MockResponse::Whole(status, headers, body) => {
-            let headers: String = headers
-                .iter()
-                .map(|(name, value)| format!("{name}: {value}\r\n"))
-                .collect();
+            let headers = header_lines(&headers);
             let length = body.len();
             write!(
                 stream,
@@ -90,9 +112,9 @@ fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> 
             )?;
             stream.write_all(&body)
         }
-        MockResponse::Half(body) => send_half(stream, &body),
+        MockResponse::Half(headers, body) => send_half(stream, &header_lines(&headers), &body),
         MockResponse::Stalled(body) => {
-            send_half(stream, &body)?;
+            send_half(stream, "", &body)?;
             std::thread::sleep(Duration::from_secs(60));
             Ok(())
         }
@@ -101,12 +123,31 @@ fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> 
             barrier.wait();
             send(stream, *response)
         }
+        MockResponse::Files(all) => send(stream, whole(all.concat())),
+        MockResponse::Package(manifest, _) => {
+            let limit = r#"{"limit":{"secs":1,"nanos":500000000}}"#;
+            let headers = vec![
+                ("content-type", wire::MANIFEST.to_owned()),
+                (wire::TIME_LIMITS, limit.to_owned()),
+            ];
+            send(stream, MockResponse::Whole(200, headers, manifest))
+        }
     }
 }
 
-fn send_half(stream: &mut impl Write, body: &[u8]) -> std::io::Result<()> {
+fn header_lines(headers: &[(&str, String)]) -> String {
+    headers
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}\r\n"))
+        .collect()
+}
+
+fn send_half(stream: &mut impl Write, headers: &str, body: &[u8]) -> std::io::Result<()> {
     let length = body.len();
-    write!(stream, "HTTP/1.1 200 X\r\ncontent-length: {length}\r\n\r\n")?;
+    write!(
+        stream,
+        "HTTP/1.1 200 X\r\n{headers}content-length: {length}\r\n\r\n"
+    )?;
     stream.write_all(&body[..length / 2])?;
     stream.flush()
 }
@@ -162,7 +203,9 @@ impl Fixture {
 pub(crate) struct Package {
     pub(crate) id: ProblemId,
     pub(crate) hash: ContentHash,
-    pub(crate) tar: Vec<u8>,
+    manifest: Vec<u8>,
+    /// The contents of its files, in the order of the manifest.
+    pub(crate) files: Vec<Vec<u8>>,
 }
 
 impl Package {
@@ -173,15 +216,17 @@ impl Package {
         fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
         fs::write(root.join("data/secret/1.in"), input).unwrap();
         fs::write(root.join("data/secret/1.ans"), "3\n").unwrap();
-        let mut tar = PackageTar::of(&root, &packages::Leniency::default()).unwrap();
-        let mut bytes = Vec::new();
-        while let Some(piece) = tar.next_piece().unwrap() {
-            bytes.extend(piece);
-        }
+        let members = || packages::members(&root, &packages::Leniency::default()).unwrap();
+        let mut manifest = ManifestStream::new(members());
+        let content = |selection: u8| {
+            let mut file = FileStream::new(members(), &[selection]);
+            joined(|| file.next_piece().unwrap())
+        };
         Self {
             id: ProblemId("sum".to_owned()),
             hash: packages::content_hash(&root).unwrap(),
-            tar: bytes,
+            manifest: joined(|| manifest.next_piece().unwrap()),
+            files: [1, 2, 4].map(content).into(),
         }
     }
 
@@ -190,10 +235,15 @@ impl Package {
     }
 
     pub(crate) fn sent(&self) -> MockResponse {
-        let limit = (
-            wire::TIME_LIMITS,
-            r#"{"limit":{"secs":1,"nanos":500000000}}"#.to_owned(),
-        );
-        MockResponse::Whole(200, vec![limit], self.tar.clone())
+        self.with_files(MockResponse::Files(self.files.clone()))
     }
+
+    /// Returns the right manifest, followed by this response.
+    pub(crate) fn with_files(&self, files: MockResponse) -> MockResponse {
+        MockResponse::Package(self.manifest.clone(), Box::new(files))
+    }
+}
+
+fn joined(next_piece: impl FnMut() -> Option<Vec<u8>>) -> Vec<u8> {
+    std::iter::from_fn(next_piece).flatten().collect()
 }

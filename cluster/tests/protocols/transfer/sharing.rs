@@ -5,19 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::problems::{Entry, Mark, ProblemLibrary, VersionState};
-use cluster::gateway::{Peer, Sharing};
-use cluster::transfer::wire;
+use cluster::gateway::Sharing;
 use judging::ids::{ProblemId, Timestamp};
 use supervision::clock::SystemClock;
-use tokio::sync::watch;
 
-use crate::transfer::fixture::{Fixture, Gateway, MockResponse, Package, whole};
+use crate::transfer::fixture::{Fixture, Gateway, MockResponse, Package};
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Builds a gateway's package list, with each package as a separate problem, uploaded in this
-/// order.
-fn list(packages: &[(&str, &Package)]) -> MockResponse {
+/// Lists each package as a separate problem, uploaded in this order.
+fn list(packages: &[(&str, &Package)]) -> Vec<Entry> {
     let entry = |(at, (problem, package)): (i64, &(&str, &Package))| Entry {
         problem: ProblemId((*problem).to_owned()),
         hash: package.hash,
@@ -27,16 +24,7 @@ fn list(packages: &[(&str, &Package)]) -> MockResponse {
             fate: VersionState::Uploaded,
         },
     };
-    let entries: Vec<Entry> = (1..).zip(packages).map(entry).collect();
-    whole(serde_json::to_vec(&entries).unwrap())
-}
-
-fn peer(name: &str, gateway: &Gateway) -> Peer {
-    Peer {
-        name: name.to_owned(),
-        url: gateway.url.clone(),
-        inventory: "of another".to_owned(),
-    }
+    (1..).zip(packages).map(entry).collect()
 }
 
 async fn comes(library: &ProblemLibrary, problem: &str) {
@@ -57,20 +45,20 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
     let [good, slow, forged] = ["1 2\n", "2 1\n", "3 0\n"].map(Package::new);
     let all = [("good", &good), ("slow", &slow), ("forged", &forged)];
     let first = Gateway::start(HashMap::from([
-        (wire::inventory(), list(&all)),
         (good.path(), good.sent()),
-        (slow.path(), MockResponse::Stalled(slow.tar.clone())),
+        (
+            slow.path(),
+            slow.with_files(MockResponse::Stalled(slow.files.concat())),
+        ),
         (forged.path(), good.sent()),
     ]));
-    let mute = Gateway::of(wire::inventory(), MockResponse::Stalled(vec![b' '; 100]));
-    let fixture = Fixture::new(&[&mute, &first]);
+    let empty = Gateway::start(HashMap::new());
+    let fixture = Fixture::new(&[&empty, &first]);
     let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
     let uploads = fixture.dir.path().join("packages");
     library.open_uploads(&uploads).unwrap();
-    let (peers, receiver) = watch::channel(vec![peer("mute", &mute), peer("first", &first)]);
+    library.adopt(&list(&all).into());
     let sharing = Sharing {
-        name: "own".to_owned(),
-        peers: receiver,
         transfer: fixture.open(),
         library: library.clone(),
         clock: SystemClock::shared(),
@@ -86,13 +74,11 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
         assert!(library.current(&problem.into()).is_err(), "{problem}");
     }
     let second = Gateway::start(HashMap::from([
-        (wire::inventory(), list(&all)),
         (slow.path(), slow.sent()),
         (forged.path(), forged.sent()),
     ]));
-    let urls = [&mute, &first, &second].map(|gateway| gateway.url.clone());
+    let urls = [&empty, &first, &second].map(|gateway| gateway.url.clone());
     fixture.gateways.send_replace(urls.to_vec());
-    peers.send_replace(vec![peer("first", &first), peer("second", &second)]);
     comes(&library, "slow").await;
     comes(&library, "forged").await;
     let package = library.get(&"forged".into()).unwrap();

@@ -80,7 +80,6 @@ impl Service {
                 account: self.access().account_id(tenant, user)?,
                 unnamed: person.owner.unnamed.clone(),
             };
-            // These come first, because beside an older gateway the writes are separate steps.
             tx.set(&FOLLOW_UPS.key([&key]), &follow_up);
             let keys = self.write_erasures(&mut tx, &person, follow_up.at)?;
             let account = self.access().erase_account(&mut tx, caller, tenant, user)?;
@@ -136,7 +135,7 @@ impl Service {
             user: user.into(),
         };
         self.write_erasures(&mut tx, &person, until)?;
-        // Beside an older gateway, a crash may have interrupted the first commit.
+        // Versions up to 0.4.0 could be interrupted before they had removed the account.
         if self.access().account_id(tenant, user)? == account {
             self.access()
                 .erase_account(&mut tx, &Caller::command("server"), tenant, user)?;

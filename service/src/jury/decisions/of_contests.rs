@@ -104,7 +104,6 @@ impl Service {
         (action, detail): (&str, String),
     ) -> Result<Plan, Refusal> {
         check_provisional(contest)?;
-        self.check_rejudging_support().await?;
         let (id, action) = (&contest.id, format!("decision.{action}"));
         let detail = format!("{detail} ({token}.{id})");
         audit::add(&mut tx, caller, Subject::Contest(id), &action, &detail);

@@ -159,7 +159,6 @@ impl Service {
     ) -> Result<Plan, Refusal> {
         let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
         contest.as_deref().map(check_provisional).transpose()?;
-        self.check_rejudging_support().await?;
         let subject = match &contest {
             Some(contest) => Subject::Contest(&contest.id),
             None => Subject::Tenant(head.tenant.owner()),

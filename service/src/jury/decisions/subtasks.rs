@@ -30,7 +30,7 @@ impl Service {
         id: &str,
         request: Request<'_>,
     ) -> Result<Action, Refusal> {
-        self.check_subtask_support(head.contest.as_ref()).await?;
+        self.check_subtask_support(head.contest.as_ref())?;
         let known = self.jury.store.amendments(head.id)?.into_iter();
         let known = Vec::from_iter(known.take_while(|it| it.id != id));
         let current = Current {
@@ -61,7 +61,7 @@ impl Service {
         id: &str,
         request: Request<'_>,
     ) -> Result<Action, Refusal> {
-        self.check_subtask_support(Some(contest)).await?;
+        self.check_subtask_support(Some(contest))?;
         let known = result.amendments.into_iter().take_while(|it| it.id != id);
         let outcome = result.outcome.amended(&Vec::from_iter(known));
         let scheme = self
@@ -73,13 +73,13 @@ impl Service {
         action(&scheme.ok_or_else(no_subtasks)?, &outcome, request)
     }
 
-    async fn check_subtask_support(&self, contest: Option<&ContestId>) -> Result<(), Refusal> {
+    fn check_subtask_support(&self, contest: Option<&ContestId>) -> Result<(), Refusal> {
         let contest = contest.and_then(|id| self.find_contest(id));
         if contest.is_some_and(|it| it.settings.has_legacy_scoring()) {
             let sentence = "the contest keeps older scoring rules; update its scoringVersion first";
             return Err(Refusal::Conflict(sentence.to_owned()));
         }
-        self.check_scoring_support(2).await
+        Ok(())
     }
 }
 

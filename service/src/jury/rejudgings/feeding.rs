@@ -207,7 +207,7 @@ impl Service {
             feeds.all.push_back(feed);
         }
         if !copies.is_empty() {
-            self.check_rejudging_support().await?;
+            self.check_member_versions()?;
             let append = |events| self.jury.log.append(events);
             store
                 .together(|| try_join_all(Vec::from_iter(copies.into_iter().map(append))))

@@ -114,7 +114,6 @@ impl Service {
             for contest in contests.filter_map(|id| self.find_contest(id)) {
                 check_provisional(&contest)?;
             }
-            self.check_rejudging_support().await?;
             let mut amendments = Vec::new();
             for member in self.rejudged(caller, id).await? {
                 match member.fate {
@@ -134,12 +133,7 @@ impl Service {
             );
             tx.delete(&OPEN_MARKS.key([&id]));
             tx.commit().await?;
-            let found = self.reloaded(found).await?;
-            match found.status {
-                Applied => Ok(found.into()),
-                // Beside an older gateway, a discard may have come first in the log.
-                status => Err(not_while(status, "applied")),
-            }
+            Ok(self.reloaded(found).await?.into())
         })
         .await
     }
@@ -160,7 +154,6 @@ impl Service {
                 );
                 tx.delete(&OPEN_MARKS.key([&id]));
                 tx.commit().await?;
-                // Beside an older gateway, amendments may have come first in the log.
                 found = self.reloaded(found).await?;
             }
             match found.status {

@@ -160,7 +160,7 @@ impl Reader {
     /// Returns the status without counting the progress, so it is never `Ready`.
     pub(super) fn state(&self, id: &str) -> Result<(RejudgingStatus, Option<End>), Refusal> {
         let end = |key: TypedKey<End>| self.records.get(&key);
-        // Beside an older gateway, both marks can be written, and the amendments show which won.
+        // Version 0.2.0 could write both marks, and the amendments show which won.
         // Read in this order, a discard that lost is never reported.
         let discarded = end(DISCARD_MARKS.key([&id]))?;
         let has_amended = self.store.was_applied(id)?;

@@ -229,7 +229,7 @@ impl ImportRunner {
         {
             return Ok(version);
         }
-        // Beside an older gateway, a crash can separate the version from the end of its job.
+        // Another request may have uploaded the same version.
         let is_stored = service.problems.library.in_use(id) == Some(held.package.hash);
         let superseded = self.superseded(job).filter(|_| !is_stored);
         if let Some(reason) = service.stop_reason(&record)?.or(superseded) {

@@ -63,7 +63,6 @@ impl Service {
         expected: Expected,
         turn: Turn,
     ) -> Result<StartedImport, Refusal> {
-        self.check_replaces_nothing(&problem.id)?;
         let (service, by) = (Arc::clone(self), caller.clone());
         let (mut new, problem) =
             blocking(move || Ok((service.describe(&by, &problem)?, problem))).await?;

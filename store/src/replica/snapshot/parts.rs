@@ -1,4 +1,4 @@
-//! The parts of a snapshot, and the reading functions that both of its versions use.
+//! The parts of a snapshot, and the functions that read them.
 
 use std::io::Read;
 
@@ -11,7 +11,6 @@ const MAX_PART_BYTES: u64 = 1 << 30;
 
 /// A piece of a snapshot that is being read.
 pub(super) enum Part {
-    Row(Vec<u8>, Vec<u8>),
     /// Rows as [`crate::ExportSink::rows`] receives them.
     Rows(Vec<u8>),
     Artifact(ContentHash, Vec<u8>),

@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use lapin::BasicProperties;
 use serde_json::{Value, json};
 
-use super::looks::system;
 use super::replies::{order, producer, wait_for_reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::owners::check_isolation;
-use crate::common::people::{Caller, admin, assert_disconnected, try_admin};
+use crate::common::people::{Caller, admin, assert_disconnected};
 use crate::common::waiting::within;
 
 #[test]
@@ -95,28 +93,4 @@ fn two_tenants_keep_their_problems_apart_at_two_gateways() {
     let body = json!({"problem": "twin", "language": "bash", "source": "echo 3"});
     let reply = wait_for_reply(&wire, &order(&wire, &fixture, &body), "done");
     assert_eq!([&reply["problem"], &reply["verdict"]], ["twin", "WA"]);
-}
-
-#[test]
-fn no_account_is_made_beside_a_gateway_that_would_stay_open() {
-    let fixture = Fixture::new();
-    let gateway = fixture.gateway("g1");
-    let message = json!({"role": "gateway", "name": "elder", "version": "0"}).to_string();
-    let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let exchange = fixture.topology.live_exchange();
-    fixture
-        .wire()
-        .publish(&exchange, "host.gateway.elder", kind, message.as_bytes());
-    within("it is heard", WAIT_TIMEOUT, || {
-        system(&gateway).to_string().contains("elder")
-    });
-    waits_for_the_upgrade_of(&gateway, "elder");
-}
-
-pub(super) fn waits_for_the_upgrade_of(gateway: &Member, name: &str) {
-    let message = String::from_utf8(try_admin(&gateway.start.data, "init").stderr).unwrap();
-    assert!(
-        message.contains(&format!("gateway {name} ")) && message.contains("(upgrade_unfinished)"),
-        "{message}"
-    );
 }

@@ -56,12 +56,12 @@ fn teams_take_turns_after_a_restart_of_their_gateway() {
 }
 
 #[test]
-fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
+fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
     let fixture = Fixture::new();
     let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
     let _host = fixture.judgehost("j1");
     let samples = json!({"problem": "sum", "source": "echo 3", "samplesOnly": true});
-    let id = submit(&first, samples.clone());
+    let id = submit(&first, samples);
     assert_eq!(verdict(&second, &id, WAIT_TIMEOUT), "AC");
     assert_eq!(view(&second, &id)["samplesOnly"], true);
 
@@ -92,7 +92,7 @@ fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
     ];
     assert_eq!(found, ["AC", "42\n", "42"]);
 
-    // A judgehost that announces no abilities stands in for an old one. It is also very slow.
+    // An announcement stands in for a very slow judgehost.
     within("j1 is calibrated", WAIT_TIMEOUT, || {
         system(&first)["calibration"][0]["judgehost"] == "j1"
     });
@@ -120,7 +120,4 @@ fn testcases_are_selected_on_judgehosts_unless_one_is_too_old() {
         ],
         [false, true, true]
     );
-    let refused = offer(&first, samples);
-    refused.refused(503, "upgrade_unfinished");
-    assert!(refused.text.contains("judgehost old"), "{refused:?}");
 }

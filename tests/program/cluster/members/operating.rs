@@ -97,6 +97,7 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
     std::fs::remove_file(host.start.data.join("drained")).unwrap();
     host.start_again();
     fails_readiness(&host, "drained");
+    becomes(&first, "j1", "state", "drained");
     assert!(!run(&first, "status", 0, "Languages of j1").contains("have this name"));
     // Without a gateway, the judgehost remembers it.
     first.kill();
@@ -132,7 +133,7 @@ fn an_older_gateway_returns(fixture: &Fixture, gateway: &Member) {
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
     let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
     wire.publish(&exchange, "host.gateway.old", kind, message.as_bytes());
-    shows(gateway, "gateway old: it cannot read commits");
+    shows(gateway, "gateway old: it is older than 0.4.0");
     run(gateway, "drain old", 2, "cannot be drained");
 }
 
@@ -207,6 +208,8 @@ fn a_judgehost_is_draining_while_it_has_a_workspace_and_is_unlisted_once_it_is_g
     let start = fixture.member("judgehost", "j1");
     let mut host = fixture.start(start.set("workspaces.host=true"));
     gateway.logs("a workspace host connected", WAIT_TIMEOUT);
+    // The host's connection can precede its first announcement.
+    becomes(&gateway, "j1", "state", "ready");
     let id = workspaces::make(gateway.url(), &json!({}));
     run(&gateway, "drain j1 --json", 0, r#""confirmed":true"#);
     assert_eq!(status(&gateway)["members"][2]["state"], "draining");

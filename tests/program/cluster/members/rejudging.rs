@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use lapin::BasicProperties;
 use serde_json::{Value, json};
 
 use super::feeds::{add_feed, tenants};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
-use crate::common::http::{Client, post};
+use crate::common::http::Client;
 use crate::common::owners::once;
 use crate::common::random::Random;
 use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect};
@@ -34,21 +33,6 @@ fn restart(member: &mut Member, random: &mut Random, within_ms: usize) {
     member.kill();
     member.start_again();
     member.ready();
-}
-
-/// Asserts that a rejudging is refused with the name of an older member.
-pub(super) fn waits_for_the_upgrade_of(gateway: &Member, names: &[&str]) {
-    let refused = post(
-        gateway.url(),
-        "/api/v1/rejudgings",
-        &json!({"problem": "sum"}),
-        &[],
-    );
-    refused.refused(503, "upgrade_unfinished");
-    assert!(
-        names.iter().any(|name| refused.text.contains(name)),
-        "{refused:?}"
-    );
 }
 
 #[test]
@@ -183,52 +167,4 @@ fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
     once(200, || jury.who.get(third.url(), &path));
     all_show(&jury, &[&first, &second, &third], &ids, &expected);
     assert!(jury.row(third.url(), "otters")["totalTime"].as_u64() > Some(900));
-}
-
-#[test]
-fn an_older_member_is_named() {
-    let fixture = Fixture::new();
-    let gateway = fixture.gateway("g1");
-    let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
-    let start = || {
-        post(
-            gateway.url(),
-            "/api/v1/rejudgings",
-            &json!({"language": "c"}),
-            &[],
-        )
-    };
-    assert_eq!(start().status, 202);
-    // A member that announces only the abilities of an older version stands in for it.
-    for (role, reads) in [
-        ("judgehost", json!([])),
-        ("gateway", json!(["package", "webhook"])),
-    ] {
-        let announce = |reads: &Value| {
-            let member = json!({"role": role, "name": "old", "version": "0", "reads": reads});
-            let properties = BasicProperties::default().with_type("member.announced.v1".into());
-            wire.publish(
-                &exchange,
-                &format!("host.{role}.old"),
-                properties,
-                member.to_string().as_bytes(),
-            );
-        };
-        announce(&reads);
-        once(503, || {
-            let response = start();
-            if let Some(id) = response.json()["id"].as_str() {
-                post(
-                    gateway.url(),
-                    &format!("/api/v1/rejudgings/{id}/discard"),
-                    &json!({}),
-                    &[],
-                );
-            }
-            response
-        });
-        waits_for_the_upgrade_of(&gateway, &[&format!("{role} old")]);
-        announce(&json!(judging::records::KINDS));
-        once(202, start);
-    }
 }

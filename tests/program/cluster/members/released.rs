@@ -1,20 +1,19 @@
-//! Compatibility with released versions, which `deploy/test upgrade` builds.
+//! Members of 0.4.0, which `deploy/test upgrade` builds, beside those of this version.
 
-mod histories;
-mod previous;
+mod rounds;
+
+use std::time::Duration;
 
 use serde_json::json;
 
-use super::looks::view;
-use super::records::{agree, digest, of_the_future, write_concurrently};
-use super::uploads::{all_have, upload, versions};
+use super::agreement::compare_equal;
+use super::records::{agree, write_concurrently};
+use super::uploads::{all_have, upload};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
-use crate::common::http::post;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::server::GAVEL;
-use crate::common::waiting::within;
 
 fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
     let mut start = fixture.member(role, name);
@@ -22,7 +21,7 @@ fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
     start.program = program
         .expect("GAVEL_TEST_RELEASED is what deploy/released prints")
         .into();
-    let member = fixture.start(start);
+    let member = fixture.start(start.set("admission.address_bucket.burst=1000000"));
     member.ready();
     member
 }
@@ -35,89 +34,67 @@ fn upgrade(member: &mut Member) {
 }
 
 #[test]
-fn a_rolling_upgrade_loses_nothing_and_ends_with_the_same_records() {
+fn a_rolling_upgrade_under_load_loses_nothing_and_needs_no_snapshot() {
     let fixture = Fixture::new();
     let [mut first, mut last] = ["g1", "g2"].map(|name| released(&fixture, "gateway", name));
     let mut host = released(&fixture, "judgehost", "j1");
     let early = upload(&fixture, &first, "early", "42");
     let taken = [Program::right("old"), Program::wrong("old")].map(|one| fixture.submit(&one));
-    let before = fixture.all_agree(&[&first, &last], &taken);
+    fixture.all_agree(&[&first, &last], &taken);
 
-    // One opens the old store, one reads the old stream.
+    // One opens the old store, and one reads the old stream.
+    let load = Load::start(&fixture.directory, Duration::from_secs(1));
     upgrade(&mut first);
     let fresh = fixture.gateway("g3");
-    let mut upgraded = fixture.all_agree(&[&first, &fresh], &taken);
-    // These fields are newer than the first release.
-    for submission in upgraded.submissions.values_mut() {
-        let is_accepted = submission["verdict"] == "AC";
-        let fields = submission.as_object_mut().unwrap();
-        assert_eq!(fields.remove("solved"), Some(json!(is_accepted)));
-        assert_eq!(fields.remove("maxScore"), Some(json!(null)));
-    }
-    for after in [upgraded, fixture.all_agree(&[&last], &taken)] {
-        assert_eq!(after.submissions, before.submissions);
-        assert_eq!(after.events, before.events);
-        assert_eq!(after.last_seq, before.last_seq);
-    }
-
-    let load = Load::start(&fixture.directory, std::time::Duration::from_millis(300));
     write_concurrently(&fixture, &[&first, &fresh, &last], "mixed");
-    within("uploads travel the old way", WAIT_TIMEOUT, || {
-        [&first, &fresh, &last]
-            .iter()
-            .all(|one| versions(one, "mixed").len() == 10)
-    });
-    within(
-        "the new gateways have the same records",
-        WAIT_TIMEOUT,
-        || digest(&first) == digest(&fresh),
-    );
-    super::access::waits_for_the_upgrade_of(&first, "g2");
-    super::rejudging::waits_for_the_upgrade_of(&first, &["gateway g2", "judgehost j1"]);
-    let id = fixture.submit(&Program::asleep("cancelled", 5.0)).id;
-    let cancelled = post(
-        first.url(),
-        &format!("/api/v1/submissions/{id}/cancel"),
-        &json!({}),
-        &[],
-    );
-    assert_eq!(cancelled.status, 200, "{cancelled:?}");
-    assert_eq!(verdict(&last, &id, WAIT_TIMEOUT), "JE");
-
-    post(
-        first.url(),
-        "/api/v1/runs",
-        &json!({"language": "bash", "source": ""}),
-        &[],
-    )
-    .refused(503, "upgrade_unfinished");
+    agree(&[&first, &fresh, &last], "mixed", 10);
+    compare_equal(&first, 3);
     upgrade(&mut last);
-    // The run waits for a judgehost that supports runs.
-    let run = super::runs::submit_run(&last, "kept");
+    load.take(10);
     upgrade(&mut host);
-    assert_eq!(super::runs::stdout(&last, &run), "kept");
     let all = [&first, &fresh, &last];
-    write_concurrently(&fixture, &all, "late");
-    agree(&all, "late", 10);
-    agree(&all, "mixed", 10);
     all_have(&all, "early", &[&early]);
-    assert_eq!(view(&last, &id), cancelled.json());
+    compare_equal(&first, 3);
     fixture.nothing_lost(&all, &load.stop());
+    fixture.all_agree(&all, &taken);
+    for gateway in all {
+        assert!(!gateway.log().contains("snapshot"));
+    }
 }
 
+/// Version 0.4.0 refuses these requests while a member does not announce what they need.
 #[test]
-fn what_a_gateway_passed_over_is_read_before_it_is_ready() {
+fn a_released_gateway_refuses_nothing_beside_newer_members() {
     let fixture = Fixture::new();
-    let (first, mut late) = (fixture.gateway("g1"), released(&fixture, "gateway", "g2"));
-    of_the_future(&fixture, "ev.record");
-    let id = fixture.submit(&Program::right("behind the record")).id;
-    for gateway in [&first, &late] {
-        view(gateway, &format!("{id}?min_offset=1"));
-    }
-    drop(first);
-    for _ in 0..2 {
-        upgrade(&mut late);
-        assert!(late.log().contains("a record of an unknown kind is kept"));
-        assert_eq!(late.log().matches("reading the stream again").count(), 1);
-    }
+    let new = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let old = released(&fixture, "gateway", "g2");
+    let send = |path: &str, body: serde_json::Value| {
+        let response = crate::common::http::post(old.url(), &format!("/api/v1/{path}"), &body, &[]);
+        assert!(response.status < 300, "{path}: {response:?}");
+        response.json()
+    };
+    // The first commit comes from this version.
+    super::staleness::create(&new, "first");
+    let contest = send(
+        "contests",
+        json!({"name": "Exam", "startTime": "2099-01-01T09:00:00Z", "duration": "1h",
+            "scoreboardVisibility": "staff"}),
+    );
+    assert_eq!(contest["scoringVersion"], 2);
+    let function = json!({"name": "lambda", "parameters": [], "returns": "char"});
+    let testcases = json!([{"args": [], "expected": "a", "sample": true}]);
+    send(
+        "problems",
+        json!({"id": "f", "function": function, "testcases": testcases}),
+    );
+    send(
+        "submissions",
+        json!({"problem": "f", "language": "python3", "source": "pass", "samplesOnly": true}),
+    );
+    send("rejudgings", json!({"language": "c"}));
+    let run = super::runs::submit_run(&old, "kept");
+    assert_eq!(super::runs::stdout(&new, &run), "kept");
+    let status = super::looks::system(&new);
+    assert_eq!(status["cluster"]["warnings"], json!([]));
 }

@@ -1,12 +1,7 @@
 //! Problems are uploaded to one gateway and deleted at another. All gateways learn of it soon,
 //! including one that was down.
 
-use std::io::{Read, Write};
-use std::net::TcpListener;
 use std::time::{Duration, Instant};
-
-use lapin::BasicProperties;
-use serde_json::json;
 
 use super::looks::get;
 use crate::cluster::fixture::client::{self, Program};
@@ -164,56 +159,4 @@ fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
     first.kill();
     assert_eq!(judged(&wiped, "adding", "the first one is gone"), "AC");
     assert_eq!(judged(&away, "adding", "the first one is still gone"), "AC");
-}
-
-/// Starts a fake gateway that lists a package but never sends it, and returns its URL.
-fn slow_gateway(problem: &str) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    let hash = "ab".repeat(32);
-    let list = json!([{ "problem": problem, "hash": hash, "at": 1, "fate": "uploaded" }]);
-    let list = list.to_string();
-    std::thread::spawn(move || {
-        let mut held = Vec::new();
-        for stream in listener.incoming() {
-            let mut stream = stream.unwrap();
-            let mut asked = [0; 4096];
-            let length = stream.read(&mut asked).unwrap_or(0);
-            if asked[..length].starts_with(b"GET /cluster/v1/inventory ") {
-                let length = list.len();
-                let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n");
-                // The client may have disconnected.
-                let _ = stream.write_all((head + &list).as_bytes());
-            }
-            held.push(stream);
-        }
-    });
-    url
-}
-
-#[test]
-fn a_submission_that_comes_before_its_package_is_told_to_come_again() {
-    let fixture = Fixture::new();
-    let gateway = fixture.gateway("g1");
-    let program = Program {
-        problem: "coming",
-        ..Program::right("early")
-    };
-    let submit = || client::submit(gateway.url(), &program, None).unwrap();
-    assert_eq!(submit().status, 422);
-    let message = json!({
-        "role": "gateway", "name": "slow", "version": "0", "url": slow_gateway("coming"), "inventory": "another",
-    });
-    let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let exchange = fixture.topology.live_exchange();
-    let message = message.to_string();
-    let wire = fixture.wire();
-    wire.publish(&exchange, "host.gateway.slow", kind, message.as_bytes());
-    let mut reply = submit();
-    within("the package is on its way", WAIT_TIMEOUT, || {
-        reply = submit();
-        reply.status != 422
-    });
-    assert_eq!(reply.status, 503, "{reply:?}");
-    assert_eq!(reply.retry_after.as_deref(), Some("1"));
 }

@@ -1,4 +1,4 @@
-//! The scores that 0.2.0 has stored or judged, at two gateways.
+//! The scores that 0.4.0 has finalised, at two gateways.
 
 use std::sync::Arc;
 
@@ -6,18 +6,17 @@ use judging::ids::Timestamp;
 use judging::times::format_time;
 use serde_json::{Value, json};
 
-use super::{Operator, previous, upgrade};
+use super::{Operator, released, upgrade};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::cluster::members::replies::{delayed_order, producer, wait_for_reply};
-use crate::common::people::{Caller, admin};
-use crate::common::server::GAVEL;
+use crate::common::people::admin;
 use crate::common::waiting::within;
 
 #[test]
 fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
     let fixture = Fixture::new();
-    let mut first = previous(&fixture, "gateway", "g1");
-    let _host = previous(&fixture, "judgehost", "j1");
+    let mut first = released(&fixture, "gateway", "g1");
+    let _host = released(&fixture, "judgehost", "j1");
     admin(&first.start.data, "init");
     admin(
         &first.start.data,
@@ -29,37 +28,13 @@ fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
         gateway: name.to_owned(),
         bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
     });
-    let [kept, gone] = ["kept", "gone"].map(|id| one.play(id));
-    one.write("DELETE", &gone, &Value::Null);
-    let mut last = previous(&fixture, "gateway", "g2");
-    within("0.2.0 has lost the subtasks", WAIT_TIMEOUT, || {
-        Caller::of(&key).get(last.url(), "contests/gone").status == 200
-            && other.total("gone") == 60.0
-    });
-
-    // The first start is killed while it may be storing the rules.
-    assert!(first.terminate(WAIT_TIMEOUT).success());
-    first.start.program = GAVEL.into();
-    first.start_again();
-    first.kill();
-    first.start_again();
-    first.ready();
-    one.write("DELETE", &kept, &Value::Null);
-    upgrade(&mut last);
-    // Not even the return of the lost version changes final scores.
-    other.write("POST", "problems", &problem("gone"));
-    let new = other.play("new");
-    one.write("DELETE", &new, &Value::Null);
+    let version = one.play("final");
     upgrade(&mut first);
+    one.write("DELETE", &version, &Value::Null);
+    let _last = released(&fixture, "gateway", "g2");
     for operator in [&one, &other] {
-        for (id, total) in [("kept", 100.0), ("gone", 60.0), ("new", 10.0)] {
-            assert_eq!(operator.total(id), total, "{id} at {}", operator.gateway);
-            let check = operator.read(&format!("contests/{id}/check")).to_string();
-            assert_eq!(check.contains("scores_estimated"), id == "gone", "{check}");
-        }
+        assert_eq!(operator.total("final"), 10.0, "at {}", operator.gateway);
     }
-    one.write("POST", "contests/kept/reopen", &Value::Null);
-    assert_eq!(other.total("kept"), 10.0);
     delayed_submissions_change_nothing(&fixture, [&one, &other]);
 }
 
@@ -70,18 +45,17 @@ fn delayed_submissions_change_nothing(fixture: &Fixture, both: [&Operator; 2]) {
         wait_for_reply(&wire, &delayed_order(&wire, fixture, &body), status)
     };
     let tries = |at: &Operator| {
-        at.read("contests/new/scoreboard")["rows"][0]["problems"][0]["numJudged"].take()
+        at.read("contests/final/scoreboard")["rows"][0]["problems"][0]["numJudged"].take()
     };
-    assert_eq!(send("gone", "rejected")["error"]["code"], "contest_over");
-    send("new", "done");
+    send("final", "done");
     assert_eq!(both.map(tries), [2, 2]);
     assert!(
         both[1]
-            .read("contests/new/check")
+            .read("contests/final/check")
             .to_string()
             .contains("stored_after_final")
     );
-    both[0].write("POST", "contests/new/reopen", &Value::Null);
+    both[0].write("POST", "contests/final/reopen", &Value::Null);
     assert_eq!(both.map(tries), [3, 3]);
 }
 

@@ -1,7 +1,5 @@
-//! A rolling upgrade under load from 0.2.0, the last version without commits.
+//! A rolling upgrade while operators change problems, contests and keys.
 
-mod identities;
-mod rosters;
 mod scores;
 
 use std::sync::Arc;
@@ -10,7 +8,7 @@ use std::thread::JoinHandle;
 
 use serde_json::{Value, json};
 
-use super::upgrade;
+use super::{released, upgrade};
 use crate::cluster::fixture::member::{Directory, Member};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{Client, Response};
@@ -18,75 +16,30 @@ use crate::common::people::{Caller, admin};
 use crate::common::waiting::within;
 
 #[test]
-fn commits_start_after_the_last_gateway_and_nothing_is_lost() {
+fn no_change_is_lost_and_a_gateway_that_was_away_catches_up() {
     let fixture = Fixture::new();
     let [mut first, mut last, mut away] =
-        ["g1", "g2", "g3"].map(|name| previous(&fixture, "gateway", name));
-    let mut host = previous(&fixture, "judgehost", "j1");
+        ["g1", "g2", "g3"].map(|name| released(&fixture, "gateway", name));
+    let mut host = released(&fixture, "judgehost", "j1");
     let [at_first, at_last, at_away] = operators(&fixture, [&first, &last, &away]);
-    // This gateway leaves before any upgraded one can know of it.
     let early = at_away.write_round("early");
-    for operator in [&at_first, &at_last] {
-        within("the early round is shared", WAIT_TIMEOUT, || {
-            operator.state(&early) == complete()
-        });
-    }
     assert!(away.terminate(WAIT_TIMEOUT).success());
 
-    at_first.reuse_names("before");
-    at_last.wait_for_reused_names("before");
     let loads = [&at_first, &at_last].map(Load::start);
-    let progress = || loads.iter().for_each(Load::wait_for_rounds);
-    progress();
-    upgrade(&mut first);
-    at_last.reuse_names("at-old");
-    at_first.reuse_names("at-new");
-    at_first.wait_for_reused_names("at-old");
-    assert!(at_first.imports_tenant_wide("at-new", &at_last));
-    refuses_hidden_scoreboard(&first, &at_first);
-    progress();
-    assert!(last.terminate(WAIT_TIMEOUT).success());
-    loads[0].wait_for_rounds();
-    assert!(!at_first.has_commits(), "the stopped gateway is still old");
-    last.start.program = first.start.program.clone();
-    last.start_again();
-    within("commits start", WAIT_TIMEOUT, || {
-        at_first.has_commits() && at_last.has_commits()
-    });
-    // The old judgehost also judges the versions that commits have made.
-    let mixed = at_last.write_round("mixed");
-    at_first.has(&mixed);
-    at_last.reuse_names("after");
-    assert!(!at_last.imports_tenant_wide("after", &at_first));
-    let identities = at_first.identities();
-    assert_eq!(at_last.identities(), identities);
-    progress();
-    upgrade(&mut host);
-    progress();
+    for member in [&mut first, &mut host, &mut last] {
+        loads.iter().for_each(Load::wait_for_rounds);
+        upgrade(member);
+    }
+    loads.iter().for_each(Load::wait_for_rounds);
     let mut rounds: Vec<Round> = loads.into_iter().flat_map(Load::stop).collect();
-    rounds.extend([early, mixed]);
+    rounds.push(early);
+    away.start_again();
+    away.ready();
     for round in &rounds {
-        at_first.has(round);
-        at_last.has(round);
+        for operator in [&at_first, &at_last, &at_away] {
+            operator.has(round);
+        }
     }
-    eprintln!("both gateways have all {} rounds", rounds.len());
-
-    old_gateway_overwrites_nothing(&mut away, [&at_first, &at_last, &at_away]);
-    for operator in [&at_first, &at_last, &at_away] {
-        assert_eq!(operator.identities(), identities);
-    }
-}
-
-/// The old gateway would show it to everybody.
-fn refuses_hidden_scoreboard(gateway: &Member, operator: &Operator) {
-    let body = json!({"name": "Exam", "startTime": "2099-01-01T09:00:00Z", "duration": "1h",
-        "scoreboardVisibility": "staff"});
-    let who = Caller::default().with("authorization", &operator.bearer);
-    within("the setting is refused", WAIT_TIMEOUT, || {
-        let response = who.send(gateway.url(), "POST /api/v1/contests", &body);
-        assert!(response.status >= 400, "{response:?}");
-        response.json()["code"] == "upgrade_unfinished"
-    });
 }
 
 /// Creates the first account and a tenant, and returns a client for each gateway.
@@ -107,56 +60,6 @@ fn operators(fixture: &Fixture, gateways: [&Member; 3]) -> [Operator; 3] {
     })
 }
 
-/// The old gateway returns and changes what commits have changed. It is then upgraded too.
-fn old_gateway_overwrites_nothing(away: &mut Member, all: [&Operator; 3]) {
-    let [at_first, at_last, at_away] = all;
-    let paths = ["problems/early", "contests/early"];
-    for path in paths {
-        at_first.write("PATCH", path, &json!({"name": "committed"}));
-    }
-    away.start_again();
-    away.ready();
-    within("the old gateway is reported", WAIT_TIMEOUT, || {
-        at_first.read("system")["cluster"]["warnings"]
-            .to_string()
-            .contains("g3")
-    });
-    for path in paths {
-        at_away.write("PATCH", path, &json!({"name": "overwritten"}));
-    }
-    // The old gateway publishes packages in the background. Judging takes longer than that.
-    let source = "read -r a b; sleep 0.7; echo $((a + b))";
-    let id = at_away.submit("sum", source);
-    let is_unchanged = |operator: &Operator| {
-        operator.wait_for_verdict(&id);
-        for path in paths {
-            assert_eq!(
-                operator.read(path)["name"],
-                "committed",
-                "{path} at {}",
-                operator.gateway
-            );
-        }
-    };
-    is_unchanged(at_first);
-    is_unchanged(at_last);
-    // It has skipped the start of the history.
-    away.may_differ = true;
-    upgrade(away);
-    all.into_iter().for_each(is_unchanged);
-}
-
-fn previous(fixture: &Fixture, role: &'static str, name: &str) -> Member {
-    let mut start = fixture.member(role, name).set("languages.only=bash");
-    let program = std::env::var_os("GAVEL_TEST_PREVIOUS");
-    start.program = program
-        .expect("GAVEL_TEST_PREVIOUS is what deploy/released 0e0a293 prints")
-        .into();
-    let member = fixture.start(start.set("admission.address_bucket.burst=1000000"));
-    member.ready();
-    member
-}
-
 /// The acknowledged writes of [`Operator::write_round`].
 struct Round {
     /// The id of the problem and of the contest.
@@ -174,7 +77,7 @@ fn complete() -> Value {
     })
 }
 
-/// A client that stays with one gateway, as 0.2.0 requires for edits.
+/// A client that stays with one gateway.
 #[derive(Clone)]
 struct Operator {
     directory: Directory,
@@ -213,12 +116,6 @@ impl Operator {
 
     fn read(&self, path: &str) -> Value {
         self.send("GET", path, &Value::Null).0.json()
-    }
-
-    fn has_commits(&self) -> bool {
-        self.read("system")["cluster"]["commits"]["started"]
-            .as_bool()
-            .unwrap()
     }
 
     fn submit(&self, problem: &str, source: &str) -> String {
