@@ -181,6 +181,20 @@ impl ProblemLibrary {
         self.contents().by_id.values().cloned().collect()
     }
 
+    /// A digest of the usable packages in the configured directories, including those that an
+    /// upload overrides.
+    #[must_use]
+    pub fn directories_digest(&self) -> ContentHash {
+        let contents = self.contents();
+        let in_use = contents.by_id.iter();
+        let in_use = in_use.filter(|(id, _)| !contents.uploaded.contains(*id));
+        let all = BTreeMap::from_iter(in_use.chain(&contents.covered));
+        let lines = all
+            .iter()
+            .map(|(id, package)| format!("{id} {}\n", package.hash));
+        ContentHash::of(String::from_iter(lines).as_bytes())
+    }
+
     /// The CPU limit of a run, before a language's factor; `None` while it is still to be measured.
     #[must_use]
     pub fn time_limit(&self, package: &ProblemPackage) -> Option<Duration> {

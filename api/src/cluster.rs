@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use actix_web::body::{BoxBody, EitherBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
-use actix_web::http::header::{self, HeaderValue};
+use actix_web::http::header::{self, HeaderName, HeaderValue};
 use actix_web::middleware::{Next, from_fn};
 use actix_web::web::Bytes;
 use actix_web::{App, Error, HttpResponse, HttpServer, web};
@@ -55,6 +55,8 @@ const CONNECTION_TIMEOUTS: ConnectionTimeouts = ConnectionTimeouts {
 pub(crate) struct ClusterState {
     /// The secret that clients must present.
     secret: Secret,
+    /// The name of this gateway, which members get with each response.
+    pub(super) name: Option<HeaderValue>,
     problems: ProblemLibrary,
     /// The store that holds the artifacts.
     store: Store,
@@ -77,6 +79,7 @@ impl ClusterState {
     pub(crate) fn new(secret: Secret, problems: ProblemLibrary, store: Store) -> Self {
         Self {
             secret,
+            name: None,
             problems,
             store,
             log: None,
@@ -168,7 +171,13 @@ async fn authorize<B: MessageBody + 'static>(
         _ => false,
     };
     if proved {
-        return Ok(next.call(request).await?.map_into_left_body());
+        let name = state.and_then(|state| state.name.clone());
+        let mut response = next.call(request).await?;
+        if let Some(name) = name {
+            let header = HeaderName::from_static(wire::GATEWAY);
+            response.headers_mut().insert(header, name);
+        }
+        return Ok(response.map_into_left_body());
     }
     let sentence =
         "the cluster secret is missing or wrong; this address is only for cluster members";

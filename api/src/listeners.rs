@@ -48,6 +48,9 @@ impl Addresses {
                 .transpose()
         };
         let is_gateway = role.has_store() && config.amqp.is_on();
+        if is_gateway {
+            check_advertised(config)?;
+        }
         let cluster_tls = Some(&config.cluster.tls).filter(|tls| is_gateway && tls.is_on());
         let foreign = Api::ports(config)
             .filter(|_| role.has_store())
@@ -129,6 +132,30 @@ impl Listeners {
     }
 }
 
+/// Refuses to announce a wildcard address, at which every member would reach its own machine.
+fn check_advertised(config: &Config) -> anyhow::Result<()> {
+    let settings = &config.cluster;
+    let Some(listen) = settings.listen.filter(|_| settings.advertise.is_empty()) else {
+        return Ok(());
+    };
+    let scheme = if settings.tls.is_on() {
+        "https"
+    } else {
+        "http"
+    };
+    let advice = match listen.port() {
+        0 => "set cluster.listen to an address of this machine".to_owned(),
+        port => format!(
+            "set cluster.advertise to {scheme}://HOST:{port}, with a name or address of this machine"
+        ),
+    };
+    anyhow::ensure!(
+        !::cluster::transfer::wire::is_wildcard(listen.ip()),
+        "cluster.listen: other members cannot connect to the wildcard address {listen}; {advice}"
+    );
+    Ok(())
+}
+
 /// Starts the admin socket, and returns when it is safe to accept clients.
 async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> {
     let (access, http) = (system.service().access(), &config.http);
@@ -187,6 +214,7 @@ fn serve_packages(
     let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
     let store = system.replica().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
+    state.name = gateway.link.name.parse().ok();
     state.copies = gateway.copies(config)?;
     state.builds = system.service().build_queue();
     let (members, speak) = (&gateway.link.members, &gateway.link.speak);

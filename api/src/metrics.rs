@@ -9,6 +9,7 @@ use std::time::Duration;
 use actix_web::{HttpResponse, web};
 use actors::breaker::BreakerState;
 use cluster::broker::BrokerState;
+use cluster::operating::FaultKind;
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
 use super::error::ApiError;
@@ -67,6 +68,7 @@ pub async fn metrics(
     // Only gateways set these. The shipped alerts expect them from a single server too.
     metrics::gauge!("gavel_agreement_age_seconds").increment(0.0);
     metrics::gauge!("gavel_stores_set_aside").increment(0.0);
+    count_cluster_faults(&system);
     if let Some(store) = system.replica() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
         metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));
@@ -87,6 +89,16 @@ pub(super) async fn render(
     HttpResponse::Ok()
         .content_type("text/plain; version=0.0.4; charset=utf-8")
         .body(handle.render())
+}
+
+/// A single server reports zeros, because the shipped alerts expect the series.
+fn count_cluster_faults(system: &System) {
+    let members = system.gateway().map(|gateway| &gateway.link.members);
+    let faults = members.map(|members| members.faults()).unwrap_or_default();
+    for (kind, label) in FaultKind::LABELS {
+        let count = faults.iter().filter(|fault| fault.kind == kind).count();
+        metrics::gauge!("gavel_cluster_faults", "kind" => label).set(count as f64);
+    }
 }
 
 fn sample_health(system: &System) {

@@ -1,16 +1,21 @@
-//! What operators see and control: the status of each member, drains and the check of secrets.
+//! What operators see and control: the status of each member, drains, and the checks of secrets
+//! and of the set-up.
 //!
 //! **Invariants**: nothing that is derived from a secret is announced. If gateways disagree about a
 //! secret, at least one of them stays ready.
 
+mod clocks;
 pub mod drains;
 pub mod erasures;
+mod faults;
 mod pauses;
 mod probe;
 mod secrets;
 mod self_check;
 mod status;
 
+pub use clocks::ClockSamples;
+pub use faults::{Fault, FaultKind, SILENT_MS};
 pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};
 pub use self_check::SelfCheck;

@@ -68,7 +68,7 @@ pub struct Cluster {
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub listen: Option<SocketAddr>,
     /// Gateways: URL at which other members reach that address. Empty: derived from
-    /// `cluster.listen`.
+    /// `cluster.listen`, which then must not be a wildcard address such as `0.0.0.0`.
     pub advertise: String,
     /// File containing the secret shared by gateways and judgehosts, at least 16 characters.
     pub secret_file: PathBuf,
@@ -249,6 +249,11 @@ fn check_urls(cluster: &Cluster, found: &mut Found) {
         "expected a URL like http://gateway:8081 or https://gateway:8081",
     );
     found.must(
+        !::cluster::transfer::wire::has_wildcard_host(advertise),
+        "cluster.advertise",
+        "must have a name or address at which other members reach this machine, not a wildcard address",
+    );
+    found.must(
         !tls.is_on() || !advertise.starts_with("http://"),
         "cluster.advertise",
         "must begin with https:// when cluster.tls.certificate is set",
@@ -337,6 +342,10 @@ mod tests {
         };
         check("http://gateway:8081", &[]);
         check("https://gateway:8081", &["cluster.ca_file"]);
+        for host in ["0.0.0.0:8081", "[::]:8081/", "[::ffff:0.0.0.0]"] {
+            check(&format!("http://{host}"), &["cluster.advertise"]);
+        }
+        check("http://[::1]:8081", &[]);
         check("gateway:8081", &["cluster.gateways", "cluster.advertise"]);
     }
 

@@ -22,6 +22,7 @@ pub mod pools;
 mod renamed;
 pub mod runs;
 pub mod share;
+mod shared_settings;
 #[cfg(test)]
 mod shipped;
 pub mod units;

@@ -286,3 +286,20 @@ tests:
           - exp_labels: {job: gavel, instance: a, severity: warning}
             exp_annotations:
               summary: A gateway has data that differs from the others.
+
+  - interval: 1m
+    input_series:
+      - series: gavel_cluster_faults{job="gavel",instance="a",kind="listener"}
+        values: 0x10 1x30
+      - series: gavel_cluster_faults{job="gavel",instance="b",kind="listener"}
+        values: 0x10 1x30
+      - series: gavel_cluster_faults{job="gavel",instance="a",kind="settings"}
+        values: 0x10 2x5 0x25
+    alert_rule_test:
+      - {eval_time: 20m, alertname: GavelClusterSetupWrong, exp_alerts: []}
+      - eval_time: 22m
+        alertname: GavelClusterSetupWrong
+        exp_alerts:
+          - exp_labels: {job: gavel, kind: listener, severity: warning}
+            exp_annotations:
+              summary: The set-up of the cluster is wrong (listener). Run gavel cluster status.

@@ -38,6 +38,14 @@ groups:
         annotations:
           summary: A gateway has data that differs from the others.
 
+      # Every gateway reports the faults of the whole cluster. A rolling change causes some briefly.
+      - alert: GavelClusterSetupWrong
+        expr: max by (job, kind) (gavel_cluster_faults) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The set-up of the cluster is wrong ({{ $labels.kind }}). Run gavel cluster status.
+
       - alert: GavelQueueDeep
         expr: job:queued_submissions:max > 100
         for: 5m

@@ -188,7 +188,9 @@ fn table(status: &ClusterStatus) -> Table {
 fn print_languages(members: &[MemberView]) {
     let mut groups = BTreeMap::<String, Vec<&str>>::new();
     for MemberView { says, .. } in members.iter().filter(|it| it.says.role == Role::Judgehost) {
+        let is_judging_off = says.status.as_ref().is_some_and(|it| it.judging_off);
         let note = match (says.testing, says.languages.is_empty()) {
+            _ if is_judging_off => " (judging is off)",
             (true, _) => " (still testing)",
             (false, true) => "none",
             (false, false) => "",

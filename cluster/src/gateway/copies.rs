@@ -1,6 +1,7 @@
 //! Copies a new version to the other gateways and to the bucket before its commit.
 //!
-//! **Invariant**: a copy counts only when its holder has verified it and made it durable.
+//! **Invariant**: a copy counts only when its holder is another gateway, and has verified it
+//! and made it durable.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::packages::ProblemPackage;
 use tokio::time::{Instant, sleep, timeout};
+use ureq::http::HeaderValue;
 
 use super::members::Members;
 use super::roster::{KnownGateway, with_live};
@@ -129,8 +131,12 @@ impl Copies {
                 sleep(POLL_INTERVAL).await;
             }
         };
+        let is_own = |name: &HeaderValue| *name == self.name;
         let error = tokio::select! {
             sent = supervision::blocking(move || request.send_empty()) => match sent {
+                Ok(Ok(response)) if response.headers().get(wire::GATEWAY).is_some_and(is_own) => {
+                    "its address leads back to this gateway; correct its cluster.advertise".to_owned()
+                }
                 Ok(Ok(response)) if response.status() == 204 => return true,
                 Ok(Ok(response)) => response.status().to_string(),
                 Ok(Err(error)) => error.to_string(),

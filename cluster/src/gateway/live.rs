@@ -86,6 +86,9 @@ pub async fn announce_and_listen(parts: LiveParts) {
                 if announcement.role == Role::Gateway {
                     announcement.resting = parts.members.resting.lock().clone();
                 }
+                if let Some(status) = &mut announcement.status {
+                    status.sent_at = Some(parts.members.wall_now());
+                }
                 parts
                     .publisher
                     .transient(announcing_message(&parts.topology, &announcement));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use actors::calibration::Calibration;
 use actors::pool::PoolKind;
-use judging::ids::{JudgementId, LanguageId};
+use judging::ids::{JudgementId, LanguageId, Timestamp};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use supervision::clock::Clock;
@@ -213,13 +213,29 @@ impl Members {
         self.clock.monotonic_ms()
     }
 
+    /// Returns the time on the clock of this process.
+    pub(super) fn wall_now(&self) -> Timestamp {
+        self.clock.now()
+    }
+
     /// Records an announcement. Returns whether the process is new.
-    pub(super) fn heard(&self, announcement: Announcement) -> bool {
-        let announcement = announcement.with_valid_languages();
+    pub(crate) fn heard(&self, announcement: Announcement) -> bool {
+        let mut announcement = announcement.with_valid_languages();
         let now = self.now();
         let mut presence = self.presence.lock();
         let (role, name) = (announcement.role, announcement.name.clone());
         let instance = announcement.status.as_ref().map(|it| it.instance);
+        if let Some(status) = &mut announcement.status
+            && let Some(sent_at) = status.sent_at
+        {
+            let known = presence.state_of(role, &name, status.instance);
+            if let Some(known) = known.and_then(|known| known.status.as_ref()) {
+                status.clock = known.clock.clone();
+            }
+            status
+                .clock
+                .add(sent_at.0.saturating_sub(self.wall_now().0));
+        }
         let heard = presence.heard(role, &name, instance.unwrap_or_default(), announcement, now);
         if heard == Heard::Duplicate {
             tracing::error!(?role, name, "two members have the same cluster.name");

@@ -1,37 +1,97 @@
-//! Asks a gateway's cluster listener whether it accepts a secret.
+//! Asks a gateway's cluster listener whether it accepts a secret, and which problems it has.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
+
+use judging::ids::{ContentHash, ProblemId};
+use serde::Deserialize;
+use ureq::Body;
+use ureq::http::{HeaderValue, Response};
 
 use super::secrets::SecretKind;
 use crate::transfer::{Secret, wire};
 
 /// The timeout of a request. A gateway that does not answer is asked again later.
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// The maximum size of a list of problems, enough for a hundred thousand.
+const MAX_LIST_BYTES: u64 = 32 << 20;
 
-/// Returns whether the gateway at `url` accepts the secret, or `None` if it gave no clear answer.
-/// Fails with the reason if its certificate is not trusted.
+/// Why a listener gave no answer about a secret.
+pub(super) enum ProbeError {
+    /// Its certificate is not trusted.
+    Untrusted(String),
+    /// The address leads nowhere, or to something else than the gateway.
+    Unreachable(String),
+}
+
+/// Returns whether the gateway at `url` accepts the secret. `name` is the gateway that has
+/// announced the URL, if any.
 pub(super) async fn accepts(
     url: &str,
+    name: Option<&str>,
     secret: &Secret,
     kind: SecretKind,
-) -> Result<Option<bool>, String> {
-    let (role, bearer) = match kind {
-        SecretKind::Cluster => ("member", secret.bearer()),
-        SecretKind::Gateway => ("gateway", secret.gateways_bearer()),
+) -> Result<bool, ProbeError> {
+    let (path, bearer) = match kind {
+        SecretKind::Cluster => ("auth/member", secret.bearer()),
+        SecretKind::Gateway => ("auth/gateway", secret.gateways_bearer()),
     };
-    let url = format!("{}{}/auth/{role}", url.trim_end_matches('/'), wire::BASE);
-    let config = secret.client().timeout_global(Some(TIMEOUT)).build();
-    let status = supervision::blocking(move || {
-        let request = config.new_agent().get(url).header("authorization", bearer);
-        let response = request
-            .call()
-            .map_err(|it| format!("{:.300}", it.to_string()));
-        response.map(|it| it.status().as_u16())
-    });
-    match status.await {
-        Ok(Ok(204)) => Ok(Some(true)),
-        Ok(Ok(401)) => Ok(Some(false)),
-        Ok(Err(error)) if error.contains("invalid peer certificate") => Err(error),
-        _ => Ok(None),
+    let response = get(url, path, secret, bearer).await.map_err(|error| {
+        if error.contains("invalid peer certificate") {
+            ProbeError::Untrusted(error)
+        } else {
+            ProbeError::Unreachable(error)
+        }
+    })?;
+    let responder = response.headers().get(wire::GATEWAY);
+    let responder = responder.and_then(|value| value.to_str().ok());
+    if let Some((responder, name)) = responder.zip(name)
+        && responder != name
+    {
+        let error = format!("gateway {responder:.128} answers at that address");
+        return Err(ProbeError::Unreachable(error));
     }
+    match response.status().as_u16() {
+        204 => Ok(true),
+        401 => Ok(false),
+        status => Err(ProbeError::Unreachable(format!(
+            "another service answers with status {status}"
+        ))),
+    }
+}
+
+/// Returns the versions that the gateway at `url` uses, or `None` if it does not send them.
+pub(super) async fn problems(
+    url: &str,
+    secret: &Secret,
+) -> Option<BTreeMap<ProblemId, ContentHash>> {
+    #[derive(Deserialize)]
+    struct Listed {
+        id: ProblemId,
+        hash: ContentHash,
+    }
+    let mut response = get(url, "problems", secret, secret.bearer()).await.ok()?;
+    let read = supervision::blocking(move || {
+        let body = response.body_mut().with_config().limit(MAX_LIST_BYTES);
+        let list: Vec<Listed> = serde_json::from_slice(&body.read_to_vec().ok()?).ok()?;
+        Some(list.into_iter().map(|one| (one.id, one.hash)).collect())
+    });
+    read.await.ok()?
+}
+
+async fn get(
+    url: &str,
+    path: &str,
+    secret: &Secret,
+    bearer: HeaderValue,
+) -> Result<Response<Body>, String> {
+    let url = format!("{}{}/{path}", url.trim_end_matches('/'), wire::BASE);
+    let config = secret.client().timeout_global(Some(TIMEOUT)).build();
+    let sent = supervision::blocking(move || {
+        let request = config.new_agent().get(url).header("authorization", bearer);
+        request
+            .call()
+            .map_err(|error| format!("{:.300}", error.to_string()))
+    });
+    sent.await.map_err(|error| error.to_string())?
 }

@@ -1,11 +1,13 @@
-//! The task by which a process learns whether it is drained and whether its secrets are right. It
-//! pauses and resumes the process's judgehost.
+//! The task by which a process learns whether it is drained, whether it reaches the gateways, and
+//! whether its secrets are right. It pauses and resumes the process's judgehost.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::problems::ProblemLibrary;
 use futures_util::future::join_all;
 use store::records::Records;
 use tokio::fs;
@@ -13,7 +15,7 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::drains::DrainList;
-use super::probe;
+use super::probe::{self, ProbeError};
 use super::secrets::{Participant, SecretCheck, SecretKind};
 use super::status::OwnStatus;
 use crate::gateway::Members;
@@ -27,6 +29,8 @@ const INTERVAL: Duration = Duration::from_millis(200);
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of requests in one check. Each takes a thread.
 const MAX_PROBES: usize = 64;
+/// The maximum number of differing problems that a gateway names.
+const MAX_NAMED_PROBLEMS: usize = 5;
 
 /// The dependencies of the task.
 #[derive(Clone)]
@@ -41,6 +45,8 @@ pub struct SelfCheck {
     pub has_gateway_secret: bool,
     /// The records, if this process is a gateway.
     pub records: Option<Records>,
+    /// The problems, if this process is a gateway.
+    pub problems: Option<ProblemLibrary>,
     /// The job source, if this process is a judgehost.
     pub jobs: Option<AmqpJobs>,
     /// A file that exists while the judgehost is drained, for a start at which no gateway runs.
@@ -50,7 +56,7 @@ pub struct SelfCheck {
 }
 
 /// A secret to try at a gateway.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 struct Target {
     gateway: String,
     url: Option<String>,
@@ -66,13 +72,17 @@ impl SelfCheck {
         own.is_host_drained |= self.jobs.is_some() && fs::metadata(&self.drain_file).await.is_ok();
         own.has_gateway_secret = self.has_gateway_secret;
         let (mut probed, mut probed_at, mut stored) = (Vec::new(), Instant::now(), None);
+        let mut failed = Vec::new();
+        own.problem_directories = self.problem_directories();
         loop {
             own.is_checked |= self.members.are_known();
             let all = self.participants();
             self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
             if targets != probed || probed_at.elapsed() >= PROBE_INTERVAL {
-                self.probe_all(&targets, &mut own).await;
+                self.probe_all(&targets, &mut failed, &mut own).await;
+                own.problem_directories = self.problem_directories();
+                own.differing_problems = self.differing_problems(&all, &own).await;
                 (probed, probed_at) = (targets, Instant::now());
             }
             self.judge_secrets(&mut own, &all);
@@ -179,29 +189,81 @@ impl SelfCheck {
         targets
     }
 
-    async fn probe_all(&self, targets: &[Target], own: &mut OwnStatus) {
+    /// `failed` has the targets that could not be reached in the previous check. A listener is
+    /// reported at its second failure in a row, so that a busy moment causes no warning.
+    async fn probe_all(&self, targets: &[Target], failed: &mut Vec<Target>, own: &mut OwnStatus) {
         let answers = join_all(targets.iter().map(|it| self.probe(it))).await;
         let earlier = std::mem::take(&mut own.secret_checks);
-        let reported = std::mem::take(&mut own.certificate_errors);
+        let was_untrusted = std::mem::take(&mut own.certificate_errors);
+        let was_unreachable = std::mem::take(&mut own.unreachable);
+        let failed_before = std::mem::take(failed);
         for (target, answer) in targets.iter().zip(answers) {
-            let answer = answer.unwrap_or_else(|error| {
-                let gateway = target.gateway.clone();
-                if !reported.contains_key(&gateway) {
-                    tracing::error!(gateway, error, "a certificate is not trusted");
+            let gateway = target.gateway.clone();
+            let answer = match answer {
+                Ok(answer) => answer,
+                Err(ProbeError::Untrusted(error)) => {
+                    if !was_untrusted.contains_key(&gateway) {
+                        tracing::error!(gateway, error, "a certificate is not trusted");
+                    }
+                    own.certificate_errors.insert(gateway, error);
+                    None
                 }
-                own.certificate_errors.insert(gateway, error);
-                None
-            });
+                Err(ProbeError::Unreachable(error)) => {
+                    failed.push(target.clone());
+                    if failed_before.contains(target) {
+                        if !was_unreachable.contains_key(&gateway) {
+                            let url = target.url.as_deref();
+                            tracing::warn!(gateway, url, error, "a gateway cannot be reached");
+                        }
+                        own.unreachable.insert(gateway, error);
+                    }
+                    None
+                }
+            };
             own.secret_checks
                 .extend(Self::check_of(target, answer, &earlier));
         }
     }
 
-    async fn probe(&self, target: &Target) -> Result<Option<bool>, String> {
-        match target.url.as_ref().zip(self.secret.as_ref()) {
-            Some((url, secret)) => probe::accepts(url, secret, target.kind).await,
-            None => Ok(None),
-        }
+    async fn probe(&self, target: &Target) -> Result<Option<bool>, ProbeError> {
+        let Some((url, secret)) = target.url.as_ref().zip(self.secret.as_ref()) else {
+            return Ok(None);
+        };
+        // A URL in `cluster.gateways` has no name, and may lead to any gateway.
+        let name = Some(target.gateway.as_str()).filter(|name| name != url);
+        probe::accepts(url, name, secret, target.kind)
+            .await
+            .map(Some)
+    }
+
+    fn problem_directories(&self) -> Option<String> {
+        let digest = self.problems.as_ref()?.directories_digest();
+        Some(format!("{:.16}", digest.to_string()))
+    }
+
+    /// Names some problems in which the first gateway with other directories differs from this one.
+    async fn differing_problems(&self, all: &[Participant], own: &OwnStatus) -> Vec<String> {
+        let (Some(library), Some(secret)) = (&self.problems, &self.secret) else {
+            return Vec::new();
+        };
+        let differs = |other: &&Participant| {
+            let digest = &other.status.problem_directories;
+            digest.is_some() && *digest != own.problem_directories
+        };
+        let Some(url) = all.iter().filter(differs).find_map(|it| it.url.as_ref()) else {
+            return Vec::new();
+        };
+        let Some(theirs) = probe::problems(url, secret).await else {
+            return Vec::new();
+        };
+        let packages = library.list().into_iter();
+        let ours = BTreeMap::from_iter(packages.map(|it| (it.id.clone(), it.hash)));
+        BTreeSet::from_iter(ours.keys().chain(theirs.keys()))
+            .into_iter()
+            .filter(|id| ours.get(*id) != theirs.get(*id) && !library.is_uploaded(id))
+            .take(MAX_NAMED_PROBLEMS)
+            .map(|id| format!("{:.128}", id.as_str()))
+            .collect()
     }
 
     /// If the gateway has not answered, its earlier answer stays valid.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
+use super::clocks::ClockSamples;
 use super::drains::DrainList;
 use super::pauses::AnnouncedPause;
 use super::secrets::{SecretCheck, SecretKind};
@@ -49,6 +51,28 @@ pub struct MemberStatus {
     /// The gateways whose certificates it does not trust, each with the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub certificate_errors: BTreeMap<String, String>,
+    /// The gateways whose listeners it cannot reach, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unreachable: BTreeMap<String, String>,
+    /// The time on its clock at the announcement, in milliseconds since the epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>)]
+    pub sent_at: Option<Timestamp>,
+    /// What the receiver has seen of that clock.
+    #[serde(skip)]
+    pub clock: ClockSamples,
+    /// Gateways only: the digest of the packages in `paths.problems`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem_directories: Option<String>,
+    /// Gateways only: some problems of those directories in which another gateway differs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub differing_problems: Vec<String>,
+    /// A digest of each setting that all members with its role should share.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
+    /// Judgehosts only: whether `pools.judging` is off, so that it tests no languages.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub judging_off: bool,
     /// The secret that it considers wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wrong_secret: Option<SecretKind>,
@@ -70,6 +94,9 @@ pub struct OwnStatus {
     pub(super) has_gateway_secret: bool,
     pub(super) secret_checks: Vec<SecretCheck>,
     pub(super) certificate_errors: BTreeMap<String, String>,
+    pub(super) unreachable: BTreeMap<String, String>,
+    pub(super) problem_directories: Option<String>,
+    pub(super) differing_problems: Vec<String>,
     pub(super) wrong_secret: Option<SecretKind>,
 }
 
@@ -102,6 +129,9 @@ impl OwnStatus {
             has_gateway_secret: false,
             secret_checks: Vec::new(),
             certificate_errors: BTreeMap::new(),
+            unreachable: BTreeMap::new(),
+            problem_directories: None,
+            differing_problems: Vec::new(),
             wrong_secret: None,
         }
     }
@@ -128,14 +158,24 @@ impl OwnStatus {
     /// Returns the results as a member with this role announces them.
     #[must_use]
     pub fn announced(&self, role: Role) -> MemberStatus {
-        MemberStatus {
+        let mut status = MemberStatus {
             instance: self.instance,
             drained: role == Role::Judgehost && self.is_host_drained,
             has_gateway_secret: role == Role::Gateway && self.has_gateway_secret,
             secret_checks: self.secret_checks.clone(),
             certificate_errors: self.certificate_errors.clone(),
+            unreachable: self.unreachable.clone(),
             wrong_secret: self.wrong_secret(role),
             ..MemberStatus::default()
+        };
+        if role == Role::Gateway {
+            status
+                .problem_directories
+                .clone_from(&self.problem_directories);
+            status
+                .differing_problems
+                .clone_from(&self.differing_problems);
         }
+        status
     }
 }

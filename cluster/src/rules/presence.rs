@@ -147,6 +147,13 @@ impl<T> Presence<T> {
         heard
     }
 
+    /// Returns the last announcement of a process.
+    #[must_use]
+    pub fn state_of(&self, role: Role, name: &str, instance: Uuid) -> Option<&T> {
+        let entry = self.members.get(&(role, name.to_owned(), instance))?;
+        Some(&entry.state)
+    }
+
     /// Drops members that were silent for too long.
     pub fn forget(&mut self, now: Millis) {
         let forget_after = self.forget_after;

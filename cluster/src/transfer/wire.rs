@@ -1,9 +1,14 @@
 //! The HTTP paths and headers shared by the transfer client and server.
 
+use std::net::IpAddr;
+
 use judging::ids::ContentHash;
 
 /// The path prefix of every route.
 pub const BASE: &str = "/cluster/v1";
+/// The header with the name of the gateway that responds. An address may lead to another gateway
+/// than the one that has announced it. Gateways of 0.4.0 do not send it.
+pub const GATEWAY: &str = "x-gavel-gateway";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
 /// is sent.
 pub const SNAPSHOT_VERSION: &str = "x-gavel-snapshot-version";
@@ -16,6 +21,21 @@ pub const MANIFEST: &str = "application/vnd.gavel.manifest.v1";
 #[must_use]
 pub fn is_url(text: &str) -> bool {
     text.starts_with("http://") || text.starts_with("https://")
+}
+
+/// Whether the host of a URL is a wildcard address such as `0.0.0.0`, which means the own machine
+/// to every member.
+#[must_use]
+pub fn has_wildcard_host(url: &str) -> bool {
+    let url = url.parse::<ureq::http::Uri>().unwrap_or_default();
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+    host.parse().is_ok_and(is_wildcard)
+}
+
+/// Whether an address stands for all addresses of a machine.
+#[must_use]
+pub fn is_wildcard(address: IpAddr) -> bool {
+    address.to_canonical().is_unspecified()
 }
 
 /// Returns the path of a package's manifest.

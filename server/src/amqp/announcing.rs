@@ -136,7 +136,9 @@ pub(crate) fn host_announcer(
                 .collect(),
             languages: toolchains.keys().cloned().collect(),
             toolchains,
-            testing,
+            // Without judging, the tests never run. Jobs must still wait for a host whose judging
+            // is only turned off for maintenance.
+            testing: testing && !only_workspaces,
             running: jobs.running(),
             resting: jobs.preparing(),
             draining,

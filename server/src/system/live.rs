@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use actors::admission::{Usage, UsageReport};
 use actors::scheduler::CancelSubmission;
-use cluster::gateway::{LiveParts, News, cancellation};
+use cluster::gateway::{Announcement, LiveParts, News, cancellation};
 use cluster::operating::SelfCheck;
+use cluster::rules::presence::Role;
 use judging::events::Event;
 
 use super::storage::Storage;
@@ -47,6 +48,7 @@ impl System {
             secret: amqp::secret(config)?,
             has_gateway_secret: is_set && self.storage.is_some(),
             records: self.storage.as_ref().map(|it| it.records.clone()),
+            problems: self.storage.as_ref().map(|_| self.problems.clone()),
             jobs: self.judging().and_then(|it| it.jobs.clone()),
             drain_file: config.paths.data.join("drained"),
             announce: Arc::clone(&link.speak),
@@ -78,11 +80,12 @@ impl System {
         }
         let stopping = self.stopping.subscribe();
         let readiness = self.readiness();
+        let add_settings = settings_announcer(config);
         let announce = move || {
             let draining = *stopping.borrow();
             announcers
                 .iter()
-                .map(|announce| readiness.add_status(announce(draining)))
+                .map(|announce| add_settings(readiness.add_status(announce(draining))))
                 .collect()
         };
         let stop = stop_here(self.judging());
@@ -123,6 +126,25 @@ impl System {
                 }
             }
         })
+    }
+}
+
+/// Returns a function that adds to an announcement what other members need to know of `config`.
+fn settings_announcer(config: &Config) -> impl Fn(Announcement) -> Announcement + use<> {
+    let of_gateway = config.shared_settings(Role::Gateway);
+    let of_judgehost = config.shared_settings(Role::Judgehost);
+    let is_judging_off = !config.pools.judging;
+    move |mut announcement| {
+        if let Some(status) = &mut announcement.status {
+            match announcement.role {
+                Role::Gateway => status.settings.clone_from(&of_gateway),
+                Role::Judgehost => {
+                    status.settings.clone_from(&of_judgehost);
+                    status.judging_off = is_judging_off;
+                }
+            }
+        }
+        announcement
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use cluster::gateway::Announcement;
 use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways};
+use cluster::operating::SILENT_MS;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::stream_log::Agreement;
@@ -62,9 +63,6 @@ pub struct CommitsView {
     pub waiting_for: BTreeSet<String>,
 }
 
-/// A member that was silent for this long has missed at least two announcements.
-const SILENT_MS: u64 = 6000;
-
 impl Service {
     /// Returns the status of the cluster. It is empty on a single server.
     pub fn cluster_status(&self, caller: &Caller) -> Result<ClusterStatus, Refusal> {
@@ -82,6 +80,9 @@ impl Service {
         members.each(|member| {
             let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
             hears_itself |= is_own && member.silent_ms < SILENT_MS;
+            if member.role == Role::Gateway && member.state.is_outdated() {
+                status.commits.waiting_for.insert(member.name.to_owned());
+            }
             let is_hosting = hosting.iter().any(|it| it == member.name);
             let drained = drained.contains(member.role, member.name);
             status.members.push(MemberView {
@@ -96,8 +97,10 @@ impl Service {
         } else if !members.are_known() {
             status.warn("this gateway has not heard all members, so the list may be incomplete");
         }
-        status.check_versions();
         status.check_members();
+        for fault in members.faults() {
+            status.warn(fault.message);
+        }
         status.check_secrets();
         status.check_agreement();
         for mismatch in self.toolchain_mismatches() {
@@ -163,16 +166,6 @@ impl ClusterStatus {
         self.members.iter().filter(move |it| it.says.role == role)
     }
 
-    fn check_versions(&mut self) {
-        let all = self.members.iter().map(|member| &member.says);
-        for outdated in all.filter(|says| says.is_outdated()) {
-            self.warnings.push(outdated.upgrade_advice());
-            if outdated.role == Role::Gateway {
-                self.commits.waiting_for.insert(outdated.name.clone());
-            }
-        }
-    }
-
     fn check_members(&mut self) {
         for same in self.members.chunk_by(|one, next| one.id() == next.id()) {
             let (id, count) = (same[0].id(), same.len());
@@ -226,11 +219,6 @@ impl ClusterStatus {
             if is_used && id.role == Role::Gateway && !status.has_gateway_secret {
                 self.warnings.push(format!(
                     "{id}: cluster.gateway_secret_file is set on other gateways, but not on this one"
-                ));
-            }
-            for (gateway, error) in &status.certificate_errors {
-                self.warnings.push(format!(
-                    "{id}: it does not trust gateway {gateway} ({error}); check cluster.ca_file"
                 ));
             }
             for check in status.secret_checks.iter().filter(|it| !it.accepted) {

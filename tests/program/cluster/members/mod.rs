@@ -36,6 +36,7 @@ mod round;
 mod runs;
 mod secret_rotation;
 mod secrets;
+mod setup;
 mod sharing;
 mod socket;
 mod staleness;

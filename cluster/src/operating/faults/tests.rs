@@ -1,0 +1,135 @@
+//! The faults that announcements show.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use judging::ids::Timestamp;
+use serde_json::{Value, json};
+use supervision::clock::{Clock, ManualClock};
+
+use super::*;
+
+struct Cluster {
+    clock: Arc<ManualClock>,
+    members: Arc<Members>,
+}
+
+impl Cluster {
+    fn new() -> Self {
+        let clock = Arc::new(ManualClock::new(Timestamp(1_000_000)));
+        let members = Members::new(clock.clone(), Vec::new());
+        Self { clock, members }
+    }
+
+    /// A name that begins with `g` is a gateway's. A field `url` of the status replaces its URL.
+    fn hear(&self, name: &str, mut status: Value) {
+        let is_gateway = name.starts_with('g');
+        let role = if is_gateway { "gateway" } else { "judgehost" };
+        let default_url = json!(is_gateway.then(|| format!("http://{name}:8081")));
+        let url = status.get("url").cloned().unwrap_or(default_url);
+        let number = name
+            .bytes()
+            .fold(0, |sum, byte| sum << 8 | u128::from(byte));
+        status["instance"] = json!(uuid::Uuid::from_u128(number));
+        let announcement =
+            json!({"role": role, "name": name, "version": "0.4.0", "url": url, "status": status});
+        self.members
+            .heard(serde_json::from_value(announcement).unwrap());
+    }
+
+    fn hear_clock(&self, name: &str, offsets_ms: &[i64]) {
+        for offset_ms in offsets_ms {
+            let sent_at = self.clock.now().0.saturating_add(*offset_ms);
+            self.hear(name, json!({"sentAt": sent_at}));
+        }
+    }
+
+    /// Each message must begin with the expected text.
+    #[track_caller]
+    fn check(&self, expected: &[(FaultKind, &str)]) {
+        let faults = self.members.faults();
+        assert_eq!(faults.len(), expected.len(), "{faults:#?}");
+        for (fault, (kind, start)) in faults.iter().zip(expected) {
+            assert_eq!(fault.kind, *kind, "{fault:?}");
+            assert!(fault.message.starts_with(start), "{fault:?}");
+        }
+    }
+}
+
+#[test]
+fn an_unreachable_listener_is_named_once_while_its_gateway_is_live() {
+    let cluster = Cluster::new();
+    let failing = json!({"unreachable": {"g2": "refused"}});
+    let hosts = ["j1", "j2", "j3", "j4", "j5", "j6"];
+    cluster.hear("g2", json!({}));
+    for name in hosts {
+        cluster.hear(name, failing.clone());
+    }
+    cluster.check(&[(
+        FaultKind::Listener,
+        "gateway g2: j1, j2, j3, j4, j5 and 1 more cannot reach its listener at http://g2:8081 \
+         (refused)",
+    )]);
+    cluster.clock.advance(Duration::from_millis(SILENT_MS));
+    cluster.hear("j1", failing);
+    cluster.check(&[]);
+    cluster.hear("j1", json!({"unreachable": {"http://old:1": "refused"}}));
+    cluster.check(&[(
+        FaultKind::Listener,
+        "j1 cannot reach the listener at http://old:1",
+    )]);
+}
+
+#[test]
+fn a_ready_gateway_needs_a_listener_unless_it_is_alone() {
+    let cluster = Cluster::new();
+    cluster.hear("g1", json!({"url": null}));
+    cluster.check(&[]);
+    cluster.hear("g2", json!({"url": null, "notReady": "it is starting"}));
+    cluster.check(&[(FaultKind::Listener, "gateway g1: it has no listener")]);
+}
+
+#[test]
+fn the_clock_that_differs_from_the_rest_is_named_but_a_delay_is_not() {
+    let cluster = Cluster::new();
+    // The clock of the gateway that listens is the wrong one.
+    cluster.hear_clock("g1", &[0; 3]);
+    cluster.hear_clock("g2", &[-30_000; 3]);
+    cluster.hear_clock("j1", &[-30_200, -45_000, -39_000]);
+    cluster.hear_clock("j2", &[-90_000; 2]);
+    cluster.hear("j3", json!({}));
+    let ahead = "gateway g1: its clock is 30 s ahead of that of gateway g2";
+    cluster.check(&[(FaultKind::Clock, ahead)]);
+    cluster.hear_clock("g1", &[-29_000; 3]);
+    cluster.check(&[]);
+    cluster.hear_clock("j2", &[-90_000]);
+    cluster.check(&[(FaultKind::Clock, "judgehost j2: its clock is 60 s behind")]);
+    cluster.hear_clock("j2", &[i64::MAX; 3]);
+    cluster.check(&[(FaultKind::Clock, "judgehost j2: its clock is")]);
+}
+
+#[test]
+fn members_are_compared_within_their_role_and_only_in_what_they_announce() {
+    let cluster = Cluster::new();
+    let usual = json!({"problemDirectories": "a", "settings": {"one": "1", "two": "2"}});
+    cluster.hear("g1", usual.clone());
+    cluster.hear("g3", usual);
+    cluster.hear("g4", json!({}));
+    cluster.hear("j1", json!({"settings": {"one": "other"}}));
+    cluster.check(&[]);
+    let other = json!({
+        "problemDirectories": "b", "differingProblems": ["sum"],
+        "settings": {"one": "1", "two": "other", "new": "3"},
+    });
+    cluster.hear("g2", other);
+    cluster.check(&[
+        (
+            FaultKind::Problems,
+            "the problem directories of the gateways differ in sum (g1, g3 versus g2)",
+        ),
+        (
+            FaultKind::Settings,
+            "two differs between the gateways (g1, g3 versus g2)",
+        ),
+    ]);
+}

@@ -1,0 +1,131 @@
+//! A wrong set-up is refused or named, and the advice corrects it.
+
+use std::net::TcpListener;
+
+use serde_json::{Value, json};
+
+use super::looks::{get, system};
+use crate::cluster::fixture::clock::Clock;
+use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::http::post;
+use crate::common::people::gavel;
+use crate::common::process::command;
+use crate::common::waiting::within;
+
+fn warnings(gateway: &Member) -> Value {
+    system(gateway)["cluster"]["warnings"].take()
+}
+
+/// Waits until the status has this text, and the metrics count one fault of its kind.
+pub(super) fn reports(gateway: &Member, kind: &str, text: &str) {
+    let series = format!("gavel_cluster_faults{{kind=\"{kind}\"}} 1\n");
+    within(text, WAIT_TIMEOUT, || {
+        warnings(gateway).to_string().contains(text)
+            && get(gateway, "/metrics").text.contains(&series)
+    });
+}
+
+pub(super) fn reports_nothing(gateway: &Member) {
+    within("the warnings end", WAIT_TIMEOUT, || {
+        warnings(gateway) == json!([]) && gateway.metric("gavel_cluster_faults") == 0.0
+    });
+}
+
+#[test]
+fn a_gateway_does_not_announce_a_wildcard_address() {
+    let fixture = Fixture::new();
+    for (setting, advice) in [
+        (
+            "cluster.listen=0.0.0.0:8081",
+            "set cluster.advertise to http://HOST:8081",
+        ),
+        (
+            "cluster.listen=[::]:0",
+            "set cluster.listen to an address of this machine",
+        ),
+        (
+            "cluster.advertise=http://0.0.0.0:8081",
+            "not a wildcard address",
+        ),
+    ] {
+        let start = fixture.member("gateway", "g1").set(setting);
+        let mut gateway = command(&start.program, start.role, &start.data);
+        let output = gateway.args(&start.arguments).output().unwrap();
+        let message = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            !output.status.success() && message.contains(advice),
+            "{message}"
+        );
+    }
+}
+
+#[test]
+fn a_listener_that_leads_elsewhere_confirms_no_copy_and_is_named() {
+    let fixture = Fixture::new();
+    let first = fixture.gateway("g1");
+    let own_url = system(&first)["cluster"]["members"][0]["url"].take();
+    let start = |url: &str| {
+        let start = fixture.member("gateway", "g2");
+        let member = fixture.start(start.set(&format!("cluster.advertise={url}")));
+        member.ready();
+        member
+    };
+    let mut second = start(own_url.as_str().unwrap());
+    reports(&first, "listener", "(gateway g1 answers at that address)");
+    let testcases = json!([{"input": "1\n", "output": "1\n"}]);
+    let problem = json!({"id": "new", "timeLimitMs": 1000, "testcases": testcases});
+    let created = post(first.url(), "/api/v1/problems", &problem, &[]);
+    assert_eq!(created.status, 201, "{created:?}");
+    assert!(created.text.contains("one gateway only"), "{created:?}");
+
+    // This port takes connections and never answers, like an address behind a firewall.
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", silent.local_addr().unwrap());
+    assert!(second.terminate(WAIT_TIMEOUT).success());
+    let mut second = start(&url);
+    let warning = format!("gateway g2: g1 cannot reach its listener at {url}");
+    reports(&first, "listener", &warning);
+    reports(&second, "listener", &warning);
+
+    assert!(second.terminate(WAIT_TIMEOUT).success());
+    let second = fixture.gateway("g2");
+    reports_nothing(&second);
+    reports_nothing(&first);
+}
+
+#[test]
+fn differing_clocks_directories_and_settings_are_named_until_they_are_corrected() {
+    let fixture = Fixture::new();
+    let mut start = fixture.member("gateway", "g1");
+    let clock = Clock::install(&mut start);
+    let first = fixture.start(start);
+    let host = fixture.member("judgehost", "workspaces");
+    let _host = fixture.start(host.set("pools.judging=false").set("workspaces.host=true"));
+    let answer = fixture.dir.join("problems/slow/data/sample/1.ans");
+    std::fs::write(&answer, "2\n").unwrap();
+    let start = fixture.member("gateway", "g2");
+    let mut second = fixture.start(start.set("retention.keep_days=30"));
+    clock.skew(&first, -30);
+    for gateway in [&first, &second] {
+        reports(gateway, "clock", "gateway g1: its clock is 30 s behind");
+        reports(gateway, "problems", "differ in slow (g1 versus g2)");
+        reports(
+            gateway,
+            "settings",
+            "retention.keep_days differs between the gateways",
+        );
+    }
+    let status = gavel(&format!("cluster status --url {}", first.url())).output();
+    let status = String::from_utf8(status.unwrap().stdout).unwrap();
+    assert_eq!(status.matches("warning: ").count(), 3, "{status}");
+    assert!(status.contains("(judging is off)"), "{status}");
+    assert!(!system(&first).to_string().contains(r#""testing":true"#));
+
+    clock.skew(&first, 0);
+    assert!(second.terminate(WAIT_TIMEOUT).success());
+    std::fs::write(&answer, "1\n").unwrap();
+    let second = fixture.gateway("g2");
+    reports_nothing(&second);
+    reports_nothing(&first);
+}
