@@ -263,6 +263,8 @@ run_cluster_tests() {
 
 tests_cluster() { run_cluster_tests; }
 tests_cluster-features() { run_cluster_tests; }
+# Each of these tests starts a broker in its own network namespace.
+tests_cluster-machines() { run_tests; }
 tests_matrix-1() { run_cluster_tests; }
 tests_matrix-2() { run_cluster_tests; }
 tests_matrix-3() { run_cluster_tests; }

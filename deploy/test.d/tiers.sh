@@ -8,7 +8,7 @@ declare -A TIERS=(
     judging integration program page broker cluster"
   [shard-browser]="page-features page-firefox"
   [shard-workspaces]="workspaces recovery"
-  [shard-cluster]="cluster-features"
+  [shard-cluster]="cluster-features cluster-machines"
   [shard-docker]="docker hostile"
   [shard-qemu-1]="microvm cgroup-v2"
   [shard-qemu-2]="microvm-servers"

@@ -19,7 +19,7 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
   pypy3 python3numpy pytest ruby rust sqlite typescript)
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
-CLUSTERS="cluster cluster-features matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
+CLUSTERS="cluster cluster-features cluster-machines matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
 NEXTEST="$CLUSTERS judging integration program workspaces recovery services microvm microvm-servers docker toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
@@ -41,6 +41,7 @@ declare -A NEEDED_BY=(
   [images]="microvm microvm-servers docker hostile install"
   [qemu]="microvm microvm-servers cgroup-v2 install"
   [docker]="docker hostile install"
+  [namespaces]=cluster-machines
   [broker]="$CLUSTERS broker clients benches"
 )
 
@@ -71,6 +72,7 @@ install_system_packages() {
   ! needs scripts "$@" || wanted+=(shellcheck=shellcheck systemd-analyze=systemd)
   ! needs root "$@" || wanted+=(newuidmap=uidmap setpriv=util-linux strip=binutils openssl=openssl
     mkfs.ext4=e2fsprogs pandoc=pandoc pdftocairo=poppler-utils tmux=tmux jq=jq zstd=zstd xz=xz-utils)
+  ! needs namespaces "$@" || wanted+=(ip=iproute2 nsenter=util-linux)
   ! needs root "$@" || wanted+=(ps=procps busybox=busybox-static package:lua-unit=lua-unit package:netbase=netbase
     package:python3-psutil=python3-psutil package:media-types=media-types
     package:python3-sortedcontainers=python3-sortedcontainers

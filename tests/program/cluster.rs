@@ -10,4 +10,5 @@ mod chaos;
 mod fixture;
 mod guides;
 mod linearizability;
+mod machines;
 mod members;

@@ -10,6 +10,7 @@ pub(crate) mod client;
 pub(crate) mod clock;
 pub(crate) mod load;
 pub(crate) mod member;
+pub(crate) mod network;
 pub(crate) mod proxy;
 pub(crate) mod relay;
 pub(crate) mod replica;
