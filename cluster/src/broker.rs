@@ -12,6 +12,7 @@
 mod chunks;
 mod config;
 mod connecting;
+mod consuming;
 mod error;
 mod lookout;
 mod nodes;
@@ -22,6 +23,7 @@ mod stored;
 pub(crate) use chunks::{Chunks, ChunksError};
 pub use config::{BrokerConfig, NodeUrl, Secret};
 pub use connecting::{Purpose, read_certificates};
+pub(crate) use consuming::start_consumer;
 pub use error::BrokerError;
 pub use state::BrokerState;
 pub(crate) use stored::Stored;

@@ -7,6 +7,7 @@
 
 mod barrier;
 mod broken_files;
+mod consumers;
 mod copies;
 mod dead_letters;
 mod doubts;
@@ -73,6 +74,11 @@ impl Housekeeping {
     /// Takes part in leader election. Runs forever.
     pub async fn lead(self) {
         leader::run(&self.log.shared, &self.leading).await;
+    }
+
+    /// Looks for consumers that belong to no live gateway. Runs forever.
+    pub async fn count_consumers(self) {
+        consumers::run(&self.log.shared, &self.members).await;
     }
 
     /// Requeues lost jobs while this gateway is the leader. Runs forever.

@@ -303,3 +303,26 @@ tests:
           - exp_labels: {job: gavel, kind: listener, severity: warning}
             exp_annotations:
               summary: The set-up of the cluster is wrong (listener). Run gavel cluster status.
+
+  - interval: 1m
+    input_series:
+      - series: gavel_cluster_faults{job="gavel",instance="a",kind="leader"}
+        values: 0x10 1x30
+      - series: gavel_cluster_faults{job="gavel",instance="a",kind="consumer"}
+        values: 0x20 1x20
+    alert_rule_test:
+      - {eval_time: 12m, alertname: GavelNoLeader, exp_alerts: []}
+      - eval_time: 14m
+        alertname: GavelNoLeader
+        exp_alerts:
+          - exp_labels: {job: gavel, severity: critical}
+            exp_annotations:
+              summary: No gateway leads the cluster.
+      - {eval_time: 22m, alertname: GavelDeadConsumer, exp_alerts: []}
+      - eval_time: 24m
+        alertname: GavelDeadConsumer
+        exp_alerts:
+          - exp_labels: {job: gavel, severity: critical}
+            exp_annotations:
+              summary: A queue has a consumer that belongs to no gateway.
+      - {eval_time: 39m, alertname: GavelClusterSetupWrong, exp_alerts: []}

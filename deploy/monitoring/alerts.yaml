@@ -40,11 +40,25 @@ groups:
 
       # Every gateway reports the faults of the whole cluster. A rolling change causes some briefly.
       - alert: GavelClusterSetupWrong
-        expr: max by (job, kind) (gavel_cluster_faults) > 0
+        expr: max by (job, kind) (gavel_cluster_faults{kind!~"leader|consumer"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The set-up of the cluster is wrong ({{ $labels.kind }}). Run gavel cluster status.
+
+      - alert: GavelNoLeader
+        expr: max by (job) (gavel_cluster_faults{kind="leader"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No gateway leads the cluster.
+
+      - alert: GavelDeadConsumer
+        expr: max by (job) (gavel_cluster_faults{kind="consumer"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A queue has a consumer that belongs to no gateway.
 
       - alert: GavelQueueDeep
         expr: job:queued_submissions:max > 100

@@ -22,6 +22,7 @@ use super::leader::can_lead;
 use super::members::FORGET_AFTER;
 use super::sweeping::publish_end;
 use super::{ClusterLanguages, Members};
+use crate::broker::start_consumer;
 use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number, passed_job};
 use crate::publisher::{Message, PublishError};
 use crate::rules::Millis;
@@ -73,9 +74,7 @@ async fn consume(
     let queue = shared.topology.dead();
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
-    let mut dead = channel
-        .basic_consume(queue.into(), "".into(), options, none)
-        .await?;
+    let mut dead = start_consumer(&channel, &queue, options, none).await?;
     let mut handling = FuturesUnordered::new();
     loop {
         tokio::select! {

@@ -15,6 +15,7 @@ use lapin::{Channel, Connection};
 use tokio::time::{Instant, sleep_until};
 
 use super::leader::await_can_lead;
+use crate::broker::start_consumer;
 use crate::messages::StreamMessage;
 use crate::rules::journal::Journal;
 use crate::stream_log::Shared;
@@ -55,9 +56,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     let queue = shared.topology.journal();
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
-    let mut journal = channel
-        .basic_consume(queue.into(), "".into(), options, none)
-        .await?;
+    let mut journal = start_consumer(&channel, &queue, options, none).await?;
     let mut core = Journal::default();
     let mut entries: HashMap<u64, Entry> = HashMap::new();
     let mut looking = tokio::time::interval(POLL_INTERVAL);

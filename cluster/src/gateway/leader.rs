@@ -12,7 +12,7 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
 use parking_lot::Mutex;
 
-use crate::broker::Purpose;
+use crate::broker::{Purpose, start_consumer};
 use crate::rules::Millis;
 use crate::rules::leadership::{Leadership, TICK_EVERY};
 use crate::stream_log::Shared;
@@ -89,9 +89,7 @@ async fn ticking(
     listening.basic_qos(4, BasicQosOptions::default()).await?;
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
-    let mut ticks = listening
-        .basic_consume(queue.as_str().into(), "".into(), options, none)
-        .await?;
+    let mut ticks = start_consumer(&listening, &queue, options, none).await?;
     let mut every = tokio::time::interval(Duration::from_millis(TICK_EVERY));
     loop {
         tokio::select! {

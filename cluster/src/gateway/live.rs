@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 
 use super::members::{Announcement, Members, key};
 use super::usage::{USED, USED_KEY};
-use crate::broker::Broker;
+use crate::broker::{Broker, start_consumer};
 use crate::messages::{AT, PROGRESS, StreamMessage, number};
 use crate::publisher::{Message, Publisher};
 use crate::rules::presence::Role;
@@ -155,9 +155,7 @@ async fn listen(
         no_ack: true,
         ..BasicConsumeOptions::default()
     };
-    let mut live = channel
-        .basic_consume(queue.into(), "".into(), options, FieldTable::default())
-        .await?;
+    let mut live = start_consumer(&channel, &queue, options, FieldTable::default()).await?;
     parts.members.listens(true);
     now.notify_one();
     while let Some(delivery) = live.next().await {

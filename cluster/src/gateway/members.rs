@@ -187,6 +187,10 @@ pub struct Members {
     pub(crate) builds: Arc<()>,
     /// The process of each gateway that has last reported its start to this one.
     pub(super) started: Mutex<BTreeMap<String, uuid::Uuid>>,
+    /// The queues that have more consumers than there are gateways, each with the difference.
+    pub(crate) surplus_consumers: Mutex<BTreeMap<String, usize>>,
+    /// The time at which a gateway has last announced that it leads.
+    led_at: AtomicU64,
     /// The time since which this process has been receiving announcements.
     listening: Mutex<Option<Millis>>,
 }
@@ -205,6 +209,8 @@ impl Members {
             resting: Mutex::default(),
             builds: Arc::default(),
             started: Mutex::default(),
+            surplus_consumers: Mutex::default(),
+            led_at: AtomicU64::new(0),
             listening: Mutex::default(),
         })
     }
@@ -224,6 +230,9 @@ impl Members {
         let now = self.now();
         let mut presence = self.presence.lock();
         let (role, name) = (announcement.role, announcement.name.clone());
+        if role == Role::Gateway && announcement.leads {
+            self.led_at.store(now, Ordering::Relaxed);
+        }
         let instance = announcement.status.as_ref().map(|it| it.instance);
         if let Some(status) = &mut announcement.status
             && let Some(sent_at) = status.sent_at
@@ -274,7 +283,7 @@ impl Members {
     }
 
     /// Records that this process has started or stopped receiving announcements.
-    pub(super) fn listens(&self, listens: bool) {
+    pub(crate) fn listens(&self, listens: bool) {
         *self.listening.lock() = listens.then(|| self.now());
     }
 
@@ -282,6 +291,15 @@ impl Members {
     pub fn are_known(&self) -> bool {
         let since = *self.listening.lock();
         since.is_some_and(|since| self.now().saturating_sub(since) >= ROUND)
+    }
+
+    /// Returns for how long this process has been listening without hearing of a leader.
+    pub(crate) fn time_without_leader(&self) -> Millis {
+        let Some(listening_since) = *self.listening.lock() else {
+            return 0;
+        };
+        let led_at = self.led_at.load(Ordering::Relaxed);
+        self.now().saturating_sub(led_at.max(listening_since))
     }
 
     /// Returns the name of a gateway that would ignore records of this kind, if there is one.

@@ -23,7 +23,7 @@ use super::IntakeBounds;
 use super::acceptor::Acceptor;
 use super::settling::Shared;
 use super::waiting::Waiting;
-use crate::broker::{Broker, Purpose};
+use crate::broker::{Broker, Purpose, start_consumer};
 use crate::outbound::Sender;
 use crate::topology::Topology;
 
@@ -220,14 +220,9 @@ impl Intake {
         channel
             .basic_qos(prefetch, BasicQosOptions::default())
             .await?;
-        channel
-            .basic_consume(
-                self.shared.topology.intake().as_str().into(),
-                "".into(),
-                BasicConsumeOptions::default(),
-                FieldTable::default(),
-            )
-            .await
+        let queue = self.shared.topology.intake();
+        let options = BasicConsumeOptions::default();
+        start_consumer(channel, &queue, options, FieldTable::default()).await
     }
 
     async fn read_on(

@@ -13,6 +13,8 @@ use crate::transfer::wire;
 pub const SILENT_MS: Millis = 6000;
 /// Clocks may differ by this much. Synchronised ones differ by milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 2000;
+/// An election takes a few seconds, or the heartbeat timeout after a machine has failed.
+const MAX_ELECTION_MS: Millis = 15_000;
 /// The maximum number of members that one list in a message names.
 const MAX_NAMES: usize = 5;
 
@@ -29,16 +31,22 @@ pub enum FaultKind {
     Problems,
     /// Members differ in a setting that they should share.
     Settings,
+    /// No gateway leads.
+    Leader,
+    /// A queue has a consumer that belongs to no live gateway.
+    Consumer,
 }
 
 impl FaultKind {
     /// Each kind with its label in the metrics.
-    pub const LABELS: [(Self, &str); 5] = [
+    pub const LABELS: [(Self, &str); 7] = [
         (Self::Version, "version"),
         (Self::Listener, "listener"),
         (Self::Clock, "clock"),
         (Self::Problems, "problems"),
         (Self::Settings, "settings"),
+        (Self::Leader, "leader"),
+        (Self::Consumer, "consumer"),
     ];
 }
 
@@ -86,12 +94,36 @@ impl Members {
             (FaultKind::Clock, differing_clocks(&live)),
             (FaultKind::Problems, differing_problems(&live)),
             (FaultKind::Settings, differing_settings(&live)),
+            (FaultKind::Leader, self.missing_leader(&live)),
+            (FaultKind::Consumer, self.surplus_consumers()),
         ];
         let mut faults = Vec::new();
         for (kind, messages) in found {
             faults.extend(messages.into_iter().map(|message| Fault { kind, message }));
         }
         faults
+    }
+
+    fn missing_leader(&self, live: &[Live]) -> Vec<String> {
+        // Without announcements, nothing is known about the leader.
+        if live.is_empty() || self.time_without_leader() < MAX_ELECTION_MS {
+            return Vec::new();
+        }
+        let message = "no gateway leads, so lost and deferred jobs are not queued; if a gateway is \
+                       ready, check the consumers of the broker's queue `leader` with rabbitmqctl \
+                       list_consumers";
+        vec![message.to_owned()]
+    }
+
+    fn surplus_consumers(&self) -> Vec<String> {
+        let describe = |(queue, surplus): (&String, &usize)| {
+            format!(
+                "the queue {queue} has more consumers than there are gateways ({surplus} more), so \
+                 some of its messages reach none; find them with rabbitmqctl list_consumers and \
+                 stop their programs, or restart the gateways one at a time"
+            )
+        };
+        self.surplus_consumers.lock().iter().map(describe).collect()
     }
 }
 

@@ -12,6 +12,7 @@ use store::{Position, ReplicaState};
 use super::detached::Detached;
 use super::reader::{PREFETCH, Reader, position};
 use super::{ECHO, Shared};
+use crate::broker::start_consumer;
 use crate::publisher::PublishError;
 use crate::rules::replica::{self, Attach, Finding};
 
@@ -91,8 +92,7 @@ async fn open(
     arguments.insert("x-stream-offset".into(), from);
     let queue = shared.topology.events();
     let options = BasicConsumeOptions::default();
-    let consumer = channel.basic_consume(queue.into(), "".into(), options, arguments);
-    Ok(consumer.await?)
+    Ok(start_consumer(&channel, &queue, options, arguments).await?)
 }
 
 fn text(text: &str) -> AMQPValue {

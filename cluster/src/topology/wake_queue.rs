@@ -10,6 +10,7 @@ use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 
 use super::Topology;
+use crate::broker::start_consumer;
 
 pub(crate) struct WakeQueue {
     deliveries: Consumer,
@@ -33,14 +34,7 @@ impl WakeQueue {
             no_ack: true,
             ..BasicConsumeOptions::default()
         };
-        let deliveries = channel
-            .basic_consume(
-                name.as_str().into(),
-                "".into(),
-                options,
-                FieldTable::default(),
-            )
-            .await?;
+        let deliveries = start_consumer(&channel, &name, options, FieldTable::default()).await?;
         Ok(Self {
             deliveries,
             channel,

@@ -423,6 +423,7 @@ impl System {
         let (tasks, state) = (&self.tasks.cluster, || gateway.housekeeping(config));
         tasks.thread("leader", state(), |it| with_history(it, Housekeeping::lead))?;
         tasks.thread("waking", state(), Housekeeping::wake_judgehosts)?;
+        tasks.actor("consumer-counts", state(), Housekeeping::count_consumers);
         tasks.actor("lost-jobs", state(), |it| {
             with_history(it, Housekeeping::sweep)
         });

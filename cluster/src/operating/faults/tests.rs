@@ -133,3 +133,27 @@ fn members_are_compared_within_their_role_and_only_in_what_they_announce() {
         ),
     ]);
 }
+
+#[test]
+fn a_missing_leader_is_named_after_the_time_of_an_election() {
+    let cluster = Cluster::new();
+    let pass = |ms| {
+        cluster.clock.advance(Duration::from_millis(ms));
+        cluster.hear("g1", json!({}));
+    };
+    pass(MAX_ELECTION_MS);
+    cluster.members.listens(true);
+    pass(MAX_ELECTION_MS - 1);
+    cluster.check(&[]);
+    pass(1);
+    cluster.check(&[(FaultKind::Leader, "no gateway leads")]);
+    cluster.clock.advance(Duration::from_millis(SILENT_MS));
+    cluster.check(&[]);
+    let leader = json!({"role": "gateway", "name": "g2", "version": "0.4.0", "leads": true,
+        "url": "http://g2:8081"});
+    cluster
+        .members
+        .heard(serde_json::from_value(leader).unwrap());
+    pass(MAX_ELECTION_MS - 1);
+    cluster.check(&[]);
+}

@@ -166,6 +166,34 @@ impl Bench {
         }
     }
 
+    /// Drops the intake's task, as a gateway does when it loses its history.
+    pub(crate) async fn cancel_intake(&mut self) {
+        let running = std::mem::replace(&mut self.running, tokio::spawn(async {}));
+        running.abort();
+        assert!(running.await.unwrap_err().is_cancelled());
+    }
+
+    /// Waits until the intake queue has this many consumers.
+    pub(crate) async fn has_consumers(&self, expected: u32) {
+        let passive = QueueDeclareOptions {
+            passive: true,
+            ..QueueDeclareOptions::default()
+        };
+        let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
+        loop {
+            let queue = self.topology.intake().into();
+            let declared = self
+                .channel
+                .queue_declare(queue, passive, FieldTable::default());
+            let count = declared.await.unwrap().consumer_count();
+            if count == expected {
+                return;
+            }
+            assert!(tokio::time::Instant::now() < deadline, "{count} consumers");
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+
     /// Returns the properties of a well-behaved producer.
     pub(crate) fn properties(&self, message_id: &str) -> BasicProperties {
         BasicProperties::default()
@@ -275,6 +303,11 @@ impl Bench {
             }
             assert_eq!(last, expected, "{queue}");
         }
+        self.remove().await;
+    }
+
+    /// Deletes the queues.
+    pub(crate) async fn remove(self) {
         for queue in self.topology.queue_names() {
             self.channel
                 .queue_delete(queue.as_str().into(), QueueDeleteOptions::default())

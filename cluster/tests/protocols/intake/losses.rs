@@ -1,5 +1,6 @@
 //! Tests that lost connections, undecodable messages and acceptor panics lose no other message.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster::broker::{Broker, BrokerConfig};
@@ -8,6 +9,26 @@ use cluster::publisher::{Message, Publisher};
 
 use super::bench::{self, Bench, Script, hello, taken};
 use super::proxy::Proxy;
+
+#[tokio::test]
+async fn a_cancelled_intake_leaves_no_consumer_whether_or_not_it_was_confirmed() {
+    for is_confirmed in [false, true] {
+        let proxy = Proxy::new(&bench::url(), b"", b"").await;
+        proxy.gate.is_armed.store(!is_confirmed, Ordering::SeqCst);
+        let mut bench = Bench::through(Script::default(), &proxy.url).await;
+        if is_confirmed {
+            bench.send("first", &hello()).await;
+            bench.reply().await;
+        } else {
+            proxy.gate.reached.notified().await;
+        }
+        bench.has_consumers(1).await;
+        bench.cancel_intake().await;
+        proxy.gate.opened.notify_one();
+        bench.has_consumers(0).await;
+        bench.remove().await;
+    }
+}
 
 #[tokio::test]
 async fn a_lost_connection_loses_no_message() {

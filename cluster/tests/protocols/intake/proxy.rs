@@ -1,15 +1,29 @@
-//! A TCP proxy to the broker that can cut connections and alter the bytes sent to the broker.
+//! A TCP proxy to the broker that can cut connections, alter the bytes sent to the broker, and
+//! hold back the confirmation of a consumer.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 
+/// The class and method of `basic.consume-ok`.
+const CONSUME_OK: [u8; 4] = [0, 60, 0, 21];
+
 pub(crate) struct Proxy {
     /// The broker's URL with the proxy's port.
     pub(crate) url: String,
     cut: Arc<Notify>,
+    pub(crate) gate: Arc<Gate>,
+}
+
+/// Holds back the broker's next confirmation of a consumer, and all that follows it.
+#[derive(Default)]
+pub(crate) struct Gate {
+    pub(crate) is_armed: AtomicBool,
+    pub(crate) reached: Notify,
+    pub(crate) opened: Notify,
 }
 
 impl Proxy {
@@ -24,13 +38,16 @@ impl Proxy {
         let port = listener.local_addr().unwrap().port();
         let cut = Arc::new(Notify::new());
         let lines = cut.clone();
+        let gate = Arc::<Gate>::default();
+        let own_gate = gate.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 let server = TcpStream::connect(&address).await.unwrap();
                 let cut = lines.clone();
+                let gate = own_gate.clone();
                 tokio::spawn(async move {
                     tokio::select! {
-                        () = carry(client, server, from, to) => (),
+                        () = carry(client, server, from, to, &gate) => (),
                         () = cut.notified() => (),
                     }
                 });
@@ -39,6 +56,7 @@ impl Proxy {
         Self {
             url: format!("{rest}@127.0.0.1:{port}/{vhost}"),
             cut,
+            gate,
         }
     }
 
@@ -48,7 +66,7 @@ impl Proxy {
     }
 }
 
-async fn carry(mut client: TcpStream, mut server: TcpStream, from: &[u8], to: &[u8]) {
+async fn carry(mut client: TcpStream, mut server: TcpStream, from: &[u8], to: &[u8], gate: &Gate) {
     let (mut up, mut down) = (vec![0; 1 << 16], vec![0; 1 << 16]);
     loop {
         tokio::select! {
@@ -63,7 +81,15 @@ async fn carry(mut client: TcpStream, mut server: TcpStream, from: &[u8], to: &[
                 _ => return,
             },
             read = server.read(&mut down) => match read {
-                Ok(1..) => client.write_all(&down[..read.unwrap()]).await.unwrap(),
+                Ok(length @ 1..) => {
+                    let bytes = &down[..length];
+                    let confirms = bytes.windows(4).any(|window| window == CONSUME_OK);
+                    if confirms && gate.is_armed.swap(false, Ordering::SeqCst) {
+                        gate.reached.notify_one();
+                        gate.opened.notified().await;
+                    }
+                    client.write_all(bytes).await.unwrap();
+                }
                 _ => return,
             },
         }

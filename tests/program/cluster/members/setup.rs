@@ -18,7 +18,7 @@ fn warnings(gateway: &Member) -> Value {
 }
 
 /// Waits until the status has this text, and the metrics count one fault of its kind.
-pub(super) fn reports(gateway: &Member, kind: &str, text: &str) {
+fn reports(gateway: &Member, kind: &str, text: &str) {
     let series = format!("gavel_cluster_faults{{kind=\"{kind}\"}} 1\n");
     within(text, WAIT_TIMEOUT, || {
         warnings(gateway).to_string().contains(text)
@@ -26,7 +26,7 @@ pub(super) fn reports(gateway: &Member, kind: &str, text: &str) {
     });
 }
 
-pub(super) fn reports_nothing(gateway: &Member) {
+fn reports_nothing(gateway: &Member) {
     within("the warnings end", WAIT_TIMEOUT, || {
         warnings(gateway) == json!([]) && gateway.metric("gavel_cluster_faults") == 0.0
     });
@@ -128,4 +128,22 @@ fn differing_clocks_directories_and_settings_are_named_until_they_are_corrected(
     let second = fixture.gateway("g2");
     reports_nothing(&second);
     reports_nothing(&first);
+}
+
+#[test]
+fn consumers_that_take_the_leadership_or_the_intake_and_do_nothing_are_named() {
+    let fixture = Fixture::new();
+    let mut gateway = fixture.gateway("g1");
+    gateway.logs("leads", WAIT_TIMEOUT);
+    let client = fixture.wire();
+    let queue = fixture.topology.intake();
+    let consumers = [&fixture.topology.leader(), &queue].map(|queue| client.occupy(queue));
+    gateway.kill();
+    gateway.start_again();
+    gateway.ready();
+    reports(&gateway, "leader", "no gateway leads");
+    let surplus = format!("the queue {queue} has more consumers than there are gateways (1 more)");
+    reports(&gateway, "consumer", &surplus);
+    drop(consumers);
+    reports_nothing(&gateway);
 }
