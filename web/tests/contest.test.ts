@@ -210,6 +210,7 @@ async function intervene({ organiser, team, spectator }: People) {
   await named(organiser, "Status").selectOption("disqualified");
   await look(organiser, "team");
   await button(organiser, "Save").click();
+  await button(organiser, "Apply the changes").click();
   await expect(spectator.locator(".board tbody .team bdi")).toHaveText(["Overflowing Otters", "Late Newts"]);
   await look(organiser, "teams");
 }

@@ -93,7 +93,7 @@ const HEADINGS: [(Field, &str); 17] = [
     ),
     (
         Field::Group,
-        "group groups category division site region class gruppe kategorie klasse classe",
+        "group groups category division site region class gruppe kategorie klasse",
     ),
     (
         Field::Location,
