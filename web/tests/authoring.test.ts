@@ -310,5 +310,5 @@ test("a design problem with a group is created in the form, and run on custom ar
   await expect(named(page, "Returned value")).toContainText("9007199254740994");
   await expect(named(page, "Runs")).toContainText("Finished");
   await button(page, "Submit").click();
-  await expect(named(page, "Last submission")).toContainText("small: 30 / 30");
+  await expect(named(page, "Last submission")).toContainText("Subtask 1 (small): 30 / 30");
 });
