@@ -326,6 +326,7 @@ test("waiting submissions and judge errors are on top, and a rejudging is paused
   await tab(page, "Submissions", "Jury");
   await named(page, "Filter by team").selectOption("");
   await expect(rows.last()).toHaveText(/Moths.*Accepted/s);
+  await expect(rows.first()).toHaveText(/Newts.*Judge error/s);
   await rows.first().getByRole("link").click();
   await button(page, "Rejudge").click();
   await expect(named(page, "Changed verdicts")).toContainText(/Judge error.*Wrong answer/s);
