@@ -8,6 +8,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
+use super::fixture::client::random;
 use super::fixture::clock::Clock;
 use super::fixture::member::{Member, Start};
 use super::fixture::network::{BRIDGE_ADDRESS, Host, Network};
@@ -224,7 +225,14 @@ impl Operator {
             "x".repeat(40_000)
         );
         let body = json!({"problem": problem, "source": source});
-        self.caller().submit(gateway.url(), &body)
+        let caller = self.caller().with("idempotency-key", &random());
+        let mut response = None;
+        within("the submission is taken", WAIT_TIMEOUT, || {
+            response.insert(caller.offer(gateway.url(), &body)).status != 503
+        });
+        let response = response.unwrap();
+        assert!(response.status < 300, "{response:?}");
+        response.json()["id"].as_str().unwrap().to_owned()
     }
 
     /// Waits for the verdict `AC`, and returns the name of the judgehost.
@@ -304,7 +312,12 @@ fn a_cluster_works_on_machines_whose_clocks_differ() {
         operator.accepted(&g3, &waiting);
         operator.works_across([&g3, &g2], "third");
         at_g1.host.plug_in();
-        g1.ready();
+        // It refuses requests until it has noticed its dead connections and replaced them.
+        within(
+            "the gateway knows the new problem",
+            2 * WAIT_TIMEOUT,
+            || operator.caller().get(g1.url(), "problems/third").status == 200,
+        );
         operator.accepted(&g1, &operator.submit(&g1, "third"));
 
         // Synchronised clocks still differ a little.
