@@ -15,8 +15,10 @@ use store::retention::policy::Policy;
 use store::{Kind, Position, Replicated};
 
 use super::*;
+use crate::contests::Registry;
 use crate::janitor::scan::Scan;
 use crate::progress::Reader;
+use crate::scoreboard::Boards;
 
 fn start(
     dir: &tempfile::TempDir,
@@ -63,9 +65,13 @@ impl Cleaner {
     }
 
     fn attempts(&self) -> u64 {
+        let registry = Registry::open(&self.store, Default::default()).unwrap();
+        let clock = Arc::new(ManualClock::new(Timestamp(0)));
+        let boards = Boards::new(clock, registry, &self.store, self.problems.clone());
         let mut reader = Reader::new(
             &self.store,
             &self.problems,
+            &boards,
             Arc::default(),
             Timestamp(0)..Timestamp(0),
         );
