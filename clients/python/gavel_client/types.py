@@ -561,6 +561,7 @@ class SnippetView(TypedDict):
     id: str
     language: str
     memoryBytes: NotRequired[int | None]
+    memoryLimitBytes: NotRequired[int | None]
     message: NotRequired[str | None]
     outcome: NotRequired[str | None]
     receivedAt: str

@@ -608,6 +608,7 @@ export type SnippetView = {
   id: string;
   language: string;
   memoryBytes?: number | null;
+  memoryLimitBytes?: number | null;
   message?: string | null;
   outcome?: string | null;
   receivedAt: string;

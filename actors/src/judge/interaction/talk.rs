@@ -10,7 +10,7 @@
 //!   accepted, further output is discarded and the submission can end normally.
 //!
 //! **Invariant**: a validator learns that a failed submission has ended only once it waits for
-//! more. A rejection of what the submission wrote therefore comes first, however both are scheduled.
+//! more. A rejection of what the submission wrote therefore comes first, in any schedule.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -235,9 +235,9 @@ struct Talking<'a> {
     limits: TalkLimits,
     to_validator: Option<Arc<File>>,
     to_submission: Option<Arc<File>>,
-    /// The write end of the submission's output. It is kept open until the submission has succeeded,
-    /// or has failed and the validator waits. Otherwise a submission could close its output and then
-    /// fail, while the validator sees EOF, ends first and decides the verdict.
+    /// The write end of the submission's output. It is kept open until the submission has
+    /// succeeded, or has failed and the validator waits. Otherwise a submission could close its
+    /// output and then fail, while the validator sees EOF, ends first and decides the verdict.
     submissions_output: Option<Arc<File>>,
     /// See [`Talked::validator_first`].
     validator_first: bool,
@@ -332,8 +332,8 @@ impl Talking<'_> {
         }
     }
 
-    /// Whether the validator has dealt with all that the submission wrote before it ended, which was
-    /// `alone` ago. Only sleep after that end shows it.
+    /// Whether the validator has dealt with all that the submission wrote before it ended, which
+    /// was `alone` ago. Only sleep after that end shows it.
     fn is_validator_waiting(&self, alone: Duration) -> bool {
         let needed = match self.validator.meter.seen().on_timer {
             true => DEADLOCK,

@@ -38,7 +38,7 @@ impl StolenTime {
     pub(super) fn add(&mut self, now: Reading, late_ns: u64) {
         let Some(last) = self.last.replace(now) else {
             // Short runs must not pay for a reading at their start. Theft before the first one
-            // shows only in the worker's delay, which a program can cause too, so it proves nothing.
+            // shows only in the worker's delay, which a program can cause too.
             self.from_program_ns = late_ns.min(now.stolen).min(now.charged);
             return;
         };
