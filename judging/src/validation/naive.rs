@@ -174,7 +174,7 @@ proptest! {
     #[test]
     fn never_panics(output: Vec<u8>, answer: Vec<u8>, flags in flags()) {
         if let Comparison::Rejected(difference) = compare(&output, &answer, &flags) {
-            prop_assert!(difference.to_string().is_ascii());
+            prop_assert!(!difference.to_string().contains(char::is_control));
         }
     }
 }
