@@ -62,12 +62,16 @@ impl Measured {
         }
     }
 
+    /// Leaves out the pages of the executable, which are loaded as its code first runs.
     fn peak_bytes(&self) -> usize {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.server.pid()));
         let status = status.unwrap();
-        let line = status.lines().find_map(|it| it.strip_prefix("VmHWM:"));
-        let kib = line.unwrap().trim().trim_end_matches(" kB");
-        kib.parse::<usize>().unwrap() << 10
+        let bytes = |name: &str| {
+            let line = status.lines().find_map(|it| it.strip_prefix(name));
+            let kib = line.unwrap().trim().trim_end_matches(" kB");
+            kib.parse::<usize>().unwrap() << 10
+        };
+        bytes("VmHWM:").saturating_sub(bytes("RssFile:"))
     }
 
     /// Fails if `requests` raise the peak of resident memory by more than `mib`.

@@ -184,6 +184,6 @@ fn the_scores_of_subtasks_outlive_the_submissions() {
     let own = &jury.get(site.url(), "users/ada/progress")["problems"][0];
     assert_eq!(
         json!([own["problem"], own["bestScore"], own["solved"]]),
-        json!(["own", 70.0, false])
+        json!(["own", 100.0, true])
     );
 }

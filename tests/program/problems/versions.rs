@@ -13,7 +13,8 @@ use crate::common::waiting::until;
 const PROBLEMS: &str = "/api/v1/problems";
 
 fn problem(id: &str, answer: &str) -> Value {
-    json!({"id": id, "name": id, "timeLimitMs": 5000, "testcases": [{"input": "20 22", "output": answer}]})
+    let testcases = json!([{"input": "20 22\n", "output": answer}]);
+    json!({"id": id, "name": id, "timeLimitMs": 5000, "testcases": testcases})
 }
 
 /// Creates a version whose only testcase expects `answer` for 20 + 22.

@@ -115,6 +115,8 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
     let mut spectator = Caller::default().feed(second.url()).unwrap();
     spectator
         .send(&json!({"type": "subscribe", "payload": {"contestId": play.id, "updates": true}}));
+    spectator.send(&json!({"type": "ping"}));
+    spectator.until("pong");
 
     play.change(&[&first, &second], "/start", &none);
     spectator.until("contest_changed");

@@ -182,10 +182,19 @@ impl Migrated {
     }
 }
 
-/// Describes what `new` has changed, except for added fields.
+/// Whether a CSV file has only gained last columns.
+fn keeps_columns(old: &str, new: &str) -> bool {
+    let mut rows = old.lines().zip(new.lines());
+    old.lines().count() == new.lines().count()
+        && rows.all(|(old, new)| new.starts_with(&format!("{old},")))
+}
+
+/// Describes what `new` has changed, except for added fields and columns.
 fn add_differences(found: &mut BTreeSet<String>, at: &str, old: &Value, new: &Value) {
     match (old, new) {
         _ if keeps(old, new) => {}
+        (Value::String(old), Value::String(new))
+            if at.ends_with(".csv ") && keeps_columns(old, new) => {}
         (Value::Object(fields), Value::Object(_)) => {
             for (name, old) in fields {
                 match new.get(name) {
