@@ -55,7 +55,7 @@ fn a_small_host_says_so_and_gives_no_wrong_mle() {
     assert!(!created["warnings"].to_string().contains("memory"));
     assert_eq!(judge(&server, "small", 300)["verdict"], "MLE");
 
-    let contest = json!({"id": "c", "name": "C", "start": "2099-01-01T00:00:00Z",
+    let contest = json!({"id": "c", "name": "C", "startTime": "2099-01-01T00:00:00Z",
         "duration": "1:00:00", "problems": [{"id": "stated"}, {"id": "small"}]});
     let created = post(server.url(), "/api/v1/contests", &contest, &[]);
     assert_eq!(created.status, 201, "{created:?}");
