@@ -13,7 +13,7 @@ use crate::common::waiting::until;
 const PROBLEMS: &str = "/api/v1/problems";
 
 fn problem(id: &str, answer: &str) -> Value {
-    let testcases = json!([{"input": "20 22\n", "output": answer}]);
+    let testcases = json!([{"input": "20 22\n", "output": format!("{answer}\n")}]);
     json!({"id": id, "name": id, "timeLimitMs": 5000, "testcases": testcases})
 }
 
