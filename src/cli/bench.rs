@@ -15,9 +15,10 @@ pub(crate) struct Args {
     /// Runs for a tenth of the usual time; the results are only approximate
     #[arg(long)]
     quick: bool,
-    /// Runs one part: latency, throughput, reads, urgency, judgehosts or replay for `cluster`; a
-    /// language for `first`; a case for `warm`; the number of submissions for `growth`; the
-    /// percentage of the full size for `round`
+    /// Runs one part: latency, throughput, reads, urgency, judgehosts, fleet or replay for
+    /// `cluster`; terminals, apps or judging for `workspaces`; a language for `first`; a case for
+    /// `typical` and `warm`; the number of submissions for `growth`; the percentage of the full
+    /// size for `round`
     #[arg(long)]
     part: Option<String>,
     /// The broker for `cluster` and `round`: amqp://user:password@host:5672/
