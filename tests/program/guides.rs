@@ -6,6 +6,8 @@
 //!
 //! `cluster::guides` runs four of them through a load balancer.
 
+mod messages;
+
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::os::unix::process::CommandExt;
@@ -55,6 +57,14 @@ fn blocks(guide: &str) -> Vec<(String, String)> {
         .collect()
 }
 
+/// Returns the text of each code block in this language.
+fn blocks_in(guide: &str, language: &str) -> Vec<String> {
+    let blocks = blocks(guide).into_iter();
+    blocks
+        .filter_map(|(kind, text)| (kind == language).then_some(text))
+        .collect()
+}
+
 fn steps(guide: &str) -> Vec<Step> {
     let mut steps = Vec::new();
     for (kind, text) in blocks(guide) {
@@ -64,7 +74,7 @@ fn steps(guide: &str) -> Vec<Step> {
                 expected: String::new(),
             }),
             ("text", expected) => steps.last_mut().unwrap().expected.push_str(expected),
-            ("console" | "html" | "js" | "python" | "toml", _) => {}
+            ("console" | "html" | "js" | "json" | "python" | "toml", _) => {}
             (kind, _) => panic!("{guide} has a code block of the unknown kind {kind:?}"),
         }
     }
@@ -173,7 +183,8 @@ impl Site {
     }
 
     pub(crate) fn follow_platform_guide(&self) {
-        let output = self.follow("integrate/platform.md");
+        let script = include_str!("guides/platform.sh");
+        let output = self.follow_with("integrate/platform.md", script);
         assert!(output.contains("verified submission.finished"), "{output}");
     }
 
@@ -201,8 +212,10 @@ impl Site {
 
     pub(crate) fn follow_scoreboard_guide(&self) {
         let guide = "integrate/live-scoreboard.md";
-        let (_, client) = blocks(guide).into_iter().find(|it| it.0 == "js").unwrap();
-        fs::write(self.dir.path().join("board.mjs"), self.addressed(&client)).unwrap();
+        let programs = blocks_in(guide, "js");
+        for (name, program) in ["board.mjs", "client.mjs"].iter().zip(programs) {
+            fs::write(self.dir.path().join(name), self.addressed(&program)).unwrap();
+        }
         let output = self.follow_with(guide, include_str!("guides/scoreboard.sh"));
         assert!(output.contains("polled: 200 304 304"), "{output}");
     }
@@ -246,7 +259,8 @@ fn the_guide_for_the_jury_works() {
 
 #[test]
 fn the_guide_to_a_live_scoreboard_works() {
-    let (site, _server) = start(Options::default());
+    let (site, server) = start(Options::default());
+    admin(&server.data(), "init");
     site.follow_scoreboard_guide();
 }
 

@@ -37,9 +37,9 @@ fn the_guides_work_through_alternating_gateways() {
 
     let site = || Site::new(&proxy.url, &gateways[0].start.data);
     site().run(DEMO);
-    site().follow_scoreboard_guide();
-    // This guide creates the first account, which the other two need.
+    // This guide creates the first account, which the others need.
     site().follow_platform_guide();
+    site().follow_scoreboard_guide();
     site().follow_contest_guide();
     site().follow_jury_guide();
 }

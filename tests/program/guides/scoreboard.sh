@@ -1,6 +1,5 @@
-# Runs the guide to a live scoreboard, with its client in the background.
+# Runs the guide to a live scoreboard, with its two programs in the background.
 cp "$REPOSITORY/deploy/examples/scoreboard_client.mjs" .
-ln -s "$REPOSITORY/testdata" .
 
 # shows_solved DESCRIPTOR COUNT: reads a client's tables until the team has solved this many.
 shows_solved() {
@@ -11,17 +10,23 @@ shows_solved() {
   done
 }
 
-# Starts two clients, so that a load balancer connects one to each gateway.
+# Starts each program twice, so that a load balancer connects it to both gateways.
 node() {
-  exec 3< <(command node "$@") 4< <(command node "$@")
-  shows_solved 3 0
-  shows_solved 4 0
+  local program client
+  for program in board.mjs client.mjs; do
+    for _ in 1 2; do
+      exec {client}< <(command node "${@/board.mjs/$program}")
+      clients+=("$client")
+      shows_solved "$client" 0
+    done
+  done
 }
 
+clients=()
 guide
 
-shows_solved 3 1
-shows_solved 4 1
+[ "${#clients[@]}" = 4 ]
+for client in "${clients[@]}"; do shows_solved "$client" 1; done
 rm etag
 poll() {
   curl -s --compressed --etag-compare etag --etag-save etag -o board.json -w '%{http_code}' \
