@@ -91,3 +91,19 @@ fn install_script_fails_for_an_unknown_name_among_known_ones() {
     assert!(!mistyped.status.success(), "{mistyped:?}");
     assert!(String::from_utf8_lossy(&mistyped.stderr).contains("unknown language python"));
 }
+
+#[test]
+fn the_page_of_limits_names_each_language_without_a_test_program() {
+    let limits = fs::read_to_string(root().join("docs/start/limits.md")).unwrap();
+    let row = limits
+        .lines()
+        .find(|line| line.starts_with("| Languages |"));
+    let row = row.expect("the page says which languages were tested");
+    let catalogue = Catalogue::load().expect("the definitions are read by every build");
+    for language in catalogue.languages() {
+        let id = &language.id;
+        let has_program = root().join(format!("testdata/languages/{id}")).is_dir();
+        let is_named = row.contains(&format!("`{id}`"));
+        assert!(language.runs_tests() || has_program || is_named, "{id}");
+    }
+}
