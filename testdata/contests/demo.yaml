@@ -8,8 +8,8 @@ duration: 168:00:00
 scoreboard_freeze_duration: 1:00:00
 penalty_time: 20
 problems:
-  - {id: hello, label: A, rgb: "#e6194b", color: red}
-  - {id: bells, label: B, rgb: "#3cb44b", color: green}
+  - {id: hello, label: A, rgb: "#f032e6", color: magenta}
+  - {id: bells, label: B, rgb: "#dcbeff", color: lavender}
   - {id: luggage, label: C, rgb: "#4363d8", color: blue}
   - {id: signpost, label: D, rgb: "#ffe119", color: yellow}
   - {id: aquarium, label: E, rgb: "#911eb4", color: purple}
