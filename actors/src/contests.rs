@@ -33,6 +33,9 @@ pub struct Files {
     pub broken: Vec<BrokenFile>,
     /// The contests whose files were removed since the previous start.
     pub removed: BTreeSet<ContestId>,
+    /// The contests whose files it has had, and may still have: a directory is not readable or no
+    /// longer configured, or another file is broken.
+    pub uncertain: BTreeSet<ContestId>,
     /// Warnings about valid files.
     pub remarks: Vec<(ContestId, String)>,
 }

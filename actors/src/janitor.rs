@@ -5,7 +5,10 @@
 //! never deleted.
 
 mod cleaner;
+mod erasing;
+mod expiring;
 mod obsolete;
+mod purging;
 mod scan;
 #[cfg(test)]
 mod tests;
@@ -13,17 +16,17 @@ mod tests;
 use std::time::Duration;
 
 use actix::prelude::*;
+use store::ErasureStage;
 use store::event_log::LogError;
 use store::retention::policy::RetentionConfig;
-use store::{ErasureStage, Target};
 use supervision::impl_supervision_handlers;
 
-pub use self::cleaner::Cleaner;
-pub use self::obsolete::{RecordChunk, RecordScan};
+pub use self::cleaner::{Cleaner, ExpiryStream};
+pub use self::obsolete::Obsolescence;
 pub use self::scan::{DryRun, dry_run};
 
-/// How often the janitor looks for erasures.
-const ERASURE_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the janitor looks for erasures, and for changes in its cluster.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a pass did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +45,10 @@ pub struct Janitor {
     busy: bool,
     /// The same for erasures, which do not wait for a long pass.
     erasing: bool,
+    /// The same for [`Cleaner::coordinate`].
+    coordinating: bool,
+    /// Whether this server decided about expiry at the last check.
+    has_decided: bool,
 }
 
 impl Janitor {
@@ -50,9 +57,11 @@ impl Janitor {
     pub fn new(config: &RetentionConfig, cleaner: Cleaner) -> Self {
         Self {
             every: Duration::from_secs(config.every_seconds.max(1)),
+            has_decided: cleaner.stream.is_none(),
             cleaner,
             busy: false,
             erasing: false,
+            coordinating: false,
         }
     }
 }
@@ -62,14 +71,17 @@ impl Actor for Janitor {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.run_interval(self.every, Self::begin);
-        ctx.run_interval(ERASURE_INTERVAL, Self::erase);
+        ctx.run_interval(CHECK_INTERVAL, Self::erase);
+        ctx.run_interval(CHECK_INTERVAL, Self::coordinate);
         self.begin(ctx);
     }
 }
 
 impl Supervised for Janitor {
     fn restarting(&mut self, _: &mut Self::Context) {
-        (self.busy, self.erasing) = (false, false);
+        self.busy = false;
+        self.erasing = false;
+        self.coordinating = false;
     }
 }
 
@@ -95,6 +107,30 @@ impl Janitor {
         }));
     }
 
+    fn coordinate(&mut self, ctx: &mut Context<Self>) {
+        if std::mem::replace(&mut self.coordinating, true) {
+            return;
+        }
+        // A new leader does not wait for its timer, because leaders may change more often.
+        let decides = self.cleaner.decides_by_age();
+        let has_taken_over = decides && !self.has_decided && !self.busy;
+        self.has_decided = decides;
+        let cleaner = self.cleaner.clone();
+        let work = async move {
+            cleaner.coordinate().await?;
+            if has_taken_over {
+                cleaner.expire().await?;
+            }
+            Ok::<_, LogError>(())
+        };
+        ctx.spawn(work.into_actor(self).map(|outcome, janitor, _| {
+            janitor.coordinating = false;
+            if let Err(error) = outcome {
+                tracing::debug!(%error, "failed to coordinate the cleanup; retrying");
+            }
+        }));
+    }
+
     fn begin(&mut self, ctx: &mut Context<Self>) {
         if self.busy {
             return;
@@ -116,7 +152,7 @@ impl Janitor {
 
 /// Runs one complete cleanup pass.
 async fn pass(cleaner: Cleaner) -> Result<Swept, LogError> {
-    for reason in cleaner.guard.holds() {
+    for reason in cleaner.store.retention_holds() {
         tracing::warn!(
             "deletion is on hold because {reason}; correct that, or run gavel admin retention confirm"
         );
@@ -126,14 +162,11 @@ async fn pass(cleaner: Cleaner) -> Result<Swept, LogError> {
         Ok(())
     };
     cleaner.blocking(save).await?;
-    let mut swept = Swept::default();
-    for target in [Target::Submissions, Target::Outputs] {
-        swept.submissions += cleaner.delete_expired(target).await?;
-    }
-    let store = cleaner.store;
-    swept.artifacts = store.sweep_artifacts().await?;
-    metrics::counter!("gavel_retired_total").increment(swept.submissions as u64);
-    metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
+    let swept = Swept {
+        submissions: cleaner.expire().await?,
+        artifacts: cleaner.store.sweep_artifacts().await?,
+    };
+    metrics::gauge!("gavel_store_bytes").set(cleaner.store.bytes_on_disk() as f64);
     Ok(swept)
 }
 

@@ -101,6 +101,7 @@ type Sums = BTreeMap<String, Sum>;
 struct Found {
     tally: Tally,
     is_pending: bool,
+    incarnations: Incarnations,
     /// A tally does not record its team.
     team: Option<TeamId>,
 }
@@ -202,27 +203,33 @@ impl<'a> Reader<'a> {
             all.extend(tally.map(|tally| Found {
                 tally,
                 is_pending,
+                incarnations: head.submission.extras.incarnations,
                 team: head.submission.team,
             }));
         }
         // The tallies are read last, so that a submission that is being deleted is not missed.
-        let mut kept = HashMap::<String, Vec<Tally>>::new();
+        let mut kept = HashMap::<String, Vec<(Incarnations, Tally)>>::new();
         for (incarnations, tally) in self.store.tallies(tenant, user)? {
             if self.counts(&tally, incarnations, holder) {
-                kept.entry(tally.problem.clone()).or_default().push(tally);
+                kept.entry(tally.problem.clone())
+                    .or_default()
+                    .push((incarnations, tally));
             }
         }
-        all.retain(|Found { tally: one, .. }| {
+        all.retain(|one| {
             !kept
-                .get(&one.problem)
+                .get(&one.tally.problem)
                 .into_iter()
                 .flatten()
-                .any(|it| it.includes(one))
+                .any(|(of, tally)| {
+                    of.erasure == one.incarnations.erasure && tally.includes(&one.tally)
+                })
         });
-        for tally in kept.into_values().flatten() {
+        for (incarnations, tally) in kept.into_values().flatten() {
             all.extend(self.with_decisions(tally)?.map(|tally| Found {
                 tally,
                 is_pending: false,
+                incarnations,
                 team: None,
             }));
         }
@@ -231,7 +238,7 @@ impl<'a> Reader<'a> {
         for found in all {
             let tally = &found.tally;
             let at = Timestamp(tally.last_at);
-            if erasure.is_some_and(|it| it.covers(tenant, at))
+            if erasure.is_some_and(|it| it.covers(tenant, at, found.incarnations))
                 || (tenant.name().is_none() && !self.unnamed.contains(&at))
                 || self.is_secret(tally)
             {

@@ -40,7 +40,9 @@ pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::Leading;
 pub use listed::{ToolchainMismatch, Versions, is_same_version};
 pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
-pub use members::{Announcement, FAILED_TESTCASES, Members, RELEASED_ABILITIES, SCORING_3};
+pub use members::{
+    Announcement, FAILED_TESTCASES, Members, RELEASED_ABILITIES, SCORING_3, SHARED_EXPIRY,
+};
 pub use peer_checks::PeerChecks;
 
 pub use records::StreamRecords;

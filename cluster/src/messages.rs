@@ -63,6 +63,10 @@ pub const COMMIT_PART: &str = "commit.part.v1";
 pub const HISTORY_STARTED: &str = "history.started.v1";
 /// Sequence numbers that a gateway has used outside the history are skipped.
 pub const NUMBERS_SKIPPED: &str = "numbers.skipped.v1";
+/// From here on, the leader decides what expires.
+pub const EXPIRY_STARTED: &str = "expiry.started.v1";
+/// The leader has decided to delete some data.
+pub const EXPIRED: &str = "expiry.decided.v1";
 /// A progress event, which is useless once the judgement has ended.
 pub const PROGRESS: &str = "run.progress.v1";
 
@@ -135,6 +139,10 @@ pub enum StreamMessage {
     Skip(u64),
     /// A gateway hands over the results of deleted submissions.
     Results(Vec<store::KeptRow>),
+    /// From here on, the leader decides what expires.
+    ExpiryStart(store::ExpiryStart),
+    /// The leader has decided to delete some data.
+    Expiry(store::Expiry),
     /// A progress event of a judgement.
     Progress(Box<Event>),
 }
@@ -168,6 +176,8 @@ impl StreamMessage {
             Self::Results(_) => RESULTS,
             Self::Start(_) => HISTORY_STARTED,
             Self::Skip(_) => NUMBERS_SKIPPED,
+            Self::ExpiryStart(_) => EXPIRY_STARTED,
+            Self::Expiry(_) => EXPIRED,
             Self::Amended(_) => AMENDED,
             Self::Record(set) if set.is_committed() => COMMITTED_RECORD,
             Self::Record(_) => RECORD,
@@ -186,7 +196,12 @@ impl StreamMessage {
             Self::Artifact(content) | Self::CommitPart(content) => {
                 format!("a-{}", ContentHash::of(content))
             }
-            Self::Released(_) | Self::Results(_) | Self::Start(_) | Self::Skip(_) => {
+            Self::Released(_)
+            | Self::Results(_)
+            | Self::Start(_)
+            | Self::Skip(_)
+            | Self::ExpiryStart(_)
+            | Self::Expiry(_) => {
                 format!("r-{}", ContentHash::of(&self.body()))
             }
             Self::Amended(_) => format!("m-{}", ContentHash::of(&self.body())),
@@ -208,6 +223,8 @@ impl StreamMessage {
             Self::Results(rows) => serde_json::to_vec(rows),
             Self::Start(marker) => serde_json::to_vec(marker),
             Self::Skip(through) => serde_json::to_vec(through),
+            Self::ExpiryStart(start) => serde_json::to_vec(start),
+            Self::Expiry(expiry) => serde_json::to_vec(expiry),
             Self::Record(set) => serde_json::to_vec(set),
             Self::Commit(commit) => serde_json::to_vec(commit),
             Self::Progress(event) => serde_json::to_vec(event),
@@ -260,6 +277,8 @@ impl StreamMessage {
             RESULTS => Ok(Self::Results(parse(body)?)),
             HISTORY_STARTED => Ok(Self::Start(parse(body)?)),
             NUMBERS_SKIPPED => Ok(Self::Skip(parse(body)?)),
+            EXPIRY_STARTED => Ok(Self::ExpiryStart(parse(body)?)),
+            EXPIRED => Ok(Self::Expiry(parse(body)?)),
             AMENDED => Ok(Self::Amended(parse(body)?)),
             COMMIT => Ok(Self::Commit(parse(body)?)),
             COMMIT_PART => Ok(Self::CommitPart(body.to_vec())),

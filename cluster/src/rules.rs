@@ -8,6 +8,7 @@
 pub mod agreement;
 pub mod deferral;
 pub mod delivery;
+pub mod handover;
 pub mod history;
 pub mod host_health;
 pub mod journal;

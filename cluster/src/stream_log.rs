@@ -18,6 +18,7 @@ mod comparing;
 mod detached;
 mod doubts;
 mod echoes;
+mod expiring;
 mod folding;
 mod handover;
 mod joining;
@@ -35,10 +36,11 @@ mod stored;
 mod tests;
 mod turns;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use actors::janitor::Cleaner;
 use actors::pool::PoolKind;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::FutureExt;
@@ -59,6 +61,8 @@ use crate::topology::{JobQueue, Topology};
 pub use apply::run;
 use doubts::Doubts;
 use echoes::Echoes;
+pub use expiring::StreamExpiry;
+pub use handover::{Repeat, Restrictions};
 pub use joining::HistorySource;
 pub use standing::Agreement;
 pub(crate) use status::Attachment;
@@ -137,6 +141,7 @@ pub(crate) struct Shared {
     /// Set while the replica reads a stream that has everything that the replica has.
     pub(crate) attachment: watch::Sender<Option<Attachment>>,
     pub(crate) outage: outage::Outage,
+    cleaner: OnceLock<Cleaner>,
 }
 
 /// Metadata that is sent with a submission but is not part of it.
@@ -184,6 +189,7 @@ impl StreamLog {
                 standing: standing::OwnStanding::default(),
                 attachment: watch::Sender::new(None),
                 outage: outage::Outage::default(),
+                cleaner: OnceLock::new(),
             }),
         }
     }
@@ -320,7 +326,8 @@ impl Shared {
         Ok(self.came(echo).await?.seq)
     }
 
-    /// Returns the current sequence number if a submission's idempotency key is unused.
+    /// Returns the current sequence number if a submission's idempotency key is unused. Only
+    /// gateways that expire by themselves need it.
     fn key_free_at(&self, submission: &Submission) -> Option<u64> {
         let (key, seq) = (
             submission.idempotency_key.as_ref()?,

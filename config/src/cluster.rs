@@ -93,7 +93,7 @@ pub struct Cluster {
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub health: Option<SocketAddr>,
     /// Gateways: become ready without the events that the stream no longer has, if no other gateway
-    /// provides a snapshot within 30 seconds.
+    /// provides a snapshot within 30 seconds. It also ends the wait for absent gateways.
     pub accept_missing_history: bool,
     /// Gateways: stay ready and serve reads without the broker, even if another gateway may be
     /// ahead. Revoked keys and old scoreboards then remain in use until the broker is back.

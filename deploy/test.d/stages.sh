@@ -62,16 +62,23 @@ tests_simulation() {
   run_plain_tests
 }
 
+# Real stores, janitors and handovers on a modelled stream.
+tests_handovers() {
+  if is_full; then export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-300}; fi
+  run_plain_tests
+}
+
 # Random operations on the service layer, compared with a model.
 tests_model() {
   if is_full; then export GAVEL_MODEL_SEEDS=${GAVEL_MODEL_SEEDS:-200}; fi
   run_plain_tests
 }
 
-# The simulation with all its seeds, and with broken rules that it must notice.
+# Both simulations with all their seeds, and one with broken rules that it must notice.
 tests_sensitivity() {
   run_tests
   stage=simulation run_plain_tests
+  TEST_FORM=full stage=handovers tests_handovers
 }
 
 # Prints why the core suite cannot use the native backend here, or nothing. It never asks for a

@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2034 # deploy/test uses the variables
 
 declare -A TIERS=(
-  [core]="unit simulation model end-to-end isolation unprivileged"
+  [core]="unit simulation handovers model end-to-end isolation unprivileged"
   [ci]="format typos lints documentation tiers tidy scripts dependencies advisories page-lints client-lints
     judging integration program page broker cluster"
   [shard-browser]="page-features page-firefox"

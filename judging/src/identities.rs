@@ -50,10 +50,17 @@ pub struct Incarnations {
     pub problem: u32,
     /// That of its user.
     pub user: u32,
+    /// The [number](crate::erasures::Erasure::number) of its user's last erasure.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub erasure: u32,
+}
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 impl Incarnations {
-    /// Whether both are the first holders of their names.
+    /// Whether both are the first holders of their names, and the user was never erased.
     #[must_use]
     pub fn are_first(&self) -> bool {
         *self == Self::default()

@@ -29,6 +29,7 @@ pub mod late;
 mod listing;
 mod logos;
 pub(crate) mod members;
+mod missing_files;
 mod overview;
 pub(crate) mod parts;
 mod past_submissions;
@@ -45,6 +46,7 @@ pub mod views;
 pub(crate) use self::aggregates::Part;
 pub use self::balloons::{BalloonQuery, Balloons};
 pub use self::checking::ContestCheck;
+pub(crate) use self::clarifications::is_erased_question;
 pub use self::clarifications::{
     AnnouncementBody, AnswerBody, ClarificationQuery, ClarificationView, Clarifications,
     EarlierAnswer, QuestionBody,
@@ -54,6 +56,7 @@ pub use self::exporting::{Export, ExportFile, ExportQuery};
 pub use self::importing::{ImportOptions, ImportReport, ImportSource, PreparedImport};
 pub use self::listing::{ContestQuery, TeamList, TeamQuery};
 pub use self::members::{MemberChange, TeamMembers};
+pub(crate) use self::missing_files::missing_files;
 pub use self::overview::ContestProblems;
 pub use self::resolver::ResolverView;
 pub use self::viewing::version;

@@ -173,13 +173,6 @@ impl Store {
         self.shared.retention_guard.get_or_init(|| guard);
     }
 
-    /// Whether nothing may be deleted because of its age. Read the time before calling this.
-    #[must_use]
-    pub fn is_retention_held(&self) -> bool {
-        self.retention_guard()
-            .is_some_and(|it| !it.holds().is_empty())
-    }
-
     /// Returns the clock used to timestamp records.
     pub fn clock(&self) -> &dyn Clock {
         &*self.shared.clock

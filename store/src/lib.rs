@@ -44,7 +44,6 @@ pub use error::StoreError;
 pub use queries::bodies::Fetch;
 pub use queries::heads::{CurrentResult, Head};
 pub use queries::histories::{Generation, RunSummary, SubmissionHistory};
-pub use queries::users::Listed;
 pub use queries::verdict_cursor::VerdictCursor;
 pub use queries::verdict_log::LoggedVerdict;
 pub use queries::views::{
@@ -55,6 +54,7 @@ pub use records::recent_changes::RecordKey;
 pub use recovery::damage::ensure_complete;
 pub use recovery::{Losses, Report, Revoke, StoppedStore};
 pub use replica::history::{Digest, History, Origin, ReplicaState};
+pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
 pub use retention::erasures::ErasureStage;
 pub use retention::expiry::IndexRange;
 pub use retention::tally::Tally;
@@ -62,6 +62,4 @@ pub use schema::codec::CodecError;
 pub use schema::event_numbers::{block_start, progress_number};
 pub use schema::expiry_keys::{Kind, Target};
 pub use shortage::Shortage;
-pub use writer::requests::{
-    Aside, Cleanup, Deferral, Deletion, Folded, KeptRow, Position, Replicated,
-};
+pub use writer::requests::{Aside, Cleanup, Deferral, Folded, KeptRow, Position, Replicated};

@@ -28,7 +28,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-pub use self::commit_log::Change;
 pub use self::hooks::{CommitHook, with_hook, without_hook};
 pub use self::scanning::ScanOrder;
 pub use self::sorting::SortedKeys;

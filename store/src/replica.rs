@@ -8,6 +8,7 @@ pub(crate) mod deferred;
 pub(crate) mod deleted;
 pub(crate) mod history;
 pub(crate) mod kept_rows;
+mod local_expiry;
 pub(crate) mod position;
 pub(crate) mod previous;
 pub(crate) mod snapshot;
@@ -35,7 +36,7 @@ use crate::schema::codec::Record;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
 use crate::writer::requests::{Aside, Folded, Position, Replicated, Replication, Request};
-use crate::{Store, StoreError};
+use crate::{Store, StoreError, retention};
 
 /// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
 /// Version 1 added records, version 2 amendments, and version 3 commits.
@@ -84,7 +85,6 @@ pub(crate) fn replicate(
                 digest: None,
             }]);
         }
-        Replication::Purge(purge) => batch.purge(purge)?,
         Replication::Understood => {
             if let Some(position) = batch.read(Table::Meta, keys::POSITION)? {
                 understood(batch, position)?;
@@ -128,6 +128,7 @@ fn fold(
     let stored = batch.read::<DigestRecord>(Table::Meta, keys::DIGEST)?;
     batch.digest = stored.unwrap_or_default().digest;
     batch.has_history = batch.has(Table::Meta, keys::HISTORY)?;
+    batch.is_expiry_shared = batch.has_shared_expiry()?;
     let mut folded = Vec::with_capacity(entries.len());
     for entry in entries {
         let (own, mut applied) = (Some(entry.position.offset), false);
@@ -155,7 +156,7 @@ fn fold_entry(
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<bool, StoreError> {
     (batch.now, batch.restoring) = (entry.at, entry.restored);
-    batch.key_free_at = entry.key_free_at.filter(|_| batch.has_history);
+    batch.key_free_at = entry.key_free_at.filter(|_| batch.masks_local_expiry());
     let is_change =
         !entry.events.is_empty() || !matches!(entry.aside, None | Some(Aside::Note(..)));
     batch.digest.inputs += u64::from(is_change && batch.has_history);
@@ -173,10 +174,10 @@ fn fold_entry(
     }
     match entry.aside {
         Some(Aside::Record(set)) => {
-            // Whether a repeated write of such a record wins depends on the time of a local purge.
-            let (hash, expires) = (set.hash(), Property::Expiring.applies_to(&set.kind));
+            let hash = set.hash();
+            let may_be_purged = !batch.is_expiry_shared && Property::Expiring.applies_to(&set.kind);
             applied = record_sets::fold(batch, set)?;
-            if applied || expires {
+            if applied || may_be_purged {
                 batch.digest.add(&hash.0);
             }
         }
@@ -191,6 +192,12 @@ fn fold_entry(
         }
         Some(Aside::Results(rows)) => batch.merge_kept_rows(rows)?,
         Some(Aside::Skip(through)) => batch.skip_foreign_numbers(through)?,
+        Some(Aside::StartExpiry) => batch.start_shared_expiry()?,
+        Some(Aside::Expiry(expiry)) => {
+            for id in retention::expire(batch, expiry)? {
+                batch.note_effect(id.0.as_bytes());
+            }
+        }
         Some(Aside::Note(..)) | None => {}
     }
     Ok(applied)

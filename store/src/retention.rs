@@ -1,5 +1,6 @@
 //! Applies the steps of a cleanup, and deletes submissions with all their data.
 
+pub(crate) mod decisions;
 pub(crate) mod erasures;
 pub(crate) mod expiry;
 pub mod guard;
@@ -9,10 +10,13 @@ pub(crate) mod results;
 pub(crate) mod tally;
 
 use judging::ids::{JudgementId, SubmissionId};
+use judging::submissions::Submission;
 
 use crate::StoreError;
 use crate::artifacts::{Artifacts, Found};
 use crate::database::tables::Table;
+use crate::queries::heads::without_content;
+use crate::retention::decisions::{Accepted, Deletion, Expiry, Removal};
 use crate::retention::expiry::drop_outputs;
 use crate::schema::codec::decode_among;
 use crate::schema::expiry_keys::{Target, copies_of};
@@ -22,18 +26,16 @@ use crate::schema::layouts::{
     SubmissionRecord, entry_bodies, judgement_bodies, run_entry_bodies,
 };
 use crate::writer::fold::{Batch, rows};
-use crate::writer::requests::{Cleanup, Deletion};
+use crate::writer::requests::Cleanup;
 
 /// Returns the number of deleted submissions.
 pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize, StoreError> {
     let mut deleted = 0;
     for step in steps {
         match step {
-            Cleanup::Delete(deletion) => deleted += usize::from(retire(batch, *deletion)?),
-            Cleanup::DropOutputs(submission) => {
-                drop_outputs(batch, submission.id)?;
-                unindex(batch, Target::Outputs.key(&submission))?;
-            }
+            // A gateway may have decided this just before it read that the leader decides.
+            Cleanup::Expire(expiry) if batch.expires_through_stream()? => postpone(batch, expiry)?,
+            Cleanup::Expire(expiry) => deleted += expire(batch, expiry)?.len(),
             Cleanup::Index(target, submission) => {
                 if batch.has(Table::Submissions, &keys::submission(submission.id))? {
                     batch.put_empty(Table::Expiry, target.key(&submission));
@@ -42,7 +44,6 @@ pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize,
             Cleanup::Advance(target, seq) => {
                 batch.put(Table::Meta, target.cursor(), &AppliedRecord { seq })?;
             }
-            Cleanup::EraseTallies(tenant, user) => batch.erase_tallies(&tenant, &user)?,
             Cleanup::NoteErased(key, erasure) => batch.note_erased(&key, erasure)?,
             Cleanup::ForgetErasedFiles(hashes) => {
                 for hash in &hashes {
@@ -55,23 +56,85 @@ pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize,
     Ok(deleted)
 }
 
+/// Applies a decision, and returns the submissions that it has deleted.
+pub(crate) fn expire(
+    batch: &mut Batch<'_>,
+    expiry: Expiry,
+) -> Result<Vec<SubmissionId>, StoreError> {
+    let mut deleted = Vec::new();
+    if let Some(basis) = &expiry.basis
+        && !batch.has_basis(basis)?
+    {
+        postpone(batch, expiry)?;
+        return Ok(deleted);
+    }
+    for removal in expiry.removals {
+        match removal {
+            Removal::Submission(deletion) => {
+                if retire(batch, &deletion)? {
+                    deleted.push(deletion.submission.id);
+                }
+            }
+            Removal::Outputs(accepted) => {
+                if let Some((submission, _)) = find(batch, accepted)? {
+                    drop_outputs(batch, submission.id)?;
+                    unindex(batch, Target::Outputs.key(&submission))?;
+                }
+            }
+            Removal::Tallies(tenant, user) => batch.erase_tallies(&tenant, &user)?,
+            Removal::Record {
+                kind,
+                key,
+                revision,
+            } => batch.purge_record(&kind, &key, revision)?,
+            Removal::Repetition(id) => batch.remove(Table::Repetitions, keys::submission(id)),
+            Removal::Commits(before) => batch.purge_commits(before)?,
+        }
+    }
+    metrics::counter!("gavel_retired_total").increment(deleted.len() as u64);
+    Ok(deleted)
+}
+
+/// Returns a stored submission, without the content of its files, and its row.
+fn find(
+    batch: &Batch<'_>,
+    accepted: Accepted,
+) -> Result<Option<(Submission, SubmissionRecord)>, StoreError> {
+    let stored = batch.value(Table::Submissions, &keys::submission(accepted.id))?;
+    let record = stored.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
+    let Some(record) = record.filter(|record| record.received_at == accepted.received_at.0) else {
+        return Ok(None);
+    };
+    let submission = without_content(accepted.id, record.clone()).ok();
+    Ok(submission.map(|submission| (submission, record)))
+}
+
+/// Adds the submissions of a decision that is not applied to the index, where the next pass finds
+/// them.
+fn postpone(batch: &mut Batch<'_>, expiry: Expiry) -> Result<(), StoreError> {
+    for removal in expiry.removals {
+        let (target, accepted) = match removal {
+            Removal::Submission(deletion) => (Target::Submissions, deletion.submission),
+            Removal::Outputs(accepted) => (Target::Outputs, accepted),
+            _ => continue,
+        };
+        if let Some((submission, _)) = find(batch, accepted)? {
+            batch.put_empty(Table::Expiry, target.key(&submission));
+        }
+    }
+    Ok(())
+}
+
 /// Deletes a submission and keeps its result. Returns false if it is gone or has to wait.
-fn retire(batch: &mut Batch<'_>, deletion: Deletion) -> Result<bool, StoreError> {
-    let Deletion {
-        submission,
-        generation,
-        outcome,
-        attempt,
-    } = deletion;
-    let (id, index_key) = (submission.id, Target::Submissions.key(&submission));
-    let stored = batch.value(Table::Submissions, &keys::submission(id))?;
-    let Some(record) = stored.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it))
-    else {
+fn retire(batch: &mut Batch<'_>, deletion: &Deletion) -> Result<bool, StoreError> {
+    let Some((submission, record)) = find(batch, deletion.submission)? else {
         return Ok(false);
     };
+    let id = submission.id;
+    let index_key = Target::Submissions.key(&submission);
     let next = keys::judgement(JudgementId {
         submission: id,
-        generation: generation + 1,
+        generation: deletion.generation + 1,
     });
     if is_pending(batch, id, record.seq)? || batch.has(Table::Amendments, &next)? {
         batch.put_empty(Table::Expiry, index_key);
@@ -93,12 +156,11 @@ fn retire(batch: &mut Batch<'_>, deletion: Deletion) -> Result<bool, StoreError>
         batch.put_empty(Table::Expiry, index_key);
     }
     unindex(batch, Target::Outputs.key(&submission))?;
-    if let Some(outcome) = outcome {
-        batch.keep_result(&submission, generation, outcome)?;
+    if let Some(result) = deletion.result()? {
+        batch.keep_result(&submission, &result)?;
     }
-    let is_erased =
-        batch.is_erased(&submission.tenant, &submission.user, submission.received_at)?;
-    if let Some(attempt) = attempt
+    let is_erased = batch.is_erased(&submission)?;
+    if let Some(attempt) = deletion.attempt()?
         && !is_erased
     {
         batch.keep_attempt(&submission, attempt)?;

@@ -12,7 +12,8 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use uuid::Uuid;
 
-use crate::{Cleanup, Deletion, Store};
+use crate::database::tables::Table;
+use crate::{Cleanup, Deletion, Expiry, Removal, Store};
 
 /// The `n`-th submission id: ids sort as their numbers do.
 pub fn id(n: u64) -> SubmissionId {
@@ -139,15 +140,60 @@ pub fn judged(n: u64, verdict: Verdict) -> Event {
 
 /// A deletion that keeps no result.
 pub fn deletion(submission: Submission, generation: u32) -> Cleanup {
-    Cleanup::Delete(Box::new(Deletion {
-        submission,
-        generation,
-        outcome: None,
-        attempt: None,
-    }))
+    let deletion = Deletion::new(&submission, generation, None, None).expect("it keeps nothing");
+    Cleanup::Expire(Expiry {
+        removals: vec![Removal::Submission(deletion)],
+        ..Expiry::default()
+    })
 }
 
 impl Store {
+    /// Applies removals in one commit. Returns the number of deleted submissions.
+    pub async fn expire(&self, removals: Vec<Removal>) -> usize {
+        let step = Cleanup::Expire(Expiry {
+            removals,
+            ..Expiry::default()
+        });
+        self.clean(vec![step]).await.expect("it deletes")
+    }
+
+    /// Describes every row that replicas must have alike, one in each line.
+    pub fn replicated_rows(&self) -> Vec<String> {
+        use crate::event_log::EventLog;
+
+        const TABLES: [Table; 12] = [
+            Table::Judgements,
+            Table::Runs,
+            Table::Idempotency,
+            Table::Artifacts,
+            Table::Deferred,
+            Table::Repetitions,
+            Table::Records,
+            Table::Notes,
+            Table::Amendments,
+            Table::Commits,
+            Table::Results,
+            Table::Tallies,
+        ];
+        let mut lines = Vec::new();
+        let read = self.shared.with(|db| {
+            for table in TABLES {
+                for row in db.prefix(table, &[]) {
+                    let (key, value) = row?;
+                    let key = key.escape_ascii();
+                    lines.push(format!("{table:?} {key} {}", value.escape_ascii()));
+                }
+            }
+            Ok(())
+        });
+        read.expect("it reads");
+        // The newest events are also in memory, with those that were deleted.
+        self.shared.recent.clear();
+        let events = self.log().read(0, usize::MAX).expect("it reads");
+        lines.extend(events.iter().map(|event| format!("{event:?}")));
+        lines
+    }
+
     /// Deletes up to `limit` judged submissions that were received before a time, in one commit.
     pub async fn delete_before(&self, before: Timestamp, limit: usize) -> usize {
         let mut heads = self.heads_after(0).expect("it reads");

@@ -37,7 +37,11 @@ impl Registry {
     /// [`StoreError`] when the store cannot be read.
     pub fn open(store: &Store, mut files: Files) -> Result<Arc<Self>, StoreError> {
         reject_files(store, &mut files)?;
-        let unstored = files.valid.keys().chain(&files.removed).cloned().collect();
+        let mut unstored = BTreeSet::from_iter(files.valid.keys().cloned());
+        // In a cluster, another gateway may still have the file.
+        if !files.is_in_cluster {
+            unstored.extend(files.removed.iter().cloned());
+        }
         let registry = Self {
             store: store.clone(),
             files,
@@ -73,6 +77,12 @@ impl Registry {
     #[must_use]
     pub fn unstored(&self) -> Vec<ContestId> {
         self.state.lock().unstored.iter().cloned().collect()
+    }
+
+    /// Notes that no gateway has a contest's file any more, which [`Registry::file_writes`] then
+    /// stores.
+    pub fn note_removed_file(&self, id: ContestId) {
+        self.state.lock().unstored.insert(id);
     }
 
     /// Whether the changes of a contest's file wait until its final results are reopened.

@@ -1,231 +1,191 @@
-//! Deletes expired and erased submissions. It reads on blocking threads, and sends the store's
-//! thread only small batches of writes.
+//! Decides which server deletes, and sends its decisions to the store or the stream.
+//!
+//! A single server applies its own decisions. In a cluster the leader publishes them, and every
+//! gateway applies them. Until all gateways can do that, each one acts like a single server.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use contests::scoreboards::Outcome;
-use judging::erasures::Erasure;
-use judging::ids::{TenantId, UserId};
-use store::event_log::LogError;
+use futures_util::future::BoxFuture;
+use judging::ids::Timestamp;
+use store::event_log::{EventLog, LogError};
+use store::records::Records;
 use store::retention::guard::Guard;
-use store::retention::policy::Policy;
-use store::{Cleanup, CurrentResult, Deletion, ErasureStage, Head, Store, StoreError, Target};
+use store::retention::policy::Periods;
+use store::{Cleanup, Expiry, ExpiryStart, Store, StoreError};
 
-use super::scan::{Chunk, Scan};
 use crate::contests::Registry;
+use crate::in_full;
 use crate::problems::ProblemLibrary;
-use crate::scoreboard::Outcomes;
-use crate::usage::Usage;
-use crate::{in_full, progress};
 
-/// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
-const DELETE_BATCH_SIZE: usize = 10;
+/// A gateway that expires by itself stays this far behind its clock, so that it deletes nothing
+/// that the leader's [`ExpiryStart`] keeps.
+const LOCAL_DELAY_MS: i64 = 10_000;
+/// How often a deletion looks whether the scoreboards have caught up.
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(5);
+
+/// What the janitor of a gateway needs from its cluster.
+pub trait ExpiryStream: Send + Sync {
+    /// Returns the name of this gateway.
+    fn gateway(&self) -> &str;
+
+    /// Whether the store has caught up. Before that, it may lack a period or a rejudging.
+    fn is_current(&self) -> bool;
+
+    /// Whether this gateway works for the whole cluster.
+    fn is_leader(&self) -> bool;
+
+    /// Whether all known gateways can apply the leader's decisions.
+    fn can_start(&self) -> bool;
+
+    /// Publishes the end of local expiry, and resolves when this gateway has applied it.
+    fn start(&self, start: ExpiryStart) -> BoxFuture<'_, Result<(), LogError>>;
+
+    /// Publishes a decision, and resolves when this gateway has applied it.
+    fn publish(&self, expiry: Expiry) -> BoxFuture<'_, Result<(), LogError>>;
+}
 
 /// What the janitor works with. It is cheap to clone.
 #[derive(Clone)]
 pub struct Cleaner {
     /// The store to clean.
     pub store: Store,
+    /// Its records.
+    pub records: Records,
     /// The store's guard.
     pub guard: Arc<Guard>,
     /// The problems, which are needed to keep scores.
     pub problems: ProblemLibrary,
     /// The contests, whose ends start the retention periods of their submissions.
     pub contests: Arc<Registry>,
-    /// Whether the store has caught up with its cluster. Before that, it may lack a tenant's
-    /// periods or a rejudging.
-    pub is_current: Arc<dyn Fn() -> bool + Send + Sync>,
     /// Returns the sequence number that the scoreboards have reached. They would miss an event that
     /// is deleted sooner.
     pub followed: Arc<dyn Fn() -> u64 + Send + Sync>,
+    /// `None` on a single server.
+    pub stream: Option<Arc<dyn ExpiryStream>>,
+}
+
+/// The time and the default periods by which one pass deletes.
+#[derive(Clone, Copy)]
+pub(super) struct Cutoff {
+    pub(super) now: Timestamp,
+    pub(super) periods: Periods,
+    /// Whether they are from the stream, so that this server's own holds do not apply.
+    pub(super) is_agreed: bool,
 }
 
 impl Cleaner {
-    /// Deletes what has expired, unless deletion is on hold. Returns the number of submissions.
-    pub(super) async fn delete_expired(&self, target: Target) -> Result<usize, LogError> {
-        // The time is read before the guard checks the clock.
-        let (now, mut deleted, mut scan) = (self.store.clock().now(), 0, None);
-        while (self.is_current)() && self.guard.holds().is_empty() {
-            let next = self.blocking(move |this| {
-                // A period that is extended during a long cleanup applies to the rest of it.
-                let policy = Policy::read(&this.store, this.guard.periods())?;
-                let mut scan = match scan {
-                    Some(scan) => scan,
-                    None => Scan::new(&this.store, &policy, target, now)?,
-                };
-                let Some(chunk) = scan.next_chunk()? else {
-                    return Ok(None);
-                };
-                let usage = Usage::read(&this.store, this.contests.current())?;
-                let has_expired =
-                    |it: &Head| usage.has_expired(&policy, target, &it.submission, now);
-                Ok(Some((this.plan(target, chunk, has_expired)?, scan)))
-            });
-            let Some((steps, rest)) = next.await? else {
-                break;
-            };
-            deleted += self.commit(steps).await?;
-            scan = Some(rest);
+    /// Returns the stream if only it deletes.
+    fn shared_stream(&self) -> Option<&dyn ExpiryStream> {
+        // If the store cannot be read, it cannot delete either.
+        let is_shared = self.store.expires_through_stream().unwrap_or(true);
+        self.stream.as_deref().filter(|_| is_shared)
+    }
+
+    /// Whether this server decides about deletions now.
+    pub(super) fn decides(&self) -> bool {
+        self.shared_stream().is_none_or(ExpiryStream::is_leader)
+    }
+
+    /// Whether this server decides, and has all that a deletion by age depends on.
+    pub(super) fn decides_by_age(&self) -> bool {
+        self.decides() && self.stream.as_deref().is_none_or(ExpiryStream::is_current)
+    }
+
+    /// Returns this server's own cutoff.
+    pub(super) fn cutoff(&self) -> Cutoff {
+        let is_local = self.stream.is_some() && self.shared_stream().is_none();
+        let delay_ms = if is_local { LOCAL_DELAY_MS } else { 0 };
+        Cutoff {
+            now: Timestamp(self.store.clock().now().0 - delay_ms),
+            periods: self.guard.periods(),
+            is_agreed: false,
         }
-        Ok(deleted)
     }
 
-    fn plan(
-        &self,
-        target: Target,
-        chunk: Chunk,
-        has_expired: impl Fn(&Head) -> bool,
-    ) -> Result<Vec<Cleanup>, StoreError> {
-        let (mut steps, mut outcomes) = (Vec::new(), Outcomes::new(&self.problems));
-        for head in chunk.heads {
-            let is_indexed = chunk.cursor.is_none();
-            let result = self.settled(&head).filter(|_| has_expired(&head));
-            let needs_nothing = target == Target::Outputs
-                && !is_indexed
-                && head.result.is_some()
-                && self.store.large_outputs(head.submission.id)? == 0;
-            steps.push(match (result, target) {
-                _ if needs_nothing => continue,
-                (None, _) if is_indexed => continue,
-                (None, _) => Cleanup::Index(target, Box::new(head.submission)),
-                (Some(_), Target::Outputs) => Cleanup::DropOutputs(Box::new(head.submission)),
-                (Some(result), Target::Submissions) => {
-                    self.deletion(head, result, &mut outcomes)?
-                }
-            });
+    /// Whether a pass may go on. Its time was read before the guard checks the clock here.
+    pub(super) fn may_expire(&self, cutoff: Cutoff) -> bool {
+        cutoff.is_agreed || (self.decides_by_age() && !self.store.is_retention_held())
+    }
+
+    /// Carries out a decision in this store, or in those of all gateways.
+    pub(super) async fn apply(&self, expiry: Expiry) -> Result<(), LogError> {
+        if expiry.removals.is_empty() {
+            return Ok(());
         }
-        steps.extend(chunk.cursor.map(|seq| Cleanup::Advance(target, seq)));
-        Ok(steps)
-    }
-
-    /// Returns the result of a submission, unless it is too early to delete it.
-    fn settled(&self, head: &Head) -> Option<CurrentResult> {
-        head.result
-            .filter(|it| head.submission.contest.is_none() || it.seq <= (self.followed)())
-            // Until its rules are stored, the score that is kept depends on the package.
-            .filter(|it| it.score.is_none() || !self.problems.is_fetching(&head.submission.problem))
-    }
-
-    fn deletion(
-        &self,
-        head: Head,
-        result: CurrentResult,
-        outcomes: &mut Outcomes<'_>,
-    ) -> Result<Cleanup, StoreError> {
-        let submission = head.submission;
-        let mut outcome = (result.counts && submission.contest.is_some()).then(|| Outcome {
-            score: result.score,
-            ..result.verdict.into()
-        });
-        if outcome.is_some() {
-            let report = self.store.scores_of(result.judgement)?;
-            outcome = report
-                .map(|it| outcomes.of_stored(&self.store, &submission.problem, &it))
-                .transpose()?
-                .or(outcome);
+        if let Some(stream) = self.shared_stream() {
+            return stream.publish(expiry).await;
         }
-        Ok(Cleanup::Delete(Box::new(Deletion {
-            attempt: progress::attempt(&submission, result, outcomes),
-            generation: result.judgement.generation,
-            outcome,
-            submission,
-        })))
+        let step = Cleanup::Expire(expiry);
+        self.store.clean(vec![step]).await.map(drop)
     }
 
-    /// Deletes the submissions of unfinished erasures. They do not depend on periods or the clock,
-    /// so a hold does not stop them.
-    pub(super) async fn erase(&self) -> Result<(), LogError> {
-        for key in self
-            .blocking(|this| this.store.erasures_at(ErasureStage::Submissions))
-            .await?
-        {
-            let Some((owner, user)) = key.split_once('/') else {
-                continue;
-            };
-            let (owner, user, record) = (owner.to_owned(), UserId::from(user), key.clone());
-            let name = user.clone();
-            let (erasure, tenants) = self
-                .blocking(move |this| {
-                    let mut tenants = match owner.as_str() {
-                        "" => this.store.unnamed_tenants()?,
-                        name => vec![TenantId::named(name)],
-                    };
-                    // Copies come last, because they stay as long as their originals.
-                    tenants.push(TenantId::named(&owner).for_reruns());
-                    Ok((
-                        this.store.erasure(&record)?,
-                        this.store.tenants_with(&name, tenants)?,
-                    ))
-                })
-                .await?;
-            let Some(erasure) = erasure else { continue };
-            let mut left = 0;
-            for tenant in tenants {
-                left += self.erase_list(tenant, &user, erasure).await?;
+    /// Shares the guard's state, and ends local expiry once all gateways are upgraded.
+    ///
+    /// # Errors
+    /// [`LogError`] when the store or the stream fails.
+    pub async fn coordinate(&self) -> Result<(), LogError> {
+        let shared = match self.stream.as_deref() {
+            Some(stream) if !stream.is_current() => return Ok(()),
+            Some(stream) if !stream.is_leader() => {
+                self.guard.share_as_follower(&self.records).await
             }
-            if left == 0 {
-                self.commit(vec![Cleanup::NoteErased(key, erasure)]).await?;
+            stream => {
+                let gateway = stream.map(ExpiryStream::gateway);
+                self.guard.share_as_leader(&self.records, gateway).await
             }
+        };
+        shared.map_err(|error| LogError::Failed(in_full(&error)))?;
+        let Some(stream) = self.stream.as_deref() else {
+            return Ok(());
+        };
+        if self.shared_stream().is_some() || !stream.can_start() {
+            return Ok(());
         }
+        // Requests wait while a gateway applies the start, so little must be left for it.
+        self.expire().await?;
+        if !stream.is_leader() {
+            return Ok(());
+        }
+        let at = self.store.clock().now();
+        let periods = (!self.store.is_retention_held()).then(|| self.guard.periods());
+        stream.start(ExpiryStart { at, periods }).await
+    }
+
+    /// Deletes what another gateway may have deleted by itself before it read `start`.
+    ///
+    /// # Errors
+    /// [`LogError`] when the store fails.
+    pub async fn finish_local_expiry(&self, start: ExpiryStart) -> Result<(), LogError> {
+        if self.store.expires_through_stream().unwrap_or(false) {
+            return Ok(());
+        }
+        self.await_scoreboards(u64::MAX).await;
+        self.erase().await?;
+        let Some(periods) = start.periods else {
+            return Ok(());
+        };
+        // A leader without its configuration must not shorten this gateway's periods.
+        let own = self.guard.periods();
+        let cutoff = Cutoff {
+            now: start.at,
+            periods: std::array::from_fn(|index| periods[index].max(own[index])),
+            is_agreed: true,
+        };
+        // A copy is deleted only after its original, and a rejudging's parts after its head.
+        while self.expire_until(cutoff).await? > 0 {}
+        while self.purge_records(cutoff).await? > 0 {}
         Ok(())
     }
 
-    /// Returns how many submissions are left, for example because they have no verdict yet.
-    async fn erase_list(
-        &self,
-        tenant: TenantId,
-        user: &UserId,
-        erasure: Erasure,
-    ) -> Result<usize, LogError> {
-        self.commit(vec![Cleanup::EraseTallies(tenant.clone(), user.clone())])
-            .await?;
-        let (mut next, mut left) = (Some(0), 0);
-        while let Some(after) = next {
-            let (tenant, user) = (tenant.clone(), user.clone());
-            let (steps, found, last) = self
-                .blocking(move |this| {
-                    let (mut heads, mut last) = (Vec::new(), None);
-                    for head in this.store.heads_of(&tenant, &user, after)? {
-                        last = Some(head.seq);
-                        let original = head.submission.extras.original.as_ref();
-                        let is_needed = original
-                            .map_or(Ok(false), |it| this.store.has_submission(it.submission))?;
-                        if !is_needed && erasure.covers(&tenant, head.submission.received_at) {
-                            heads.push(head);
-                        }
-                    }
-                    let (found, chunk) = (
-                        heads.len(),
-                        Chunk {
-                            heads,
-                            cursor: None,
-                        },
-                    );
-                    Ok((
-                        this.plan(Target::Submissions, chunk, |_| true)?,
-                        found,
-                        last,
-                    ))
-                })
-                .await?;
-            left += found - self.commit(steps).await?;
-            next = last;
+    /// Waits until the scoreboards have read the log up to an event, or to its end.
+    pub async fn await_scoreboards(&self, seq: u64) {
+        while (self.followed)() < seq.min(self.store.log().last_seq()) {
+            tokio::time::sleep(FOLLOW_INTERVAL).await;
         }
-        Ok(left)
     }
 
-    /// Applies the steps in order. Returns the number of deleted submissions.
-    async fn commit(&self, mut steps: Vec<Cleanup>) -> Result<usize, LogError> {
-        let mut deleted = 0;
-        while !steps.is_empty() {
-            let mut deletions =
-                (0..steps.len()).filter(|at| !matches!(steps[*at], Cleanup::Index(..)));
-            let end = deletions.nth(DELETE_BATCH_SIZE).unwrap_or(steps.len());
-            deleted += self.store.clean(steps.drain(..end).collect()).await?;
-        }
-        Ok(deleted)
-    }
-
+    /// Reads on a thread that may block.
     pub(super) async fn blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Self) -> Result<T, StoreError> + Send + 'static,

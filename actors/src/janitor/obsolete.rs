@@ -1,5 +1,4 @@
-//! Decides which records are no longer needed. Each gateway removes them from its own store, and
-//! offers them to no other.
+//! Decides which records are no longer needed. They are purged, and a handover leaves them out.
 //!
 //! **Invariant**: only records are obsolete that do no harm if a replay brings them back. The
 //! deletions of keys, accounts, contests and everything else that grants access stay forever.
@@ -14,30 +13,18 @@ use store::{Store, StoreError};
 
 use crate::problems::{Entry, MAX_DELETIONS, VersionState};
 
-const DAY_MS: i64 = 86_400_000;
+pub(super) const DAY_MS: i64 = 86_400_000;
 /// The least time for which a rejudging is listed.
 const REJUDGING_DAYS: i64 = 30;
 /// The time for which an import job is listed.
 const IMPORT_DAYS: i64 = 30;
-/// Records per read. Each may have 64 KiB.
-const CHUNK: usize = 256;
 
-/// Reads the records in chunks, and sorts them into needed and obsolete ones.
-pub struct RecordScan {
+/// Judges records by the state of one store at one time.
+pub struct Obsolescence {
     store: Store,
-    kind: Option<&'static str>,
-    last: Option<RecordSet>,
+    now: Timestamp,
     /// The time before which inventories have forgotten the deletions of packages.
     forgotten_before: Option<Timestamp>,
-}
-
-/// Some consecutive records.
-#[derive(Default)]
-pub struct RecordChunk {
-    /// Those that every gateway must have.
-    pub needed: Vec<RecordSet>,
-    /// Those to [purge](Store::purge_records).
-    pub obsolete: Vec<RecordSet>,
 }
 
 #[derive(Deserialize)]
@@ -45,45 +32,24 @@ struct Members {
     submissions: Vec<SubmissionId>,
 }
 
-impl RecordScan {
-    /// Starts a scan of one kind, or of all.
+impl Obsolescence {
+    /// Creates the rules for a store.
     #[must_use]
-    pub fn new(store: &Store, kind: Option<&'static str>) -> Self {
+    pub fn new(store: &Store, now: Timestamp) -> Self {
         Self {
             store: store.clone(),
-            kind,
-            last: None,
+            now,
             forgotten_before: None,
         }
     }
 
-    /// Returns the next records and the rest of the scan, or `None` at the end.
+    /// Whether the store has no use for a record. Blocks.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub async fn advance(mut self) -> Result<Option<(RecordChunk, Self)>, StoreError> {
-        let read = supervision::blocking(move || {
-            let sets = self
-                .store
-                .records_after(self.kind, self.last.as_ref(), CHUNK)?;
-            self.last = sets.last().cloned();
-            let mut chunk = RecordChunk::default();
-            for set in sets {
-                match self.is_obsolete(&set)? {
-                    true => chunk.obsolete.push(set),
-                    false => chunk.needed.push(set),
-                }
-            }
-            Ok(self.last.is_some().then_some((chunk, self)))
-        });
-        read.await
-            .map_err(|error| StoreError::Broken(error.to_string()))?
-    }
-
-    fn is_obsolete(&mut self, set: &RecordSet) -> Result<bool, StoreError> {
-        // Whole days let gateways agree.
-        let written = set.written_at().0;
-        let days = self.store.clock().now().0 / DAY_MS - written / DAY_MS - 1;
+    pub fn is_obsolete(&mut self, set: &RecordSet) -> Result<bool, StoreError> {
+        // Only whole days count, as at the gateways of 0.4.0.
+        let days = self.now.0 / DAY_MS - set.written_at().0 / DAY_MS - 1;
         Ok(match &*set.kind {
             _ if days < 1 => false,
             REQUEST | RUN_FILE => true,
@@ -181,6 +147,7 @@ mod tests {
         let store =
             Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _).unwrap();
         store.log().append(vec![accepted(1)]).await.unwrap();
+        let cleaner = crate::janitor::tests::cleaner(&store, &Default::default(), clock.clone());
         let of = |kind: &str, key: &str, value: &str| RecordSet {
             kind: kind.to_owned(),
             key: key.to_owned(),
@@ -215,22 +182,15 @@ mod tests {
         store.keep_records(others).await.unwrap();
         for (days, left) in [(1, 308), (1, 3), (30, 2), (0, 0)] {
             clock.advance(std::time::Duration::from_secs(days * 86_400));
-            for kind in judging::records::Property::Expiring
-                .kinds()
-                .chain(["key", "account", "contest"])
-            {
-                let mut scan = RecordScan::new(&store, Some(kind));
-                while let Some((chunk, rest)) = scan.advance().await.unwrap() {
-                    scan = rest;
-                    store.purge_records(chunk.obsolete).await.unwrap();
-                }
-            }
+            cleaner.purge().await.unwrap();
             assert_eq!(store.records(None).unwrap().len(), kept.len() + left);
         }
-        store
-            .purge_records(vec![of("workspace", "living", "")])
-            .await
-            .unwrap();
+        let rewritten = store::Removal::Record {
+            kind: "workspace".to_owned(),
+            key: "living".to_owned(),
+            revision: 8,
+        };
+        store.expire(vec![rewritten]).await;
         assert_eq!(store.records_digest().unwrap(), digest);
     }
 }

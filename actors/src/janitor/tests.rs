@@ -20,13 +20,14 @@ use crate::problems::ProblemLibrary;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> Cleaner {
+pub(super) fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> Cleaner {
     Cleaner {
         store: store.clone(),
         guard: Guard::install(store, config, &[], clock).expect("it reads"),
         problems: ProblemLibrary::load(Vec::new(), store.directory()),
         contests: Registry::open(store, Files::default()).expect("it reads"),
-        is_current: Arc::new(|| true),
+        records: store::records::Records::new(store, store.clone()),
+        stream: None,
         followed: Arc::new(|| u64::MAX),
     }
 }

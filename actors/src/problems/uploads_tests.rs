@@ -167,7 +167,12 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
     assert_eq!(fixture.active(), undone);
     let store = fixture.records.store().clone();
     let sets = store.records(None).unwrap();
-    store.purge_records(sets.clone()).await.unwrap();
+    let removals = sets.iter().cloned().map(|set| store::Removal::Record {
+        kind: set.kind,
+        key: set.key,
+        revision: set.revision,
+    });
+    store.expire(removals.collect()).await;
     store.note_undone(sets).await.unwrap();
     fixture.commit_first(winner).await;
     fixture.restart();

@@ -46,6 +46,9 @@ pub const SCORING_3: &str = "scoring-3";
 /// The entry by which a gateway says that it knows the setting `showFailedTestcase` of problems.
 pub const FAILED_TESTCASES: &str = "failed-testcases";
 
+/// The entry by which a gateway says that it lets the leader decide what expires.
+pub const SHARED_EXPIRY: &str = "shared-expiry";
+
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]

@@ -3,8 +3,10 @@
 //!
 //! A gateway that shuts down records that, so the others need not ask it during a broker outage.
 //! When it starts again, it tells them directly before it answers a request, because one that is
-//! cut off from the broker would not learn of it.
+//! cut off from the broker would not learn of it. One that falls silent is marked by the others, so
+//! that nobody waits for it after the loss of the stream.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +17,8 @@ use store::event_log::LogError;
 use store::records::{RecordError, Records};
 use uuid::Uuid;
 
-use super::{Members, PeerChecks, ReadBarrier};
+use super::{Members, PeerChecks, ReadBarrier, SHARED_EXPIRY};
+use crate::operating::SILENT_MS;
 use crate::rules::presence::{MEMBERS_MAX, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
 
@@ -42,6 +45,30 @@ pub struct KnownGateway {
     /// Whether its version follows histories. Only gateways of 0.4.0 use this.
     #[serde(default)]
     pub reads_histories: bool,
+    /// Whether its version lets the leader decide what expires.
+    #[serde(default)]
+    pub reads_expiry: bool,
+    /// Whether a gateway that was up to date has missed its announcements.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silent: bool,
+}
+
+impl KnownGateway {
+    /// Whether it may have acknowledged changes after this record was read.
+    #[must_use]
+    pub fn may_be_ahead(&self) -> bool {
+        self.stopped.is_none() && !self.silent
+    }
+}
+
+/// Returns the known and the live gateways whose versions expire data by themselves.
+///
+/// # Errors
+/// [`RecordError`] when the records cannot be read.
+pub fn with_local_expiry(records: &Records, members: &Members) -> Result<Vec<String>, RecordError> {
+    let all = with_live(known_gateways(records)?, members).into_iter();
+    let older = all.filter(|(_, gateway)| !gateway.reads_expiry);
+    Ok(older.map(|(name, _)| name).collect())
 }
 
 /// Returns the known gateways by name.
@@ -147,11 +174,16 @@ pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> 
     known.await.map_err(|_| RecordError::Write(LogError::Busy))
 }
 
-/// Adds the live gateways to the known ones. Runs forever.
-pub async fn keep(records: Records, members: Arc<Members>, barrier: Arc<ReadBarrier>) {
+/// Adds the live gateways to the known ones, and marks the silent ones. Runs forever.
+pub async fn keep(
+    name: String,
+    records: Records,
+    members: Arc<Members>,
+    barrier: Arc<ReadBarrier>,
+) {
     loop {
         if barrier.state().is_ok()
-            && let Err(error) = update(&records, &members).await
+            && let Err(error) = update(&name, &records, &members).await
         {
             tracing::debug!(%error, "failed to store the known gateways; will retry");
         }
@@ -159,14 +191,24 @@ pub async fn keep(records: Records, members: Arc<Members>, barrier: Arc<ReadBarr
     }
 }
 
-async fn update(records: &Records, members: &Members) -> Result<(), RecordError> {
+async fn update(own_name: &str, records: &Records, members: &Members) -> Result<(), RecordError> {
     let known = known_gateways(records)?;
-    for entry in with_live(known.clone(), members) {
-        if known.contains(&entry) {
-            continue;
+    let mut heard = BTreeSet::new();
+    members.each(|member| {
+        if member.role == Role::Gateway && member.silent_ms < SILENT_MS {
+            heard.insert(member.name.to_owned());
         }
-        let (name, gateway) = entry;
-        records.set(&GATEWAYS.key([&name]), &gateway).await?;
+    });
+    // A gateway that hears nobody, not even itself, knows nothing about the others.
+    let can_hear = members.are_known() && heard.contains(own_name);
+    for (name, mut gateway) in with_live(known.clone(), members) {
+        if can_hear && gateway.stopped.is_none() {
+            gateway.silent = !heard.contains(&name);
+        }
+        let key = GATEWAYS.key([&name]);
+        if !known.contains(&(name, gateway.clone())) {
+            records.set(&key, &gateway).await?;
+        }
     }
     Ok(())
 }
@@ -176,7 +218,7 @@ pub(super) fn with_live(
     known: Vec<(String, KnownGateway)>,
     members: &Members,
 ) -> Vec<(String, KnownGateway)> {
-    let mut all = std::collections::BTreeMap::from_iter(known);
+    let mut all = BTreeMap::from_iter(known);
     members.each(|member| {
         if member.role == Role::Gateway {
             // A gateway announces no URL while it starts or stops.
@@ -184,6 +226,8 @@ pub(super) fn with_live(
             let instance = member.state.status.as_ref().map(|it| it.instance);
             let stopped = before.as_ref().and_then(|it| it.stopped);
             let gateway = KnownGateway {
+                silent: before.as_ref().is_some_and(|before| before.silent),
+                reads_expiry: member.state.reads.iter().any(|read| read == SHARED_EXPIRY),
                 url: member.state.url.clone().or(before.and_then(|it| it.url)),
                 stopped: stopped.filter(|_| stopped == instance),
                 reads_histories: member

@@ -1,9 +1,11 @@
-//! Compares the digests of two gateways at the same message of the stream.
+//! Compares the digests of gateways at the same message of the stream, and decides who takes a
+//! snapshot if they differ.
 //!
-//! **Invariant**: two gateways that differ choose the same one to yield.
+//! **Invariant**: two gateways that differ choose the same one to yield. A majority never yields to
+//! a gateway with its own history.
 
 use std::cmp::Reverse;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use store::{Digest, History, Position};
@@ -14,6 +16,8 @@ use super::history::Peer;
 /// The number of messages for which a gateway remembers its digest. That covers the age of an
 /// announcement at ten thousand messages a second.
 const REMEMBERED: usize = 32_768;
+/// After this many rounds with a difference, a gateway stops waiting for the views of others.
+const MAX_ROUNDS: u32 = 10;
 
 /// A replica's digest after one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,33 +30,70 @@ pub struct Checkpoint {
     pub digest: Digest,
 }
 
-/// The result of a comparison.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Comparison {
-    /// This replica has no digest for the peer's message, or neither has a history.
-    Unknown,
-    /// They agree.
-    Same,
-    /// They differ, and the peer takes a snapshot.
-    PeerYields,
-    /// They differ, and this replica takes a snapshot.
-    Yields,
+/// What a gateway announces once it has compared itself with all others.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Vote {
+    /// The processes from which it differs.
+    pub differing: BTreeSet<Uuid>,
+    /// Whether it agrees with more than half of the serving gateways, itself included.
+    pub has_majority: bool,
+}
+
+/// The gateway that compares itself with its peers.
+#[derive(Clone, Copy, Debug)]
+pub struct Own<'a> {
+    /// The id of its process.
+    pub instance: Uuid,
+    /// The history that it follows.
+    pub history: Option<&'a History>,
+    /// Whether the leader decides what expires. A gateway of 0.4.0 then differs for good.
+    pub has_shared_expiry: bool,
+}
+
+/// The result of one round of comparisons.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Round {
+    /// Whether every peer was compared and is equal.
+    pub all_agree: bool,
+    /// What the gateway announces.
+    pub vote: Vote,
+    /// The peer whose snapshot the gateway takes.
+    pub yields_to: Option<String>,
+}
+
+/// A peer's checkpoint, with this replica's digest at the same message.
+struct Compared<'a> {
+    peer: &'a Peer,
+    theirs: Checkpoint,
+    own: Digest,
+}
+
+/// A difference that has lasted for some rounds.
+#[derive(Clone, Copy, Debug)]
+struct Difference {
+    /// The earliest message at which it was seen.
+    offset: u64,
+    rounds: u32,
 }
 
 /// A replica's latest checkpoints in one history.
 #[derive(Debug, Default)]
-pub struct Trail(VecDeque<Checkpoint>);
+pub struct Trail {
+    checkpoints: VecDeque<Checkpoint>,
+    difference: Option<Difference>,
+}
 
 impl Trail {
     /// Notes the digest after the next message. If that is unknown, the trail starts again.
     pub fn push(&mut self, position: &Position, digest: Option<Digest>) {
         let Some(digest) = digest else {
-            return self.0.clear();
+            return self.checkpoints.clear();
         };
-        if self.0.len() == REMEMBERED {
-            self.0.pop_front();
+        if self.checkpoints.len() == REMEMBERED {
+            self.checkpoints.pop_front();
         }
-        self.0.push_back(Checkpoint {
+        self.checkpoints.push_back(Checkpoint {
             offset: position.offset,
             anchor: crc32fast::hash(position.anchor.as_bytes()),
             digest,
@@ -62,37 +103,180 @@ impl Trail {
     /// Returns the newest checkpoint.
     #[must_use]
     pub fn last(&self) -> Option<Checkpoint> {
-        self.0.back().copied()
+        self.checkpoints.back().copied()
     }
 
-    /// Compares the replica of the process `instance` with a peer's. The one that has applied fewer
-    /// of the stream's messages yields. If that does not decide, the younger process does.
-    #[must_use]
-    pub fn compare(&self, history: Option<&History>, instance: Uuid, peer: &Peer) -> Comparison {
-        let both = peer.standing.checkpoint.and_then(|theirs| {
-            let at = self
-                .0
-                .binary_search_by_key(&theirs.offset, |it| it.offset)
-                .ok()?;
-            (self.0[at].anchor == theirs.anchor).then_some((self.0[at].digest, theirs.digest))
-        });
-        let other = peer.standing.history.as_ref();
-        let Some((own, theirs)) = both.filter(|_| history.or(other).is_some()) else {
-            return Comparison::Unknown;
+    /// Compares this replica with the peers that are serving.
+    pub fn compare(&mut self, own: Own<'_>, peers: &[Peer]) -> Round {
+        let compared = peers.iter().filter_map(|peer| self.find(own, peer));
+        let (equal, differing): (Vec<_>, Vec<_>) = compared.partition(|one| one.is_equal(own));
+        let Some(offset) = differing.iter().map(|one| one.theirs.offset).min() else {
+            self.difference = None;
+            return Round {
+                all_agree: equal.len() == peers.len(),
+                ..Round::default()
+            };
         };
-        let weight = |history: Option<&History>, digest: Digest, instance| {
-            (
-                history.map(|it| (it.restored_at, it.generation)),
-                digest.inputs,
-                Reverse(instance),
-            )
-        };
-        if own.hash == theirs.hash && history.map(|it| it.id) == other.map(|it| it.id) {
-            Comparison::Same
-        } else if weight(history, own, instance) < weight(other, theirs, peer.instance) {
-            Comparison::Yields
-        } else {
-            Comparison::PeerYields
+        let difference = self
+            .difference
+            .get_or_insert(Difference { offset, rounds: 0 });
+        difference.rounds += 1;
+        let has_waited = difference.rounds >= MAX_ROUNDS;
+        // A peer that has not read as far as the difference is on neither side yet.
+        let is_past = |one: &&Compared<'_>| one.theirs.offset >= difference.offset;
+        let supporters = equal.iter().filter(is_past).count();
+        // Gateways of 0.4.0 decide in pairs, and all must use the same rule.
+        let all_vote = peers.iter().all(|peer| peer.standing.vote.is_some());
+        if all_vote && supporters + differing.len() < peers.len() && !has_waited {
+            return Round::default();
         }
+        let vote = Vote {
+            differing: differing.iter().map(|one| one.peer.instance).collect(),
+            has_majority: all_vote && 2 * (supporters + 1) > peers.len() + 1,
+        };
+        let must_yield = |one: &&Compared<'_>| match &one.peer.standing.vote {
+            None if own.has_shared_expiry => false,
+            Some(theirs) if all_vote && theirs.differing.contains(&own.instance) => {
+                one.outweighs(own, vote.has_majority, theirs.has_majority)
+            }
+            // The peer has yet to announce whether it has the majority.
+            _ if all_vote && !has_waited => false,
+            _ => one.outweighs(own, vote.has_majority, false),
+        };
+        let stronger = differing.iter().find(must_yield);
+        Round {
+            all_agree: false,
+            yields_to: stronger.map(|one| one.peer.name.clone()),
+            vote,
+        }
+    }
+
+    /// Returns `None` if this replica has no digest for the peer's message, or neither has a
+    /// history.
+    fn find<'a>(&self, own: Own<'_>, peer: &'a Peer) -> Option<Compared<'a>> {
+        own.history.or(peer.standing.history.as_ref())?;
+        let theirs = peer.standing.checkpoint?;
+        let index = self
+            .checkpoints
+            .binary_search_by_key(&theirs.offset, |checkpoint| checkpoint.offset)
+            .ok()?;
+        let checkpoint = self.checkpoints[index];
+        (checkpoint.anchor == theirs.anchor).then_some(Compared {
+            peer,
+            theirs,
+            own: checkpoint.digest,
+        })
+    }
+}
+
+impl Compared<'_> {
+    fn is_equal(&self, own: Own<'_>) -> bool {
+        let id = |history: &History| history.id;
+        self.own.hash == self.theirs.digest.hash
+            && own.history.map(id) == self.peer.standing.history.as_ref().map(id)
+    }
+
+    /// The later history wins, then the majority, then the gateway that has applied more of the
+    /// stream's messages, and then the older process.
+    fn outweighs(&self, own: Own<'_>, own_majority: bool, their_majority: bool) -> bool {
+        let age = |history: &History| (history.restored_at, history.generation);
+        let theirs = (
+            self.peer.standing.history.as_ref().map(age),
+            their_majority,
+            self.theirs.digest.inputs,
+            Reverse(self.peer.instance),
+        );
+        let ours = (
+            own.history.map(age),
+            own_majority,
+            self.own.inputs,
+            Reverse(own.instance),
+        );
+        theirs > ours
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the gateways that yield first. Each is given by its hash, its number of inputs and
+    /// whether it votes, the oldest process first.
+    fn yielding(gateways: &[(u64, u64, bool)]) -> Vec<usize> {
+        let history = History::default();
+        let position = Position {
+            offset: 7,
+            anchor: "m7".to_owned(),
+        };
+        let mut trails = Vec::new();
+        let mut peers = Vec::new();
+        for (number, &(hash, inputs, votes)) in (1..).zip(gateways) {
+            let mut trail = Trail::default();
+            trail.push(&position, Some(Digest { hash, inputs }));
+            let mut peer = Peer {
+                instance: Uuid::from_u128(number),
+                ..Peer::default()
+            };
+            peer.standing.history = Some(history.clone());
+            peer.standing.checkpoint = trail.last();
+            peer.standing.vote = votes.then(Vote::default);
+            trails.push(trail);
+            peers.push(peer);
+        }
+        for _ in 0..2 {
+            let announced = peers.clone();
+            let mut yielding = Vec::new();
+            for (index, trail) in trails.iter_mut().enumerate() {
+                let own = Own {
+                    instance: peers[index].instance,
+                    history: Some(&history),
+                    has_shared_expiry: false,
+                };
+                let mut others = announced.clone();
+                others.remove(index);
+                if peers[index].standing.vote.is_none() {
+                    others
+                        .iter_mut()
+                        .for_each(|other| other.standing.vote = None);
+                }
+                let round = trail.compare(own, &others);
+                yielding.extend(round.yields_to.map(|_| index));
+                if let Some(vote) = &mut peers[index].standing.vote {
+                    *vote = round.vote;
+                }
+            }
+            if !yielding.is_empty() {
+                return yielding;
+            }
+        }
+        Vec::new()
+    }
+
+    #[test]
+    fn minority_yields_even_if_it_is_older_and_has_applied_more() {
+        assert_eq!(yielding(&[(1, 9, true), (2, 8, true), (2, 8, true)]), [0]);
+    }
+
+    #[test]
+    fn without_a_majority_fewer_inputs_yield_and_then_the_younger_process() {
+        assert_eq!(yielding(&[(1, 8, true), (2, 9, true)]), [0]);
+        assert_eq!(yielding(&[(1, 8, true), (2, 8, true)]), [1]);
+        assert_eq!(
+            yielding(&[(1, 8, true), (2, 8, true), (3, 8, true)]),
+            [1, 2]
+        );
+    }
+
+    #[test]
+    fn beside_an_older_gateway_all_decide_in_pairs() {
+        assert_eq!(
+            yielding(&[(1, 8, true), (2, 8, true), (2, 8, false)]),
+            [1, 2]
+        );
+    }
+
+    #[test]
+    fn equal_gateways_do_not_yield() {
+        assert!(yielding(&[(1, 8, true), (1, 8, true)]).is_empty());
     }
 }

@@ -1,8 +1,8 @@
 //! Decides how a replica that cannot continue the stream gets a history again.
 //!
 //! **Invariants**: of two markers whose writers did not see each other's, the first one counts. A
-//! replica writes one only if no live gateway is ahead of it, and the stream shows no sign of data
-//! that only absent gateways have.
+//! replica writes one only if no live gateway is ahead of it, no absent one may be, and the stream
+//! shows no sign of data that only absent gateways have.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use store::{Digest, History, Position, ReplicaState};
 use uuid::Uuid;
 
-use super::agreement::Checkpoint;
+use super::agreement::{Checkpoint, Vote};
 
 /// The number of earlier histories that a marker names.
 const MAX_EARLIER: usize = 32;
@@ -95,6 +95,9 @@ pub struct Standing {
     pub checkpoint: Option<Checkpoint>,
     /// How far its store was when it last attached, or `None` if it was empty.
     pub rank: Option<Rank>,
+    /// Its view of a difference. Gateways of 0.4.0 have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vote: Option<Vote>,
 }
 
 /// Orders stores by how much a history would lose without them.
@@ -152,6 +155,10 @@ pub struct Survey {
     pub markers: Vec<StartMarker>,
     /// The histories with a snapshot that markers or other messages have named.
     pub named: BTreeSet<Uuid>,
+    /// Whether a client has caused one of the messages.
+    pub has_client_writes: bool,
+    /// The gateways that were running when the replica last read the stream.
+    pub running: Vec<String>,
 }
 
 /// The next step of a replica that cannot continue the stream.
@@ -169,6 +176,10 @@ pub enum Plan {
     Read,
     /// Only an absent gateway has what the stream continues.
     Blocked,
+    /// It waits for these absent gateways, which may be ahead.
+    Await(Vec<String>),
+    /// Its store never belonged to this cluster, which has data of its own.
+    Refused,
 }
 
 impl Survey {
@@ -212,6 +223,10 @@ impl Survey {
         if let Some(marker) = self.markers.iter().rfind(is_own) {
             return Plan::Adopt(marker.clone());
         }
+        if own.was_never_replica() && self.has_cluster_data(peers) {
+            return Plan::Refused;
+        }
+        let absent = self.absent(name, own, peers);
         let peers = Vec::from_iter(peers.iter().filter(|it| !self.is_new_cluster(own, it)));
         let serving = peers.iter().filter(|it| self.is_serving(it));
         let serving = Vec::from_iter(serving.map(|it| it.name.clone()));
@@ -236,8 +251,33 @@ impl Survey {
             _ if self.reached < Some(self.end) => Plan::Read,
             _ if is_blocked => Plan::Blocked,
             Some(peer) => Plan::Defer(peer.name.clone()),
+            None if !absent.is_empty() => Plan::Await(absent),
             None => Plan::Start,
         }
+    }
+
+    /// Whether a history that replaced the stream's would lose something of its clients.
+    fn has_cluster_data(&self, peers: &[Peer]) -> bool {
+        let has_data = |peer: &Peer| {
+            let history = peer.standing.history.as_ref();
+            // A peer without a history may be another single server. Their ranks decide then.
+            history.is_some_and(|history| history.generation > 0 || peer.seq > 0)
+        };
+        self.has_client_writes
+            || self.first > 0
+            || !self.named.is_empty()
+            || peers.iter().any(has_data)
+    }
+
+    /// Returns the gateways that may be ahead of the replica, and have not been heard.
+    fn absent(&self, name: &str, own: &ReplicaState, peers: &[Peer]) -> Vec<String> {
+        // The operator has chosen this store.
+        if own.is_changed || own.is_restored() {
+            return Vec::new();
+        }
+        let mut absent = self.running.clone();
+        absent.retain(|other| other != name && peers.iter().all(|peer| peer.name != *other));
+        absent
     }
 
     /// Returns the marker by which the stream continues the replica's store.

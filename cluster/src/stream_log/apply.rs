@@ -49,7 +49,7 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
             continue;
         }
         let error = loop {
-            match attached(shared, &connection).await {
+            match attached(shared, &connection, source).await {
                 Err(Detached::CaughtUp) => {}
                 Err(Detached::OtherHistory) => {
                     let joined = joining::join(shared, &connection, source).await;
@@ -93,7 +93,11 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
     }
 }
 
-async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infallible, Detached> {
+async fn attached(
+    shared: &Arc<Shared>,
+    connection: &Connection,
+    source: &HistorySource,
+) -> Result<Infallible, Detached> {
     let state = shared.load_standing()?;
     let (last, reader) = in_time(async {
         shared.topology.declare(connection).await?;
@@ -120,7 +124,8 @@ async fn attached(shared: &Arc<Shared>, connection: &Connection) -> Result<Infal
     let at_end = Notify::new();
     let serving = async {
         at_end.notified().await;
-        handover::run(shared, &handover::StreamOutlet::new(shared)).await?;
+        let sink = Arc::new(handover::StreamSink::new(shared));
+        handover::run(&shared.store, sink, source.restrictions.as_ref()).await?;
         shared.begin_serving(last);
         std::future::pending().await
     };

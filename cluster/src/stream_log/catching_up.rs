@@ -79,13 +79,14 @@ async fn read(
     loop {
         let newest = prepared.rest.last().or(prepared.group.last());
         let is_last = newest.map(|it| it.position.offset) >= last;
-        if is_last || !prepared.rest.is_empty() {
+        if is_last || !prepared.may_overlap() {
             let folded = replicate(shared, &mut prepared).await?;
             shared.folded(&prepared.group, &folded);
             fold(shared, prepared.rest).await?;
             if is_last {
                 return Ok(());
             }
+            contents = Contents::default();
             prepared = contents.prepare(shared, reader.group().await?).await?;
             continue;
         }

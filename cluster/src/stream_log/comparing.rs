@@ -12,7 +12,6 @@ use super::Shared;
 use super::detached::Detached;
 use super::joining::HistorySource;
 use crate::messages::StreamMessage;
-use crate::rules::agreement::Comparison;
 use crate::rules::history::{Base, Peer, Phase, StartMarker};
 use crate::rules::presence::Role;
 
@@ -60,7 +59,7 @@ async fn check(
     };
     let (peers, instance) = (source.live_peers(&shared.name), members.instance());
     let offset = |it: &Peer| it.standing.checkpoint.map(|it| it.offset);
-    let mut all_agree = members.are_known() && own.history.is_some();
+    let mut serving = Vec::new();
     for peer in peers
         .iter()
         .filter(|it| it.standing.phase == Phase::Serving)
@@ -68,13 +67,17 @@ async fn check(
         let older = earlier
             .remove(&peer.instance)
             .filter(|it| offset(it) <= offset(peer));
-        let peer = older.unwrap_or_else(|| peer.clone());
-        all_agree &= shared.compare(instance, &peer) == Comparison::Same;
-        if offset(&peer) > own.checkpoint.map(|it| it.offset) {
-            awaited.insert(peer.instance, peer);
+        let mut peer = peer.clone();
+        if let Some(older) = older {
+            peer.standing.checkpoint = older.standing.checkpoint;
+            peer.standing.history = older.standing.history;
         }
+        if offset(&peer) > own.checkpoint.map(|it| it.offset) {
+            awaited.insert(peer.instance, peer.clone());
+        }
+        serving.push(peer);
     }
-    if all_agree {
+    if shared.compare(instance, &serving)? && members.are_known() && own.history.is_some() {
         shared.standing.state.lock().announced.agreed_at = Some(shared.clock.now());
     }
     let has_none = own.history.is_none() && peers.iter().all(|it| it.standing.history.is_none());

@@ -35,6 +35,9 @@ pub(super) async fn fold(
         let Some(next) = group.first() else {
             return Ok(done);
         };
+        if shared.count_in_history(std::slice::from_ref(next)) == 1 {
+            continue;
+        }
         let marker = next.start_marker().ok_or(Detached::OtherHistory)?;
         let Base::Stream { compared_after } = marker.base else {
             return Err(Detached::OtherHistory);
@@ -54,6 +57,9 @@ pub(super) async fn replicate(
     shared: &Arc<Shared>,
     prepared: &mut Prepared,
 ) -> Result<Vec<Folded>, Detached> {
+    if let Some(first) = prepared.group.first() {
+        shared.prepare_deletion(first).await?;
+    }
     let ids = prepared.group.iter().map(|received| received.id.clone());
     let ids: Arc<[_]> = ids.collect();
     let mut tries = 0;

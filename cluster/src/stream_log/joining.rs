@@ -9,18 +9,20 @@ use std::sync::Arc;
 
 use std::time::{Duration, Instant};
 
+use judging::records::{AUDIT, RecordSet};
 use lapin::Connection;
-use store::{Origin, ReplicaState};
+use store::records::Records;
+use store::{Origin, ReplicaState, Store};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::Shared;
 use super::attach::{first_offset, in_time, last_offset, read_since, resume};
 use super::detached::Detached;
-use super::handover::blocking;
+use super::handover::{Restrictions, blocking};
 use super::reader::{Reader, Received};
-use crate::gateway::Members;
-use crate::messages::StreamMessage;
+use crate::gateway::{Members, roster};
+use crate::messages::{CommitMessage, StreamMessage};
 use crate::rules::history::{Base, Peer, Phase, Plan, StartMarker, Survey};
 use crate::rules::presence::Role;
 use crate::transfer::Transfer;
@@ -48,6 +50,9 @@ pub struct HistorySource {
     pub peers: Option<Transfer>,
     /// Whether to continue without the missing events if no peer provides a snapshot.
     pub accept_missing: bool,
+    /// Repeats the restrictions of a store that a snapshot has replaced. Without it, the replica
+    /// cannot hand a store over.
+    pub restrictions: Option<Restrictions>,
 }
 
 impl HistorySource {
@@ -120,20 +125,23 @@ pub(super) async fn join(
         let peers = source.peers_after(&shared.name, waiting.since.elapsed());
         let all_wait = peers.iter().all(|it| it.standing.phase == Phase::Waiting);
         // Each search for the end adds a marker, and a gateway may wait for days.
-        if plan != Plan::Blocked || !all_wait {
+        let waits_for_operator = |plan: &Plan| match plan {
+            Plan::Blocked | Plan::Await(_) => all_wait,
+            _ => false,
+        };
+        if !waits_for_operator(&plan) {
             survey.end = in_time(last_offset(shared, connection)).await?;
         }
         read_on(&mut survey, &mut reader, &own).await?;
-        shared.standing.state.lock().has_more = survey.may_lack(&own);
         plan = survey.plan(&shared.name, &own, &peers);
+        shared.standing.state.lock().has_more = plan != Plan::Refused && survey.may_lack(&own);
         // A full stream may drop the message that a marker continues. The next attempt then does
         // not wait again.
-        if plan == Plan::Blocked
-            && source.accept_missing
-            && all_wait
-            && shared.time_without_history() >= ROUND
-        {
-            (plan, is_accepted) = (Plan::Start, true);
+        let may_accept = source.accept_missing && shared.time_without_history() >= ROUND;
+        match plan {
+            Plan::Blocked if may_accept && all_wait => (plan, is_accepted) = (Plan::Start, true),
+            Plan::Await(_) if may_accept => plan = Plan::Start,
+            _ => {}
         }
         shared.set_phase(phase_of(&plan));
         let reason = match &plan {
@@ -162,6 +170,12 @@ pub(super) async fn join(
             Plan::Blocked => "it is waiting for a snapshot: start a gateway that has the older \
                               events, or set cluster.accept_missing_history"
                 .to_owned(),
+            Plan::Await(names) => format!(
+                "it is waiting for gateways that may have later changes ({}): start them, or set \
+                 cluster.accept_missing_history",
+                names.join(", ")
+            ),
+            Plan::Refused => return refuse(shared).await,
         };
         waiting
             .pause(
@@ -172,11 +186,22 @@ pub(super) async fn join(
     }
 }
 
+/// Keeps a store that never belonged to the cluster out of it, until the operator acts.
+async fn refuse(shared: &Shared) -> Result<(), Detached> {
+    const REASON: &str = "this data directory never belonged to the cluster, which has data of its \
+        own: start this gateway with an empty data directory, run this one with gavel serve, or \
+        grow it into a new cluster with an empty broker or another amqp.prefix";
+    let mut waiting = Waiting::new();
+    loop {
+        waiting.pause(shared, REASON.to_owned()).await;
+    }
+}
+
 /// Returns the phase that a gateway with this plan announces.
 pub(super) fn phase_of(plan: &Plan) -> Phase {
     match plan {
-        Plan::Start | Plan::Defer(_) => Phase::Candidate,
-        Plan::Blocked | Plan::Fetch(_) => Phase::Waiting,
+        Plan::Start | Plan::Defer(_) | Plan::Await(_) => Phase::Candidate,
+        Plan::Blocked | Plan::Fetch(_) | Plan::Refused => Phase::Waiting,
         Plan::Adopt(_) | Plan::Read => Phase::Attaching,
     }
 }
@@ -236,12 +261,23 @@ async fn begin_survey(
     let survey = Survey {
         first: first_offset(shared, connection).await?,
         has_position: resumed.is_some() && own.position.is_some(),
+        running: running_gateways(&shared.store)?,
         ..Survey::default()
     };
     match resumed {
         Some(reader) => Ok((survey, reader)),
         None => Ok((survey, read_since(shared, connection, own.read_at).await?)),
     }
+}
+
+/// Returns the gateways that were running when a replica last read its stream.
+pub(super) fn running_gateways(store: &Store) -> Result<Vec<String>, Detached> {
+    let known = roster::known_gateways(&Records::new(store, store.clone()));
+    let known = known.map_err(|error| Detached::Store(actors::in_full(&error)))?;
+    let running = known
+        .into_iter()
+        .filter(|(_, gateway)| gateway.may_be_ahead());
+    Ok(running.map(|(name, _)| name).collect())
 }
 
 async fn read_on(
@@ -269,7 +305,24 @@ async fn read_on(
 
 pub(super) fn note(survey: &mut Survey, own: &ReplicaState, received: &Received) {
     survey.named.extend(received.history);
+    survey.has_client_writes |= received.message.as_ref().is_some_and(is_client_write);
     survey.note(own, &received.position, received.start_marker());
+}
+
+/// A gateway that merely starts writes records, and commits only its contest files.
+fn is_client_write(message: &StreamMessage) -> bool {
+    let applies_file = |write: &RecordSet| {
+        write.kind == AUDIT
+            && serde_json::from_str::<serde_json::Value>(&write.value)
+                .is_ok_and(|entry| entry["action"] == "file")
+    };
+    match message {
+        StreamMessage::Commit(CommitMessage::Whole(commit)) => {
+            !commit.writes.iter().any(applies_file)
+        }
+        StreamMessage::Accepted(_) | StreamMessage::Commit(_) => true,
+        _ => false,
+    }
 }
 
 /// Starts the history whose snapshot this store is.

@@ -33,13 +33,36 @@ struct Meaning {
 /// A group of messages with their interpretations.
 pub(super) struct Prepared {
     pub(super) group: Vec<Received>,
-    /// The messages from the next change of history on, which are not prepared.
+    /// The messages that are not prepared: those from the next change of history on, or around a
+    /// deletion.
     pub(super) rest: Vec<Received>,
     meanings: Vec<Meaning>,
     entries: Vec<Replicated>,
 }
 
+/// Returns how many messages can be applied together. A deletion is applied alone, so that its
+/// effect, and the meaning of later messages, do not depend on how the stream is cut into groups.
+fn count_until_deletion(group: &[Received]) -> usize {
+    match group.iter().position(deletes) {
+        Some(0) => 1,
+        Some(count) => count,
+        None => group.len(),
+    }
+}
+
+fn deletes(received: &Received) -> bool {
+    matches!(
+        received.message,
+        Some(StreamMessage::ExpiryStart(_) | StreamMessage::Expiry(_))
+    )
+}
+
 impl Prepared {
+    /// Whether the next group may be prepared while this one is being stored.
+    pub(super) fn may_overlap(&self) -> bool {
+        self.rest.is_empty() && !self.group.iter().any(deletes)
+    }
+
     /// Returns the entries for the store. Later calls rebuild them, for a retry after the store
     /// failed.
     pub(super) fn entries(&mut self, shared: &Shared) -> Result<Vec<Replicated>, Detached> {
@@ -70,7 +93,8 @@ impl Contents {
         mut group: Vec<Received>,
     ) -> Result<Prepared, Detached> {
         self.before = std::mem::take(&mut self.accepted);
-        let rest = group.split_off(shared.count_in_history(&group));
+        let count = shared.count_in_history(&group);
+        let rest = group.split_off(count_until_deletion(&group[..count]));
         let mut meanings = Vec::with_capacity(group.len());
         let reached = shared.store.position()?.map(|it| it.offset);
         for received in &group {
@@ -134,6 +158,8 @@ impl Contents {
                 | StreamMessage::Commit(_)
                 | StreamMessage::Start(_)
                 | StreamMessage::Skip(_)
+                | StreamMessage::ExpiryStart(_)
+                | StreamMessage::Expiry(_)
                 | StreamMessage::Results(_),
             ) => {}
             Some(StreamMessage::Accepted(envelope)) => {
@@ -207,6 +233,8 @@ impl Shared {
                 | StreamMessage::CommitPart(_)
                 | StreamMessage::Start(_)
                 | StreamMessage::Skip(_)
+                | StreamMessage::ExpiryStart(_)
+                | StreamMessage::Expiry(_)
                 | StreamMessage::Results(_),
             ) => (Vec::new(), None),
         };
@@ -253,6 +281,8 @@ fn aside(message: &StreamMessage) -> Option<Aside> {
         StreamMessage::Record(set) => return Some(Aside::Record(set.clone())),
         StreamMessage::Results(rows) => return Some(Aside::Results(rows.clone())),
         StreamMessage::Skip(through) => return Some(Aside::Skip(*through)),
+        StreamMessage::ExpiryStart(_) => return Some(Aside::StartExpiry),
+        StreamMessage::Expiry(expiry) => return Some(Aside::Expiry(expiry.clone())),
         StreamMessage::Accepted(envelope) => envelope,
         StreamMessage::Judged(judged) => &judged.of,
         _ => return None,

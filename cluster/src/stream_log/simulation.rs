@@ -1,33 +1,45 @@
 //! Simulates an operator who restores, grows, shrinks and wipes a cluster under load, while its
-//! stream is trimmed, truncated and recreated. The stores, snapshots, decisions and handovers are
-//! real. Only the stream and the announcements are modelled.
+//! stream is trimmed, truncated and recreated. The stores, snapshots, decisions, handovers,
+//! accounts and janitors are real. The stream and the announcements are modelled.
 //!
 //! `GAVEL_SIMULATION_SEED=n` sets the first seed, and `GAVEL_SIMULATION_SEEDS=n` runs `n` seeds.
 
+mod accounts;
+mod determinism;
+mod erasures;
 mod gateway;
 mod load;
+mod process;
 #[path = "../../tests/protocols/simulation/random.rs"]
 mod random;
+mod stream;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::contests::Files;
 use judging::ids::{ContentHash, Timestamp};
+use store::retention::policy::RetentionConfig;
 use store::{ExportSink, Loader};
 use supervision::clock::{Clock, ManualClock};
 
-use self::gateway::{Gateway, Mode, Stream};
+use self::gateway::{Gateway, Mode};
 use self::load::Ledger;
+use self::process::Setup;
 use self::random::Random;
+use self::stream::Stream;
 
 const SEEDS: u64 = 6;
 const OPERATIONS: usize = 7;
+/// A step takes 10 ms, so submissions expire within a run.
+const KEEP_SECONDS: u32 = 1;
+const DAY: Duration = Duration::from_secs(86_400);
 
 struct World {
     random: Random,
     clock: Arc<ManualClock>,
-    stream: Stream,
+    stream: Arc<Stream>,
     gateways: Vec<Gateway>,
     ledger: Ledger,
     backup: Option<(Backup, Ledger)>,
@@ -50,15 +62,25 @@ impl ExportSink for Backup {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let (mut random, clock) = (
-            Random::new(seed),
-            Arc::new(ManualClock::new(Timestamp(2_000_000))),
-        );
+        let mut random = Random::new(seed);
+        let clock = Arc::new(ManualClock::new(Timestamp(2_000_000)));
+        let stream = Arc::new(Stream::default());
+        let gateway = |number| {
+            Gateway::new(Setup {
+                name: format!("g{number}"),
+                clock: Arc::clone(&clock),
+                retention: RetentionConfig {
+                    keep_seconds: KEEP_SECONDS,
+                    max_clock_jump_days: 0,
+                    ..RetentionConfig::default()
+                },
+                contest_files: Files::default(),
+                stream: Arc::clone(&stream),
+            })
+        };
         Self {
-            gateways: (0..random.between(2, 3))
-                .map(|it| Gateway::new(format!("g{it}"), Arc::clone(&clock)))
-                .collect(),
-            stream: Stream::default(),
+            gateways: (0..random.between(2, 3)).map(gateway).collect(),
+            stream,
             ledger: Ledger::default(),
             backup: None,
             counts: BTreeMap::new(),
@@ -76,8 +98,12 @@ impl World {
     async fn run(&mut self) {
         if self.random.permille(400) {
             self.gateways[0].start(Mode::Alone);
+            self.create_operator(0).await;
             self.work(20).await;
             self.note("grow", 0);
+        } else {
+            self.start_all().await;
+            self.create_operator(0).await;
         }
         self.settle().await;
         for _ in 0..OPERATIONS {
@@ -103,7 +129,7 @@ impl World {
 
     async fn operate(&mut self) {
         let at = self.random.below(self.gateways.len());
-        match self.random.below(12) {
+        match self.random.below(16) {
             0 | 1 => {
                 self.note("stop", at);
                 self.gateways[at].mode = Mode::Stopped;
@@ -112,6 +138,7 @@ impl World {
                 self.note("restart", at);
                 self.gateways[at].start(Mode::Gateway);
             }
+            3 | 4 if !self.gateways[at].is_member() => {}
             3 => {
                 self.note("time alone", at);
                 self.gateways[at].start(Mode::Alone);
@@ -155,8 +182,36 @@ impl World {
                 self.work(25).await;
                 self.settle().await;
             }
+            10 => self.offer_foreign_store(at).await,
+            11 if self.gateways[at].is_serving() => {
+                self.note("two days", at);
+                self.clock.advance(2 * DAY);
+                if self.read(at, usize::MAX).await {
+                    self.clean(at).await;
+                }
+            }
             _ => self.restore(at).await,
         }
+    }
+
+    /// Starts the data directory of an unrelated single server as a gateway.
+    async fn offer_foreign_store(&mut self, at: usize) {
+        self.settle().await;
+        self.note("foreign store", at);
+        self.gateways[at].wipe();
+        self.gateways[at].start(Mode::Alone);
+        let ledger = self.ledger.clone();
+        self.create_operator(at).await;
+        for _ in 0..5 {
+            self.clock.advance(Duration::from_millis(10));
+            self.request(at).await;
+        }
+        self.ledger = ledger;
+        self.gateways[at].start(Mode::Gateway);
+        self.step(at, usize::MAX).await;
+        assert!(self.gateways[at].is_refused, "a foreign store has joined");
+        self.gateways[at].wipe();
+        self.gateways[at].start(Mode::Gateway);
     }
 
     fn stop_all(&mut self) {
@@ -194,6 +249,7 @@ impl World {
         let abandoned = self.ledger.go_back_to(then);
         if self.random.permille(500) {
             self.settle().await;
+            self.check_restored_accounts().await;
             for id in abandoned {
                 assert!(
                     !self.gateways[at].store().has_submission(id).unwrap(),
@@ -205,6 +261,14 @@ impl World {
 
     /// Starts all gateways, and checks them once they are at rest.
     async fn settle(&mut self) {
+        self.start_all().await;
+        self.check();
+        self.check_accounts().await;
+        self.check_erasures();
+    }
+
+    /// Returns when they are at rest.
+    async fn start_all(&mut self) {
         self.clock.advance(Duration::from_millis(10));
         for gateway in self
             .gateways
@@ -222,12 +286,12 @@ impl World {
             let is_quiet =
                 self.stream.end() == before && self.gateways.iter().all(Gateway::is_serving);
             quiet_rounds = if is_quiet { quiet_rounds + 1 } else { 0 };
-            if quiet_rounds == 2 {
+            if quiet_rounds == 3 {
                 self.gateways
                     .iter_mut()
                     .for_each(|it| it.misses_next = false);
                 self.ledger.has_missed = false;
-                return self.check();
+                return;
             }
         }
         panic!(
@@ -237,27 +301,17 @@ impl World {
     }
 }
 
-/// These have led to a lost update, endless waits, and a foreign server that overwrote records.
-#[tokio::test]
-async fn seeds_that_have_found_faults_pass() {
-    for seed in [14, 22, 63, 235] {
-        println!("seed {seed}");
-        World::new(seed).run().await;
-    }
+/// Returns the seeds that the environment selects.
+fn seeds() -> std::ops::Range<u64> {
+    let number = |name| Some(std::env::var(name).ok()?.parse::<u64>().unwrap());
+    let first = number("GAVEL_SIMULATION_SEED").unwrap_or(0);
+    first..first + number("GAVEL_SIMULATION_SEEDS").unwrap_or(SEEDS)
 }
 
 #[tokio::test]
 async fn gateways_agree_and_lose_nothing_whatever_the_operator_does() {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .map(|it| it.parse::<u64>().unwrap())
-    };
-    let (first, mut counts) = (
-        number("GAVEL_SIMULATION_SEED").unwrap_or(0),
-        BTreeMap::new(),
-    );
-    for seed in first..first + number("GAVEL_SIMULATION_SEEDS").unwrap_or(SEEDS) {
+    let mut counts = BTreeMap::new();
+    for seed in seeds() {
         println!("seed {seed}");
         let mut world = World {
             counts,

@@ -14,7 +14,7 @@ use super::detached::Detached;
 use super::reader::Received;
 use super::{Attachment, Shared, StreamLog};
 use crate::messages::{HISTORY, text, with_header};
-use crate::rules::agreement::{Comparison, Trail};
+use crate::rules::agreement::{Own, Trail};
 use crate::rules::history::{Peer, Phase, Rank, Standing};
 
 /// How long the other gateways wait for a handover before they commit again.
@@ -117,6 +117,7 @@ impl Shared {
         let state = self.standing.state.lock();
         let mut announced = state.announced.clone();
         announced.standing.checkpoint = state.trail.last();
+        announced.standing.vote.get_or_insert_default();
         announced
     }
 
@@ -136,6 +137,7 @@ impl Shared {
         (state.trail, state.yields_to) = (Trail::default(), None);
         state.announced.standing.history.clone_from(&stored.history);
         state.announced.standing.rank = Rank::of(&stored);
+        state.announced.standing.vote = None;
         Ok(stored)
     }
 
@@ -242,16 +244,23 @@ impl Shared {
         digest.is_some()
     }
 
-    /// Compares the replica of the process `instance` with a peer's, and has it yield if it must.
-    pub(super) fn compare(&self, instance: Uuid, peer: &Peer) -> Comparison {
-        let mut state = self.standing.state.lock();
-        let result = state
-            .trail
-            .compare(state.announced.standing.history.as_ref(), instance, peer);
-        if result == Comparison::Yields {
-            state.yields_to = Some(peer.name.clone());
+    /// Compares the replica of the process `instance` with those of the serving peers, and has it
+    /// yield if it must. Returns whether all agree.
+    pub(super) fn compare(&self, instance: Uuid, peers: &[Peer]) -> Result<bool, Detached> {
+        let has_shared_expiry = self.store.expires_through_stream()?;
+        let state = &mut *self.standing.state.lock();
+        let standing = &mut state.announced.standing;
+        let own = Own {
+            instance,
+            history: standing.history.as_ref(),
+            has_shared_expiry,
+        };
+        let round = state.trail.compare(own, peers);
+        standing.vote = Some(round.vote);
+        if round.yields_to.is_some() {
+            state.yields_to = round.yields_to;
         }
-        result
+        Ok(round.all_agree)
     }
 
     pub(super) fn take_difference(&self) -> Option<String> {

@@ -42,6 +42,8 @@ impl Shared {
             | StreamMessage::Progress(_)
             | StreamMessage::Start(_)
             | StreamMessage::Skip(_)
+            | StreamMessage::ExpiryStart(_)
+            | StreamMessage::Expiry(_)
             | StreamMessage::Results(_) => Ok(true),
         }
         .unwrap_or(false)
@@ -50,9 +52,7 @@ impl Shared {
     /// Whether an erasure has deleted a submission, or would keep it from being stored.
     fn is_erased(&self, envelope: &Envelope) -> bool {
         let head = envelope.head();
-        self.store
-            .is_erased(&head.tenant, &head.user, head.received_at)
-            .unwrap_or(false)
+        self.store.is_erased(head).unwrap_or(false)
             && matches!(self.store.has_submission(head.id), Ok(false))
     }
 

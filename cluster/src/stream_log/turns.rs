@@ -68,6 +68,8 @@ impl Turns {
             | StreamMessage::Results(_)
             | StreamMessage::Start(_)
             | StreamMessage::Skip(_)
+            | StreamMessage::ExpiryStart(_)
+            | StreamMessage::Expiry(_)
             | StreamMessage::Commit(_)
             | StreamMessage::CommitPart(_)
             | StreamMessage::Artifact(_)

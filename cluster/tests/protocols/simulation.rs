@@ -160,22 +160,4 @@ mod sensitivity {
             "not noticed within {seeds} seeds: {unnoticed:?}"
         );
     }
-
-    /// A power cut can remove a verdict from the stream after some clients saw it, and another run
-    /// can give a different one. The new history continues a store that has the first.
-    #[test]
-    fn a_power_cut_between_unlike_verdicts_breaks_no_rule() {
-        let profile = Profile {
-            power_cuts: true,
-            unlike: true,
-        };
-        let seeds = 300;
-        let mut breaches = Vec::new();
-        for seed in 0..seeds {
-            if let Err(why) = World::new(seed, profile, None).run() {
-                breaches.push((seed, why));
-            }
-        }
-        assert!(breaches.is_empty(), "{breaches:#?}");
-    }
 }

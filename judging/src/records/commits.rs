@@ -53,7 +53,7 @@ pub struct Condition {
 pub struct Receipt {
     /// The id of the commit.
     pub id: CommitId,
-    /// The revisions that it replaced. What it only read is not checked again in a handover.
+    /// The revisions that it relied on.
     pub conditions: Vec<Condition>,
     /// Always true. Gateways of 0.3.0 need the field in a snapshot.
     pub is_confirmed: bool,
@@ -69,10 +69,9 @@ impl Commit {
     /// Returns the receipt of this commit, once it is accepted.
     #[must_use]
     pub fn receipt(&self) -> Receipt {
-        let changing = self.conditions.iter().filter(|it| it.changes);
         Receipt {
             id: self.id,
-            conditions: changing.cloned().collect(),
+            conditions: self.conditions.clone(),
             is_confirmed: true,
         }
     }

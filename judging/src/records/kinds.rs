@@ -13,6 +13,10 @@ pub enum Property {
     Credential,
     /// The value, or its field `password`, is a password hash. Such a recovery invalidates it.
     HasPassword,
+    /// A handover publishes those that were written without a commit.
+    HandedOver,
+    /// Each history writes its own, so a handover neither publishes nor reports them.
+    Rebuilt,
 }
 
 macro_rules! kinds {
@@ -27,15 +31,15 @@ macro_rules! kinds {
 
 kinds! {
     /// The id of the last commit that changed an aggregate.
-    REVISION = "revision" [Quiet];
+    REVISION = "revision" [Quiet, Rebuilt];
     /// What the cluster remembers about its members.
-    CLUSTER = "cluster" [Journaled];
+    CLUSTER = "cluster" [Journaled, Rebuilt];
     /// Who holds a name that was used before; see [`crate::identities`].
     NAME = "name" [];
     /// The last action on a version of an uploaded package.
     PACKAGE = "package" [Expiring, Journaled];
     /// The scoring rules of a version of a problem, which outlive it.
-    SCORING = "scoring" [Quiet];
+    SCORING = "scoring" [Quiet, HandedOver];
     /// Says that accounts are enabled, and since when.
     SITE = "site" [];
     /// A tenant.
@@ -51,7 +55,7 @@ kinds! {
     /// Marks an account as disabled.
     DISABLED = "disabled" [];
     /// When an account last signed in.
-    SIGN_IN = "sign-in" [Quiet];
+    SIGN_IN = "sign-in" [Quiet, HandedOver];
     /// A team's logo.
     LOGO = "logo" [];
     /// An API key.
@@ -59,15 +63,15 @@ kinds! {
     /// A browser session.
     SESSION = "session" [Credential];
     /// The webhooks of tenants, and their state.
-    WEBHOOK = "webhook" [];
+    WEBHOOK = "webhook" [HandedOver];
     /// The progress of webhooks, replies and feeds, and dead letters.
-    DELIVERY = "delivery" [Quiet, Expiring, Journaled];
+    DELIVERY = "delivery" [Quiet, Expiring, Journaled, HandedOver];
     /// Marks a run as no longer visible.
-    WITHDRAWN = "withdrawn" [Expiring];
+    WITHDRAWN = "withdrawn" [Expiring, HandedOver];
     /// The files that were uploaded for runs.
-    RUN_FILE = "run-file" [Quiet, Expiring];
+    RUN_FILE = "run-file" [Quiet, Expiring, HandedOver];
     /// A workspace.
-    WORKSPACE = "workspace" [Quiet, Expiring, Journaled];
+    WORKSPACE = "workspace" [Quiet, Expiring, Journaled, HandedOver];
     /// A tenant's verdict feed.
     FEED = "feed" [];
     /// The visibility of a problem.
@@ -95,7 +99,7 @@ kinds! {
     /// An import job, or its cancellation.
     IMPORT = "import" [Quiet, Expiring];
     /// A used idempotency key, or a part of the response to its request.
-    REQUEST = "request" [Quiet, Expiring];
+    REQUEST = "request" [Quiet, Expiring, HandedOver];
 }
 
 impl Property {

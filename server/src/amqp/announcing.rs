@@ -11,7 +11,7 @@ use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
     AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASES, Members,
-    RELEASED_ABILITIES, SCORING_3,
+    RELEASED_ABILITIES, SCORING_3, SHARED_EXPIRY,
 };
 use cluster::judgehost::{AmqpJobs, Differences, Lacks};
 use cluster::messages::RELAYED_WAKES;
@@ -85,7 +85,7 @@ pub(crate) fn gateway_announcer(
         reads: records::KINDS
             .iter()
             .chain(&RELEASED_ABILITIES)
-            .chain(&[SCORING_3, FAILED_TESTCASES])
+            .chain(&[SCORING_3, FAILED_TESTCASES, SHARED_EXPIRY])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),

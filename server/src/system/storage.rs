@@ -1,15 +1,15 @@
 //! The storage subsystem: the store, the actors that follow its event log, and the service layer.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use actix::Addr;
 use actors::admission::{Admission, AdmissionGate, Reception};
 use actors::contests::Registry;
-use actors::janitor::{Cleaner, Janitor};
+use actors::janitor::{Cleaner, ExpiryStream, Janitor};
 use actors::scoreboard::{Boards, ScoreboardActor};
 use actors::sessions::{Hub, SessionHub};
 use anyhow::Context;
+use cluster::stream_log::StreamExpiry;
 use gavel_config::model::Http;
 use gavel_service::access::retention::install_guard;
 use gavel_service::access::{Access, Issuers};
@@ -29,8 +29,6 @@ use crate::amqp::{ClusterLink, Gateway};
 
 /// Mailbox capacity of actors that follow the log. They receive only pings and injected faults.
 const FOLLOWER_MAILBOX: usize = 16;
-/// A gateway that is further behind its stream deletes nothing by age.
-const MAX_CLEANUP_LAG: Duration = Duration::from_secs(60);
 
 /// The storage subsystem.
 pub(super) struct Storage {
@@ -41,6 +39,7 @@ pub(super) struct Storage {
     pub(super) gate: Arc<AdmissionGate>,
     pub(super) records: Records,
     pub(super) janitor: Addr<Janitor>,
+    pub(super) cleaner: Cleaner,
     boards: Arc<Boards>,
     pub(super) contests: Arc<Registry>,
     _followers: Followers,
@@ -103,12 +102,15 @@ impl SubsystemBuilder<'_> {
         let scoreboard = ScoreboardActor::new(Arc::clone(&boards), Arc::clone(&log));
         let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
         let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
-        let janitor = self.janitor(&store, &boards, &contests, cluster.as_ref())?;
+        let records = match &cluster {
+            Some(gateway) => gateway.records(config),
+            None => Records::new(&store, store.clone()),
+        };
+        let cleaner = self.cleaner(&records, &boards, &contests, cluster.as_ref())?;
+        let janitor = Janitor::new(&config.retention, cleaner.clone());
         Ok(Storage {
-            records: match &cluster {
-                Some(gateway) => gateway.records(config),
-                None => Records::new(&store, store.clone()),
-            },
+            records,
+            cleaner,
             _followers: Followers {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
@@ -125,29 +127,36 @@ impl SubsystemBuilder<'_> {
         })
     }
 
-    fn janitor(
+    fn cleaner(
         &self,
-        store: &Store,
+        records: &Records,
         boards: &Arc<Boards>,
         contests: &Arc<Registry>,
         gateway: Option<&Gateway>,
-    ) -> anyhow::Result<Janitor> {
+    ) -> anyhow::Result<Cleaner> {
+        let store = records.store();
         let guard = install_guard(self.config, store, Arc::clone(self.clock));
-        let (boards, stream) = (Arc::clone(boards), gateway.map(|it| it.log.clone()));
-        let is_current = move || {
-            stream
-                .as_ref()
-                .is_none_or(|it| it.lag().is_some_and(|lag| lag < MAX_CLEANUP_LAG))
-        };
+        let boards = Arc::clone(boards);
+        let stream = gateway.map(|gateway| -> Arc<dyn ExpiryStream> {
+            Arc::new(StreamExpiry {
+                log: gateway.log.clone(),
+                duty: gateway.duty.clone(),
+                members: Arc::clone(&gateway.link.members),
+            })
+        });
         let cleaner = Cleaner {
             store: store.clone(),
+            records: records.clone(),
             guard: guard.context("failed to read the store")?,
             problems: self.problems.clone(),
             contests: Arc::clone(contests),
-            is_current: Arc::new(is_current),
             followed: Arc::new(move || boards.reached()),
+            stream,
         };
-        Ok(Janitor::new(&self.config.retention, cleaner))
+        if let Some(gateway) = gateway {
+            gateway.log.set_cleaner(cleaner.clone());
+        }
+        Ok(cleaner)
     }
 
     /// Opens the store.

@@ -13,7 +13,7 @@ use cluster::gateway::{
     BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
 };
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, HistorySource};
+use cluster::stream_log::{self, HistorySource, Repeat, Restrictions};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
 use gavel_service::Service;
@@ -67,7 +67,7 @@ impl System {
         }
         if launch.in_background {
             if let Some(storage) = &self.storage {
-                self.start_service_tasks(config);
+                self.start_service_tasks(config, storage);
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();
@@ -99,7 +99,7 @@ impl System {
             .map_or_else(Duty::default, |it| it.duty.clone())
     }
 
-    fn start_service_tasks(&self, config: &Config) {
+    fn start_service_tasks(&self, config: &Config, storage: &Storage) {
         let (tasks, service) = (&self.tasks.service, || Arc::clone(self.service()));
         let duty = || self.duty();
         tasks.actor(
@@ -119,12 +119,17 @@ impl System {
                 duty.run("rejudgings", || service.run_rejudgings()).await;
             },
         );
-        let state = (service(), duty(), config.store.clone());
+        let state = (
+            service(),
+            duty(),
+            config.store.clone(),
+            storage.cleaner.clone(),
+        );
         tasks.actor(
             "maintenance",
             state,
-            |(service, duty, settings)| async move {
-                service.maintain(&settings, &duty).await;
+            |(service, duty, settings, cleaner)| async move {
+                service.maintain(&settings, &duty, &cleaner).await;
             },
         );
         let state = (service(), config.canary.clone());
@@ -350,6 +355,7 @@ impl System {
             announce: Arc::clone(&link.speak),
             peers,
             accept_missing: config.cluster.accept_missing_history,
+            restrictions: Some(restrictions(self.service().access())),
         };
         tasks.thread(
             "stream",
@@ -359,13 +365,16 @@ impl System {
             },
         )?;
         let state = (
+            link.name.clone(),
             storage.records.clone(),
             Arc::clone(&link.members),
             Arc::clone(&gateway.barrier),
         );
-        tasks.actor("known-gateways", state, |(records, members, barrier)| {
-            roster::keep(records, members, barrier)
-        });
+        tasks.actor(
+            "known-gateways",
+            state,
+            |(name, records, members, barrier)| roster::keep(name, records, members, barrier),
+        );
         let outbound = gateway.outbound(config, &storage.records);
         tasks.thread("answering", outbound.clone(), |it| async move {
             it.duty.run("answering", || it.send_replies()).await;
@@ -417,6 +426,14 @@ impl System {
         self.tasks
             .service
             .actor("broken-contest-files", reports, BrokenFileReports::run);
+        let state = (Arc::clone(self.service()), gateway.link.name.clone());
+        self.tasks.service.actor(
+            "missing-contest-files",
+            state,
+            |(service, name)| async move {
+                service.report_missing_files(&name).await;
+            },
+        );
     }
 
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
@@ -441,6 +458,18 @@ impl System {
         });
         Ok(())
     }
+}
+
+/// Lets a handover repeat restrictions through the service layer.
+fn restrictions(access: &Arc<Access>) -> Restrictions {
+    let access = Arc::clone(access);
+    Arc::new(move |repeat: Repeat| {
+        let access = Arc::clone(&access);
+        Box::pin(async move {
+            let lines = access.repeat_restrictions(repeat.old, repeat.records, repeat.is_restore);
+            lines.await.map_err(|error| actors::in_full(&error))
+        })
+    })
 }
 
 /// Runs work for the whole cluster, which a gateway leaves to others while it lacks its history.

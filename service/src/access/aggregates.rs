@@ -25,7 +25,8 @@ pub(super) fn sessions_of(account: &str) -> Aggregate {
     Aggregate::new("sessions", &Hash::of(account).to_string()[..4])
 }
 
-/// The erasures of all users. Data without a tenant has one record for all tenants.
-pub(super) fn erasures() -> Aggregate {
+/// The erasures of all users. Data without a tenant has one record for all tenants. A new question
+/// relies on it, so that no handover adds the text of a user who was erased meanwhile.
+pub(crate) fn erasures() -> Aggregate {
     Aggregate::new("erasures", "")
 }

@@ -134,7 +134,7 @@ impl Key {
         caller
     }
 
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let rights = format!("{:?}, scopes {:?}", self.role, self.scopes).to_lowercase();
         format!("{} ({}) with the role {rights}", self.id, self.name)
     }

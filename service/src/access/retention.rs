@@ -190,7 +190,7 @@ impl Access {
         Ok(RetentionView {
             defaults: RetentionPeriods::of(policy.defaults.map(Some)),
             tenants: tenants.collect(),
-            holds: self.guard()?.holds(),
+            holds: self.records.store().retention_holds(),
             unfinished_erasures,
         })
     }
@@ -279,16 +279,17 @@ impl Access {
         })
     }
 
-    /// Ends this server's hold.
+    /// Accepts this server's clock and configuration, for the whole cluster.
     pub async fn confirm_retention(&self, caller: &Caller) -> Result<RetentionView, Refusal> {
         caller.operates(Scope::Admin)?;
         let guard = Arc::clone(self.guard()?);
-        for reason in guard.holds() {
+        for reason in self.records.store().retention_holds() {
             let subject = Subject::Tenant(OPERATOR);
             audit::note(&self.records, caller, subject, "retention.confirm", &reason).await;
         }
         let confirmed = supervision::blocking(move || guard.confirm()).await;
         confirmed.map_err(|error| Refusal::failed("confirm retention", &error))?;
+        self.guard()?.share_confirmation(&self.records).await?;
         self.retention(caller)
     }
 

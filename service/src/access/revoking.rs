@@ -4,7 +4,7 @@ use judging::records::{Property, RecordSet};
 use serde_json::Value;
 
 /// A placeholder hash that no password matches.
-const NO_PASSWORD: &str = "!";
+pub(super) const NO_PASSWORD: &str = "!";
 
 /// Returns the value that revokes a record's credentials, or `None` if it has none. Keys and
 /// sessions are deleted. Accounts remain but need a new password.

@@ -17,6 +17,7 @@ use store::{Store, StoreError};
 use utoipa::IntoParams;
 
 pub use self::erasing::ErasureView;
+pub(super) use self::erasing::schedule_follow_up;
 pub use self::progress::{ProgressPage, ProgressQuery, ProgressTotals, UserProgressView};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -82,11 +83,13 @@ impl Person {
         for tenant in self.tenants(store)? {
             let mut next = Some(0);
             while let Some(after) = next {
-                let chunk = store.submissions_of(&tenant, &self.user, after)?;
-                for listed in &chunk {
-                    let at = listed.received_at;
-                    if self.owner.owns(&tenant, at) && !store.is_erased(&tenant, &self.user, at)? {
-                        ids.push(listed.id);
+                let chunk = store.heads_of(&tenant, &self.user, after)?;
+                for head in &chunk {
+                    let submission = &head.submission;
+                    if self.owner.owns(&tenant, submission.received_at)
+                        && !store.is_erased(submission)?
+                    {
+                        ids.push(submission.id);
                     }
                 }
                 next = chunk.last().map(|it| it.seq);

@@ -21,6 +21,7 @@ pub use self::answers::{AnswerBody, EarlierAnswer};
 pub(super) use self::index::Indexes;
 use self::index::{Index, Tag};
 pub use self::listing::ClarificationQuery;
+pub(crate) use self::of_user::is_erased_question;
 use super::aggregates::Part;
 use super::editing::check_provisional;
 use super::records::{ANSWERS, MESSAGES};
@@ -165,7 +166,8 @@ impl Service {
         // A request that is refused anyway must not make others wait.
         checked()?;
         retrying(|| async {
-            let tx = self.begin_in(id, &[Part::Questions]).await?;
+            let mut tx = self.begin_in(id, &[Part::Questions]).await?;
+            tx.rely_on(crate::access::aggregates::erasures())?;
             let (contest, question) = checked()?;
             check_question_limits(&self.clarification_index(id).await?, &question)?;
             commit_new(tx, caller, &contest, question).await

@@ -93,6 +93,8 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
     };
     let removed = missing().filter(|(_, last)| is_removed(last));
     found.removed = removed.map(|(id, _)| id.clone()).collect();
+    let uncertain = missing().filter(|(id, _)| !found.removed.contains(*id));
+    found.uncertain = uncertain.map(|(id, _)| id.clone()).collect();
     summaries.retain(|id, _| !found.removed.contains(id));
     if seen.len() > known {
         remember(&data.join(FIRST_SEEN), &seen);

@@ -231,7 +231,7 @@ impl Service {
             && !one.is_snippet()
             && !one.extras.samples_only
             && self.contests.library.is_for_current(one)
-            && !store.is_erased(&one.tenant, &one.user, at)?;
+            && !store.is_erased(one)?;
         let team = match &one.contest {
             _ if !is_candidate => None,
             _ if held.is_some() => held.filter(|it| named.as_ref().is_none_or(|named| named == it)),

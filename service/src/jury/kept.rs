@@ -1,7 +1,7 @@
 //! Finds the results of contest submissions whose source is gone.
 //!
-//! **Invariant**: a submission that another gateway may have deleted counts as deleted here too.
-//! That gateway would ignore an amendment of it.
+//! **Invariant**: while gateways expire by themselves, a submission that another one may have
+//! deleted counts as deleted here too. That gateway would ignore an amendment of it.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::{Caller, Refusal, Service};
 /// Tells which stored submissions count as deleted.
 pub(super) struct Deletions {
     store: Store,
-    /// `None` on a single server, and while deletion is on hold.
+    /// `None` unless gateways expire by themselves now.
     retention: Option<(Usage, Policy)>,
 }
 
@@ -33,9 +33,7 @@ impl Deletions {
             usage.has_expired(policy, Target::Submissions, head, self.store.clock().now())
         });
         Ok(has_expired
-            || self
-                .store
-                .is_erased(&head.tenant, &head.user, head.received_at)?
+            || self.store.is_erased(head)?
             || !self
                 .store
                 .decided_results(contest, Some(head.id))?
@@ -47,8 +45,9 @@ impl Service {
     pub(super) async fn deletions(&self) -> Result<Deletions, Refusal> {
         let (contests, is_replica) = (self.jury.registry.current(), self.is_replica());
         self.blocking(move |store| {
-            let guard = store.retention_guard();
-            let retention = match guard.filter(|it| is_replica && it.holds().is_empty()) {
+            let expires_locally =
+                is_replica && !store.expires_through_stream()? && !store.is_retention_held();
+            let retention = match store.retention_guard().filter(|_| expires_locally) {
                 Some(it) => Some((
                     Usage::read(store, contests)?,
                     Policy::read(store, it.periods())?,

@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use cluster::gateway::Announcement;
-use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways};
+use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways, with_local_expiry};
+use cluster::gateway::{Announcement, Members};
 use cluster::operating::SILENT_MS;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::stream_log::Agreement;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
+use store::records::{RecordError, Records};
 use utoipa::ToSchema;
 
 use crate::{Caller, Refusal, Scope, Service};
@@ -111,6 +112,14 @@ impl Service {
                 status.add_absent(&known, &drained, members.are_known());
             }
             status.commits.started = commits_started(records)?;
+            status.check_expiry(records, members)?;
+            for (contest, gateways) in crate::contests::missing_files(records)? {
+                let gateways = Vec::from_iter(gateways).join(", ");
+                status.warn(format!(
+                    "contest {contest}: its file is missing at {gateways}; restore it there, or \
+                     remove it from every gateway to end the contest"
+                ));
+            }
             Ok(())
         });
         if let Err(error) = listed {
@@ -232,6 +241,27 @@ impl ClusterStatus {
                 }
             }
         }
+    }
+
+    /// Names the gateways that delay the upgrade, or that come too late for it.
+    fn check_expiry(&mut self, records: &Records, members: &Members) -> Result<(), RecordError> {
+        let older = with_local_expiry(records, members)?;
+        let has_started = records.store().expires_through_stream();
+        let has_started = has_started.map_err(RecordError::Read)?;
+        for name in older {
+            if !has_started {
+                self.warn(format!(
+                    "gateway {name}: it has version 0.4.0, so each gateway still deletes expired \
+                     data by itself; upgrade it or remove it"
+                ));
+            } else if members.has_gateway(&name) {
+                self.warn(format!(
+                    "gateway {name}: it has version 0.4.0, and cannot follow a cluster whose \
+                     upgrade has finished; upgrade it or stop it"
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn add_absent(

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use actors::janitor::RecordScan;
+use actors::janitor::Cleaner;
 use cluster::duty::Duty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::records::{Aggregate, Property};
+use judging::records::Aggregate;
 use store::{Store, StoreError};
 
 use crate::commands::retrying;
@@ -15,10 +15,6 @@ use crate::{Refusal, Service};
 
 /// The first pass is at most this long after the start, for servers that restart often.
 const FIRST_PASS: Duration = Duration::from_secs(300);
-/// How long a gateway can undo a commit. Until then it keeps the replaced values.
-const KEEP_COMMITS: Duration = Duration::from_secs(86_400);
-/// Far longer than a repeated submission's job can wait in a queue.
-const KEEP_REPETITIONS: Duration = Duration::from_secs(30 * 86_400);
 /// The versions of each problem that are kept even if they are old and unused.
 const NEWEST_VERSIONS: usize = 10;
 /// A smaller database is not compacted for being sparse.
@@ -26,17 +22,15 @@ const MIN_SPARSE_BYTES: u64 = 64 << 20;
 
 impl Service {
     /// Runs forever. Versions of problems are deleted only while this process is on duty.
-    pub async fn maintain(&self, settings: &Settings, duty: &Duty) {
+    pub async fn maintain(&self, settings: &Settings, duty: &Duty, cleaner: &Cleaner) {
         let interval = settings.maintenance_interval.0;
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
         let mut due_bytes = MIN_SPARSE_BYTES;
         loop {
-            let mut results = Vec::new();
-            if !self.operations.store.is_retention_held() {
-                results.push(self.purge_records().await);
-                if !settings.keep_versions.0.is_zero() && duty.may_begin() {
-                    results.push(self.prune_versions(settings).await);
-                }
+            let mut results = vec![cleaner.purge().await.map_err(Refusal::from)];
+            let keeps_all = settings.keep_versions.0.is_zero();
+            if !keeps_all && duty.may_begin() && !self.operations.store.is_retention_held() {
+                results.push(self.prune_versions(settings).await);
             }
             if settings.auto_compact {
                 let next = self
@@ -49,23 +43,6 @@ impl Service {
             }
             tokio::time::sleep(interval).await;
         }
-    }
-
-    async fn purge_records(&self) -> Result<(), Refusal> {
-        let store = &self.operations.store;
-        for kind in Property::Expiring.kinds() {
-            let mut scan = RecordScan::new(store, Some(kind));
-            while let Some((chunk, rest)) = scan.advance().await? {
-                scan = rest;
-                let count = chunk.obsolete.len() as u64;
-                store.purge_records(chunk.obsolete).await?;
-                metrics::counter!("gavel_records_purged_total").increment(count);
-            }
-        }
-        store.purge_commits(ago(KEEP_COMMITS, self.now())).await?;
-        Ok(store
-            .purge_repetitions(ago(KEEP_REPETITIONS, self.now()))
-            .await?)
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {

@@ -328,11 +328,7 @@ impl Service {
         {
             return None;
         }
-        let (tenant, user) = (&submission.tenant, &submission.user);
-        let is_erased = self
-            .submissions
-            .store
-            .is_erased(tenant, user, submission.received_at);
+        let is_erased = self.submissions.store.is_erased(submission);
         // An erasure that cannot be read may cover the submission. While the store restarts, only
         // subscriptions that were authorised before get here, and they must not lose a verdict.
         if is_erased.unwrap_or_else(|error| !matches!(error, StoreError::NotOpen)) {

@@ -4,6 +4,7 @@ use actors::admission::{self, Client, LimitStatus, Receipt};
 use actors::judge::ANSWERS;
 use judging::codes::Code;
 use judging::drafts;
+use judging::erasures::Erasure;
 use judging::ids::{ContentHash, LanguageId, ProblemId, SubmissionId, Timestamp};
 use judging::metadata::Metadata;
 use judging::packages::ProblemPackage;
@@ -252,6 +253,12 @@ impl Service {
     ) -> Result<Receipt, Refusal> {
         self.check_pool(&submission)?;
         submission.extras.request.clone_from(&caller.request);
+        // The jury's copy names the same erasure as its original, and so shares its fate.
+        if submission.extras.version().is_none() {
+            let key = Erasure::key(&submission.tenant, &submission.user);
+            let erasure = self.submissions.store.erasure(&key)?;
+            submission.extras.incarnations.erasure = erasure.map_or(0, |erasure| erasure.number);
+        }
         let client = Client {
             pools_back_in: self.pools_back_in(&submission),
             is_run: submission.is_awaited(),

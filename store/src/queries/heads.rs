@@ -90,6 +90,14 @@ impl GetBody for NoContent {
     }
 }
 
+/// Converts a row into a submission whose files have no content.
+pub(crate) fn without_content(
+    id: SubmissionId,
+    record: SubmissionRecord,
+) -> Result<Submission, StoreError> {
+    submission_from(id, record, None::<&NoContent>)
+}
+
 /// Like [`Store::head`]. A submission that cannot be decoded is logged, and hides no other.
 pub(crate) fn readable(db: &Database, id: SubmissionId) -> Result<Option<Head>, StoreError> {
     match head(db, id) {
@@ -110,7 +118,7 @@ fn head(db: &Database, id: SubmissionId) -> Result<Option<Head>, StoreError> {
     };
     Ok(Some(Head {
         seq: record.seq,
-        submission: submission_from(id, record, None::<&NoContent>)?,
+        submission: without_content(id, record)?,
         result: result(db, id)?,
     }))
 }

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use contests::decisions::PENALTIES;
-use judging::ids::Timestamp;
 use judging::records::{DECISION, RETENTION};
 use judging::submissions::Submission;
 use serde_json::json;
@@ -101,7 +100,7 @@ fn damaged_retention_period_counts_as_forever() {
 fn read_error_is_not_taken_for_not_erased() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let is_erased = || store.is_erased(&"school".into(), &"ada".into(), Timestamp(1));
+    let is_erased = || store.is_erased(&samples::submission(1, "ada"));
     assert!(!is_erased().unwrap());
     store.close();
     assert!(is_erased().is_err());

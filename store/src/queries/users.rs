@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+use judging::ids::{SubmissionId, TenantId, UserId};
 
 use crate::database::Database;
 use crate::database::tables::Table;
@@ -13,17 +13,6 @@ use crate::schema::keys;
 use crate::{Store, StoreError};
 
 const TABLES: [Table; 2] = [Table::Arrivals, Table::Tallies];
-
-/// An entry of a user's list of submissions.
-#[derive(Clone, Copy, Debug)]
-pub struct Listed {
-    /// The submission's id.
-    pub id: SubmissionId,
-    /// Its sequence number in the log.
-    pub seq: u64,
-    /// When it was received.
-    pub received_at: Timestamp,
-}
 
 /// Parses a text that begins with its length.
 fn text_at(key: &[u8], at: usize) -> Option<&str> {
@@ -108,28 +97,6 @@ impl Store {
 
     /// Returns the next submissions of a user after a sequence number, oldest first. The result is
     /// empty only at the end.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn submissions_of(
-        &self,
-        tenant: &TenantId,
-        user: &UserId,
-        after: u64,
-    ) -> Result<Vec<Listed>, StoreError> {
-        let listed = |head: Head| Listed {
-            id: head.submission.id,
-            seq: head.seq,
-            received_at: head.submission.received_at,
-        };
-        Ok(self
-            .heads_of(tenant, user, after)?
-            .into_iter()
-            .map(listed)
-            .collect())
-    }
-
-    /// Reads the heads of a user's submissions.
     pub fn heads_of(
         &self,
         tenant: &TenantId,

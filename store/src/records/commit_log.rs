@@ -1,25 +1,32 @@
 //! The table of a replica's most recent commits. A handover publishes them from here. A server
 //! that was never a gateway has no such table.
 //!
-//! Entries form a ring. Each has a head and a body, both in JSON and split into small rows.
+//! The commits of a log form a ring. Those of a replica that runs alone are in a list beside it,
+//! because no other store has them. Each has a head, its writes and its amendments, all in JSON and
+//! split into small rows.
 
 use bincode::{Decode, Encode};
 use judging::ids::{ContentHash, Timestamp};
-use judging::records::RecordSet;
 use judging::records::commits::{CommitId, Receipt};
+use judging::records::{Commit, RecordSet};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::StoreError;
 use crate::database::tables::{ROW_BYTES, Table};
 use crate::schema::codec::{Record, decode_among};
+use crate::schema::keys;
 use crate::writer::fold::{Batch, rows};
 
-/// The size of the ring. A power cut costs a stream about half a minute. Older commits are
-/// handed over record by record.
+/// The size of the ring. A power cut costs a stream about half a minute.
 const CAPACITY: u64 = 1024;
 /// The key of the number of commits so far.
 const COUNT: &[u8] = b"count";
+/// The key of the number of commits in the list so far.
+const LISTED_COUNT: &[u8] = b"listed-count";
+/// The beginning of the keys of the list. The count of the ring and that of the list follow, and
+/// then the commit's id.
+const LIST: &[u8] = b"m";
 
 /// What decisions need to know about a commit.
 #[derive(Serialize, Deserialize)]
@@ -30,39 +37,74 @@ pub(crate) struct Head {
     pub(crate) at: Timestamp,
 }
 
-/// One write of a commit.
+/// One write of a commit, in the form that 0.4.0 reads.
 #[derive(Serialize, Deserialize)]
-pub struct Change {
-    /// The record that it replaced.
-    pub before: Option<RecordSet>,
-    /// The record that it wrote.
-    pub after: RecordSet,
+struct Change<R> {
+    after: R,
 }
 
 /// `commits/<key><number>`: a piece of JSON.
 #[derive(Encode, Decode)]
 struct Piece(Vec<u8>);
 
+/// The id of a commit, with its prefixed key if it is in the list.
+type ListedCommit = (CommitId, Option<Vec<u8>>);
+
 impl Record for Piece {
     const VERSION: u8 = 1;
 }
 
 impl Batch<'_> {
-    /// Adds a commit, in place of the oldest one if the ring is full.
-    pub(crate) fn log_commit(&mut self, head: &Head, body: &[Change]) -> Result<(), StoreError> {
+    /// Keeps a commit. `offset` is its place in the log, or `None` if this replica runs alone.
+    pub(crate) fn log_commit(
+        &mut self,
+        commit: &Commit,
+        offset: Option<u64>,
+    ) -> Result<(), StoreError> {
         let count: u64 = self.read_json(COUNT)?.unwrap_or(0);
-        if let Some(oldest) = self.read_json(&slot_key(count))? {
-            self.forget_commit(oldest)?;
+        if offset.is_some() {
+            if let Some(oldest) = self.read_json(&slot_key(count))? {
+                self.forget_commit(oldest)?;
+            }
+            self.put_json(COUNT, &(count + 1))?;
+            self.put_json(&slot_key(count), &commit.id)?;
+        } else {
+            let listed: u64 = self.read_json(LISTED_COUNT)?.unwrap_or(0);
+            self.put_json(LISTED_COUNT, &(listed + 1))?;
+            let place = [count.to_be_bytes(), listed.to_be_bytes()].concat();
+            self.put_empty(
+                Table::Commits,
+                [LIST, &place, commit.id.0.as_bytes()].concat(),
+            );
         }
-        self.put_json(COUNT, &(count + 1))?;
-        self.put_json(&slot_key(count), &head.receipt.id)?;
-        self.put_json(&body_key(head.receipt.id), &body)?;
-
-        self.put_json(&head_key(head.receipt.id), head)
+        let body = Vec::from_iter(commit.writes.iter().map(|after| Change { after }));
+        self.put_json(&body_key(commit.id), &body)?;
+        if !commit.amendments.is_empty() {
+            self.put_json(&amendments_key(commit.id), &commit.amendments)?;
+        }
+        let head = Head {
+            receipt: commit.receipt(),
+            offset: offset.unwrap_or(0),
+            at: self.now,
+        };
+        self.put_json(&head_key(commit.id), &head)
     }
 
-    pub(crate) fn forget_commit(&mut self, id: CommitId) -> Result<(), StoreError> {
+    /// Forgets the oldest commits, up to the first one that is not before this time.
+    pub(crate) fn purge_commits(&mut self, before: Timestamp) -> Result<(), StoreError> {
+        for (id, list_key) in self.commit_order()? {
+            if self.commit_head(id)?.is_some_and(|head| head.at >= before) {
+                break;
+            }
+            self.forget_commit(id)?;
+            self.writes.extend(list_key.map(|key| (key, None)));
+        }
+        Ok(())
+    }
+
+    fn forget_commit(&mut self, id: CommitId) -> Result<(), StoreError> {
         self.remove_json(&head_key(id))?;
+        self.remove_json(&amendments_key(id))?;
         self.remove_json(&body_key(id))
     }
 
@@ -70,20 +112,38 @@ impl Batch<'_> {
         self.read_json(&head_key(id))
     }
 
-    pub(crate) fn commit_body(&self, id: CommitId) -> Result<Option<Vec<Change>>, StoreError> {
-        self.read_json(&body_key(id))
+    /// Returns a kept commit as it was applied.
+    pub(crate) fn kept_commit(&self, id: CommitId) -> Result<Option<Commit>, StoreError> {
+        let body: Option<Vec<Change<RecordSet>>> = self.read_json(&body_key(id))?;
+        let Some((head, body)) = self.commit_head(id)?.zip(body) else {
+            return Ok(None);
+        };
+        Ok(Some(Commit {
+            id,
+            conditions: head.receipt.conditions,
+            writes: body.into_iter().map(|change| change.after).collect(),
+            amendments: self.read_json(&amendments_key(id))?.unwrap_or_default(),
+            restored: false,
+        }))
     }
 
-    /// Returns the heads of all commits, oldest first.
-    pub(crate) fn commit_heads(&self) -> Result<Vec<Head>, StoreError> {
-        let count: u64 = self.read_json(COUNT)?.unwrap_or(0);
-        let mut heads = Vec::new();
-        for number in count.saturating_sub(CAPACITY)..count {
-            if let Some(id) = self.read_json(&slot_key(number))? {
-                heads.extend(self.commit_head(id)?);
+    /// Returns the commits, oldest first. Some of those in the ring may be forgotten.
+    pub(crate) fn commit_order(&self) -> Result<Vec<ListedCommit>, StoreError> {
+        let mut all = Vec::new();
+        for key in rows(self, Table::Commits, LIST)?.into_keys() {
+            let ring_count = key[1 + LIST.len()..].first_chunk().copied();
+            if let Some((ring_count, id)) = ring_count.zip(keys::last_id(&key)) {
+                all.push((u64::from_be_bytes(ring_count), CommitId(id.0), Some(key)));
             }
         }
-        Ok(heads)
+        let count: u64 = self.read_json(COUNT)?.unwrap_or(0);
+        for number in count.saturating_sub(CAPACITY)..count {
+            let id = self.read_json(&slot_key(number))?;
+            all.extend(id.map(|id| (number, id, None)));
+        }
+        // The sort is stable, so a listed commit stays before the one that followed it in the ring.
+        all.sort_by_key(|(number, ..)| *number);
+        Ok(all.into_iter().map(|(_, id, key)| (id, key)).collect())
     }
 
     /// Remembers the value of an undone write. It stays outside the ring.
@@ -137,4 +197,8 @@ fn head_key(id: CommitId) -> Vec<u8> {
 
 fn body_key(id: CommitId) -> Vec<u8> {
     [&b"b"[..], id.0.as_bytes()].concat()
+}
+
+fn amendments_key(id: CommitId) -> Vec<u8> {
+    [&b"a"[..], id.0.as_bytes()].concat()
 }

@@ -12,16 +12,15 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
 use judging::ids::Timestamp;
-use judging::records::commits::{CommitId, Receipt};
+use judging::records::commits::{CommitId, Condition};
 use judging::records::{Aggregate, Commit, REVISION, RecordSet};
 
 use crate::database::tables::Table;
 use crate::event_log::LogError;
-use crate::records::commit_log::{Change, Head};
 use crate::records::record_sets;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
-use crate::writer::requests::{Purge, Replication};
+use crate::writer::requests::Replication;
 use crate::{Store, StoreError};
 
 impl Batch<'_> {
@@ -36,47 +35,31 @@ impl Batch<'_> {
         if self.commit_head(commit.id)?.is_some() {
             return Ok(true);
         }
-        for condition in &commit.conditions {
-            if self.revision(&condition.aggregate)? != condition.revision {
-                return Ok(false);
-            }
+        if !self.conditions_hold(&commit.conditions)? {
+            return Ok(false);
         }
         // A server that has left a cluster may have to hand its commits over later.
-        let offset = offset.or(self.has(Table::Meta, keys::CHANGED)?.then_some(0));
+        if offset.is_some() || self.has(Table::Meta, keys::CHANGED)? {
+            self.log_commit(&commit, offset)?;
+        }
         self.digest.add(commit.id.0.as_bytes());
         self.has_commit = true;
-        let receipt = commit.receipt();
         for amendment in commit.amendments {
             new.extend(self.apply_logged(Event::Amended(Box::new(amendment)))?);
         }
-        let mut body = Vec::new();
         for set in commit.writes {
-            if offset.is_some() {
-                body.push(Change {
-                    before: record_sets::current(self, &set.kind, &set.key)?,
-                    after: set.clone(),
-                });
-            }
             record_sets::fold(self, set)?;
-        }
-        if let Some(offset) = offset {
-            let at = self.now;
-            self.log_commit(
-                &Head {
-                    receipt,
-                    offset,
-                    at,
-                },
-                &body,
-            )?;
         }
         Ok(true)
     }
 
-    pub(crate) fn purge_commits(&mut self, before: Timestamp) -> Result<(), StoreError> {
-        let heads = self.commit_heads()?.into_iter();
-        let mut old = heads.take_while(|it| it.at < before);
-        old.try_for_each(|head| self.forget_commit(head.receipt.id))
+    fn conditions_hold(&self, conditions: &[Condition]) -> Result<bool, StoreError> {
+        for condition in conditions {
+            if self.revision(&condition.aggregate)? != condition.revision {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn revision(&self, aggregate: &Aggregate) -> Result<Option<CommitId>, StoreError> {
@@ -118,32 +101,34 @@ impl Store {
         self.change(Replication::Undone(sets))
     }
 
-    /// Returns the receipts of the recent commits, oldest first.
+    /// Whether a commit with these conditions would be accepted now.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn recent_commits(&self) -> Result<Vec<Receipt>, StoreError> {
-        let heads = self.read_ledger(|ledger| ledger.commit_heads())?;
-        Ok(heads.into_iter().map(|it| it.receipt).collect())
+    pub fn conditions_hold(&self, conditions: &[Condition]) -> Result<bool, StoreError> {
+        self.read_ledger(|ledger| ledger.conditions_hold(conditions))
     }
 
-    /// Returns a recent commit with its writes.
+    /// Returns the ids and times of the kept commits, oldest first.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn recent_commit(
-        &self,
-        id: CommitId,
-    ) -> Result<Option<(Receipt, Vec<Change>)>, StoreError> {
+    pub fn kept_commits(&self) -> Result<Vec<(CommitId, Timestamp)>, StoreError> {
         self.read_ledger(|ledger| {
-            let receipt = ledger.commit_head(id)?.map(|it| it.receipt);
-            Ok(receipt.zip(ledger.commit_body(id)?))
+            let mut kept = Vec::new();
+            for (id, _) in ledger.commit_order()? {
+                kept.extend(ledger.commit_head(id)?.map(|head| (id, head.at)));
+            }
+            Ok(kept)
         })
     }
 
-    /// Forgets the commits before this time, and thereby the values that they replaced.
-    pub fn purge_commits(&self, before: Timestamp) -> BoxFuture<'static, Result<(), LogError>> {
-        self.change(Replication::Purge(Purge::Commits(before)))
+    /// Returns a kept commit.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn kept_commit(&self, id: CommitId) -> Result<Option<Commit>, StoreError> {
+        self.read_ledger(|ledger| ledger.kept_commit(id))
     }
 
     /// Returns a number that grows with the commits. When this returns, the journal and the

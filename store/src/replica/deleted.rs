@@ -72,7 +72,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn has_purged(&self, submission: &Submission) -> Result<bool, StoreError> {
-        if self.is_erased(&submission.tenant, &submission.user, submission.received_at)? {
+        if self.is_erased(submission)? {
             return Ok(true);
         }
         // A copy stays as long as its original.
@@ -89,7 +89,7 @@ impl Store {
             (Some(contest), _) => Ok(!self
                 .results_without_source(contest, Some(submission.id))?
                 .is_empty()),
-            (None, Some(guard)) if guard.holds().is_empty() => {
+            (None, Some(guard)) if !self.is_retention_held() => {
                 let (policy, now) = (Policy::read(self, guard.periods())?, self.clock().now());
                 Ok(submission.received_at < policy.cutoff(Target::Submissions, submission, now))
             }

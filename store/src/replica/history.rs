@@ -1,7 +1,7 @@
 //! The history that a replica follows, and the digest by which replicas compare it.
 //!
 //! **Invariant**: the sequence numbers and the digest depend only on the history's snapshot and the
-//! entries since, and not on when this replica has purged something.
+//! entries since. The digest covers their effects, and no encoding, batching or local time.
 
 use std::sync::Arc;
 
@@ -107,6 +107,24 @@ pub struct ReplicaState {
     pub restored_at: Option<Timestamp>,
 }
 
+impl ReplicaState {
+    /// Whether it has data, but has never followed a log.
+    #[must_use]
+    pub fn was_never_replica(&self) -> bool {
+        !self.is_empty && self.position.is_none() && self.history.is_none()
+    }
+
+    /// Whether it was restored from a backup after its history had started.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        self.restored_at
+            > self
+                .history
+                .as_ref()
+                .and_then(|history| history.restored_at)
+    }
+}
+
 /// `meta/history`: a [`History`] as JSON.
 #[derive(Encode, Decode)]
 struct HistoryRecord(Vec<u8>);
@@ -156,8 +174,7 @@ impl Batch<'_> {
         };
         let is_void = self.concerns_erased(&event)? || self.revives_deleted(&event)?;
         let sequenced = if is_void { None } else { self.apply(event)? };
-        // Another replica may not have deleted the submission yet.
-        if is_amendment && sequenced.is_none() && self.has_history {
+        if is_amendment && sequenced.is_none() && self.masks_local_expiry() {
             self.skip_to(self.seq + 1)?;
         }
         if self.seq > before {
@@ -226,8 +243,7 @@ impl Batch<'_> {
                 let Some(head) = readable(self.database, id)?.filter(|it| it.seq > after) else {
                     continue;
                 };
-                let of = &head.submission;
-                if !self.is_erased(&of.tenant, &of.user, of.received_at)? {
+                if !self.is_erased(&head.submission)? {
                     digest.add_event(seq, id, head.result.map_or(Timestamp(0), |it| it.ended_at));
                 }
             }

@@ -1,9 +1,6 @@
-//! Copies the results and tallies of deleted submissions between replicas. A replica computes them
-//! itself, so it lacks those of submissions that it never had.
+//! Hands over the results and tallies of deleted submissions that the history never had.
 //!
 //! **Invariant**: a copied row never replaces a later one, and never undoes an erasure.
-
-use judging::ids::Timestamp;
 
 use crate::database::tables::Table;
 use crate::retention::tally::Tally;
@@ -64,6 +61,7 @@ impl Batch<'_> {
         for row in rows {
             if self.is_ahead(&row)? {
                 self.resets_readers |= row.key.starts_with(&[Table::Results as u8]);
+                self.note_effect(&row.key);
                 self.writes.insert(row.key, Some(row.value));
             }
         }
@@ -84,10 +82,9 @@ impl Batch<'_> {
         let (Some(new), Some((tenant, user))) = (tally(&row.value), owner(key)) else {
             return Ok(false);
         };
-        let oldest = Timestamp(new.newest.first().map_or(0, |it| it.0));
         let known = self.value(Table::Tallies, key)?.and_then(|it| tally(&it));
         Ok(known.is_none_or(|it| it.attempts < new.attempts)
-            && !self.is_erased(&tenant.into(), &user.into(), oldest)?)
+            && !self.is_tally_erased(&tenant.into(), &user.into(), key, &new)?)
     }
 }
 

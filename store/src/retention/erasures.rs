@@ -7,8 +7,11 @@ use judging::erasures::Erasure;
 use judging::events::Event;
 use judging::ids::{TenantId, Timestamp, UserId};
 use judging::records::ERASURE;
+use judging::submissions::Submission;
 
 use crate::database::tables::Table;
+use crate::queries::heads::without_content;
+use crate::retention::results::incarnations_in;
 use crate::retention::tally::Tally;
 use crate::schema::codec::decode_among;
 use crate::schema::keys;
@@ -33,6 +36,13 @@ pub enum ErasureStage {
 
 fn unfinished(key: &str) -> Vec<u8> {
     [UNFINISHED, key.as_bytes()].concat()
+}
+
+fn is_covered(erasure: Option<Erasure>, submission: &Submission) -> bool {
+    erasure.is_some_and(|erasure| {
+        let incarnations = submission.extras.incarnations;
+        erasure.covers(&submission.tenant, submission.received_at, incarnations)
+    })
 }
 
 impl Batch<'_> {
@@ -65,42 +75,61 @@ impl Batch<'_> {
         tenant: &TenantId,
         user: &UserId,
     ) -> Result<(), StoreError> {
-        let prefix = keys::of_user(tenant.as_str(), user.as_str());
-        for (key, value) in rows(self, Table::Tallies, &prefix)? {
-            let tally = decode_among::<Tally>("tallies", &value).unwrap_or_default();
-            let oldest = tally.newest.first().map_or(0, |it| it.0);
-            if self.is_erased(tenant, user, Timestamp(oldest))? {
-                self.writes.insert(key, None);
-            }
+        for key in self.erased_tallies(tenant, user)? {
+            self.writes.insert(key, None);
         }
         Ok(())
+    }
+
+    /// Returns the prefixed keys of those tallies.
+    fn erased_tallies(&self, tenant: &TenantId, user: &UserId) -> Result<Vec<Vec<u8>>, StoreError> {
+        let prefix = keys::of_user(tenant.as_str(), user.as_str());
+        let mut erased = Vec::new();
+        for (key, value) in rows(self, Table::Tallies, &prefix)? {
+            let tally = decode_among::<Tally>("tallies", &value).unwrap_or_default();
+            if self.is_tally_erased(tenant, user, &key[1..], &tally)? {
+                erased.push(key);
+            }
+        }
+        Ok(erased)
+    }
+
+    /// Whether the tally with this key includes an erased attempt.
+    pub(crate) fn is_tally_erased(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        key: &[u8],
+        tally: &Tally,
+    ) -> Result<bool, StoreError> {
+        let prefix = keys::of_user(tenant.as_str(), user.as_str());
+        let incarnations = incarnations_in(&key[prefix.len()..], tally);
+        let oldest = Timestamp(tally.newest.first().map_or(0, |(time, _)| *time));
+        let erasure = self.erasure(&Erasure::key(tenant, user))?;
+        Ok(erasure.is_some_and(|erasure| erasure.covers(tenant, oldest, incarnations)))
     }
 
     /// Whether an event would bring back or amend an erased submission.
     pub(crate) fn concerns_erased(&self, event: &Event) -> Result<bool, StoreError> {
         match event {
-            Event::SubmissionAccepted(it) => self.is_erased(&it.tenant, &it.user, it.received_at),
-            // Another gateway may have deleted it already, and all must keep the same result.
-            Event::Amended(it) => {
-                let row = self.value(Table::Submissions, &keys::submission(it.submission))?;
-                let row = row.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it));
-                row.map_or(Ok(false), |it| {
-                    let at = Timestamp(it.received_at);
-                    self.is_erased(&TenantId(it.tenant), &UserId(it.user), at)
-                })
+            Event::SubmissionAccepted(submission) => self.is_erased(submission),
+            // Its deletion may have been decided already, with the result that stays.
+            Event::Amended(amendment) => {
+                let id = amendment.submission;
+                let row = self.value(Table::Submissions, &keys::submission(id))?;
+                let row = row.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
+                match row.and_then(|row| without_content(id, row).ok()) {
+                    Some(submission) => self.is_erased(&submission),
+                    None => Ok(false),
+                }
             }
             _ => Ok(false),
         }
     }
 
-    pub(crate) fn is_erased(
-        &self,
-        tenant: &TenantId,
-        user: &UserId,
-        at: Timestamp,
-    ) -> Result<bool, StoreError> {
-        let erasure = self.erasure(&Erasure::key(tenant, user))?;
-        Ok(erasure.is_some_and(|it| it.covers(tenant, at)))
+    pub(crate) fn is_erased(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let erasure = self.erasure(&Erasure::key(&submission.tenant, &submission.user))?;
+        Ok(is_covered(erasure, submission))
     }
 
     fn erasure(&self, key: &str) -> Result<Option<Erasure>, StoreError> {
@@ -120,18 +149,21 @@ impl Store {
         Ok(record.and_then(|it| serde_json::from_str(&it.value).ok()))
     }
 
-    /// Whether what a user created at this time is erased.
+    /// Whether an erasure covers a submission.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn is_erased(
-        &self,
-        tenant: &TenantId,
-        user: &UserId,
-        at: Timestamp,
-    ) -> Result<bool, StoreError> {
-        let erasure = self.erasure(&Erasure::key(tenant, user))?;
-        Ok(erasure.is_some_and(|it| it.covers(tenant, at)))
+    pub fn is_erased(&self, submission: &Submission) -> Result<bool, StoreError> {
+        let erasure = self.erasure(&Erasure::key(&submission.tenant, &submission.user))?;
+        Ok(is_covered(erasure, submission))
+    }
+
+    /// Whether a user still has progress that an erasure covers.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_erased_tallies(&self, tenant: &TenantId, user: &UserId) -> Result<bool, StoreError> {
+        self.read_ledger(|batch| Ok(!batch.erased_tallies(tenant, user)?.is_empty()))
     }
 
     /// Returns the record keys of the erasures that this store has not finished.

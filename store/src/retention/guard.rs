@@ -1,11 +1,12 @@
 //! Puts all deletion by age on hold while the configuration or the clock looks wrong.
 //!
-//! The guard compares both with the last ones that it accepted. These are in a file and not in the
-//! store, because each gateway has its own configuration and clock.
+//! The guard compares both with the last ones that it accepted. These are in a file. In a cluster
+//! they are also in a record (`sharing.rs`), which then takes the place of the file.
 //!
 //! **Invariant**: only a confirmation or the removal of the cause ends a hold. A restart does not.
 
 mod installing;
+mod sharing;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -43,11 +44,14 @@ pub struct Setting {
     pub default: Period,
 }
 
-/// The content of the file.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// The content of the file and of the record.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Accepted {
     time: Timestamp,
     periods: BTreeMap<String, Period>,
+    /// In the record: why the leader deletes nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    holds: Vec<String>,
 }
 
 struct State {
@@ -56,6 +60,8 @@ struct State {
     checked_ms: u64,
     /// The time in the file, if this process has written it.
     saved: Option<Timestamp>,
+    /// The record as it was last read.
+    shared: Option<Accepted>,
 }
 
 /// Decides whether anything may be deleted because of its age.
@@ -74,8 +80,8 @@ impl Guard {
         self.periods
     }
 
-    /// Returns one sentence for each reason why nothing may be deleted now.
-    pub fn holds(&self) -> Vec<String> {
+    /// Returns one sentence for each reason why this server may delete nothing now.
+    fn holds(&self) -> Vec<String> {
         let mut state = self.state.lock();
         let (now, monotonic) = (self.clock.now(), self.clock.monotonic_ms());
         let elapsed = monotonic.saturating_sub(std::mem::replace(&mut state.checked_ms, monotonic));
@@ -107,7 +113,6 @@ impl Guard {
                 *before = value;
             }
         }
-        metrics::gauge!("gavel_retention_held").set(u8::from(!holds.is_empty()));
         holds
     }
 
@@ -117,6 +122,7 @@ impl Guard {
         state.accepted = Accepted {
             time: self.clock.now(),
             periods: BTreeMap::new(),
+            holds: Vec::new(),
         };
         state.saved = None;
         drop(state);

@@ -1,47 +1,38 @@
 //! Removes rows that are no longer needed and that retention does not reach by itself: obsolete
-//! records, the markers of amendments, and repetitions. Each gateway does this in its own store.
+//! records, the markers of amendments, and repetitions.
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use judging::amendments::HEAD;
 use judging::ids::{SubmissionId, Timestamp};
-use judging::records::{REJUDGING, RecordSet, WITHDRAWN};
+use judging::records::{REJUDGING, WITHDRAWN};
 
 use crate::amendments::marker;
 use crate::database::tables::Table;
-use crate::event_log::LogError;
 use crate::records::record_sets;
 use crate::schema::codec::decode_among;
 use crate::schema::keys;
 use crate::schema::layouts::{AmendmentRecord, SubmissionRecord};
 use crate::writer::fold::Batch;
-use crate::writer::requests::{Purge, Replication};
 use crate::{Store, StoreError};
 
-/// Repetitions read per commit.
+/// Repetitions per read.
 const CHUNK: usize = 256;
 
 impl Batch<'_> {
-    pub(crate) fn purge(&mut self, purge: Purge) -> Result<(), StoreError> {
-        match purge {
-            Purge::Records(sets) => {
-                for set in sets {
-                    if record_sets::remove_if(self, &set.kind, &set.key, |it| *it == set)?
-                        && let (REJUDGING, Some(id)) = (&*set.kind, set.key.strip_prefix(HEAD))
-                    {
-                        self.remove(Table::Meta, marker(id));
-                    }
-                }
-            }
-            Purge::Commits(before) => self.purge_commits(before)?,
-            Purge::Repetitions(keys) => {
-                for key in keys {
-                    match self.value(Table::Repetitions, &key)?.as_deref() {
-                        Some([]) => self.put_repetition(&key),
-                        _ => self.remove(Table::Repetitions, key),
-                    }
-                }
-            }
+    /// Removes a record and leaves no deletion row. A replayed write brings it back, so this is
+    /// only for records that are harmless then.
+    pub(crate) fn purge_record(
+        &mut self,
+        kind: &str,
+        key: &str,
+        revision: u64,
+    ) -> Result<(), StoreError> {
+        if !record_sets::remove_if(self, kind, key, |known| known.revision == revision)? {
+            return Ok(());
+        }
+        metrics::counter!("gavel_records_purged_total").increment(1);
+        self.note_effect(&keys::record(kind, key));
+        if let (REJUDGING, Some(id)) = (kind, key.strip_prefix(HEAD)) {
+            self.remove(Table::Meta, marker(id));
         }
         Ok(())
     }
@@ -79,35 +70,25 @@ impl Batch<'_> {
 }
 
 impl Store {
-    /// Removes records from this store and leaves no deletion row. A replayed write brings such a
-    /// record back, so this is only for records that are harmless then.
-    pub fn purge_records(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
-        let purged = self.replication(Replication::Purge(Purge::Records(sets)), 0, |_| {});
-        purged.map(|purged| purged.map(drop)).boxed()
-    }
-
-    /// Forgets the [repetitions](Store::is_repetition) that were noted before this time.
+    /// Returns the next [repetitions](Store::is_repetition) after an id, each with the time at
+    /// which it was noted. One from an older version has no time.
     ///
     /// # Errors
-    /// [`LogError`] when the store cannot be read or written.
-    pub async fn purge_repetitions(&self, before: Timestamp) -> Result<(), LogError> {
-        let mut from = Vec::new();
-        loop {
-            let rows = self
-                .shared
-                .with(|db| db.from(Table::Repetitions, &from).take(CHUNK).collect());
-            let mut rows: Vec<_> = rows.map_err(|error| LogError::Failed(error.to_string()))?;
-            let Some((last, _)) = rows.last() else {
-                return Ok(());
-            };
-            from = [&last[..], &[0]].concat();
-            rows.retain(|(_, time)| {
-                time.first_chunk()
-                    .is_none_or(|it| i64::from_be_bytes(*it) < before.0)
-            });
-            let due = Purge::Repetitions(rows.into_iter().map(|(key, _)| key).collect());
-            self.replication(Replication::Purge(due), 0, |_| {}).await?;
-        }
+    /// [`StoreError`] when the store cannot be read.
+    pub fn repetitions_after(
+        &self,
+        after: Option<SubmissionId>,
+    ) -> Result<Vec<(SubmissionId, Option<Timestamp>)>, StoreError> {
+        let from = after.map_or_else(Vec::new, |id| [keys::submission(id), vec![0]].concat());
+        self.shared.with(|db| {
+            let mut found = Vec::new();
+            for row in db.from(Table::Repetitions, &from).take(CHUNK) {
+                let (key, value) = row?;
+                let millis = value.first_chunk().copied().map(i64::from_be_bytes);
+                found.extend(keys::last_id(&key).map(|id| (id, millis.map(Timestamp))));
+            }
+            Ok(found)
+        })
     }
 }
 
@@ -117,6 +98,7 @@ mod tests {
     use judging::verdicts::Verdict;
 
     use super::*;
+    use crate::Removal;
     use crate::event_log::EventLog;
     use crate::records::Records;
     use crate::samples::{id, judged, submission};
@@ -145,9 +127,9 @@ mod tests {
             .unwrap();
         assert_eq!(store.delete_before(Timestamp(i64::MAX), 1).await, 1);
         assert_eq!(store.records(None).unwrap(), []);
-        for (before, is_kept) in [(0, true), (i64::MAX, false)] {
-            store.purge_repetitions(Timestamp(before)).await.unwrap();
-            assert_eq!(store.is_repetition(id(2)).unwrap(), is_kept);
-        }
+        let noted = store.repetitions_after(None).unwrap();
+        assert!(matches!(noted[..], [(repeated, Some(_))] if repeated == id(2)));
+        store.expire(vec![Removal::Repetition(id(2))]).await;
+        assert!(!store.is_repetition(id(2)).unwrap());
     }
 }

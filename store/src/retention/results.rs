@@ -19,15 +19,38 @@ use crate::schema::layouts::ResultRecord;
 use crate::writer::fold::Batch;
 use crate::{Store, StoreError};
 
+/// Returns the row that keeps the result of a contest submission.
+pub(super) fn result_record(
+    submission: &Submission,
+    generation: u32,
+    outcome: Outcome,
+) -> Option<ResultRecord> {
+    let mut subtasks = outcome.subtasks;
+    if let Some(scheme) = outcome.scheme {
+        let details = serde_json::json!([scheme, outcome.earned]);
+        subtasks.push((details.to_string(), 0.0));
+    }
+    subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
+    Some(ResultRecord {
+        team: submission.team.as_ref()?.0.clone(),
+        problem: submission.problem.0.clone(),
+        received_at: submission.received_at.0,
+        generation,
+        verdict: verdict_code(outcome.verdict),
+        score: outcome.score,
+        max_score: outcome.max_score,
+        subtasks,
+    })
+}
+
 impl Batch<'_> {
     /// Keeps the result of a contest submission, unless a later generation is kept already.
     pub(crate) fn keep_result(
         &mut self,
         submission: &Submission,
-        generation: u32,
-        outcome: Outcome,
+        record: &ResultRecord,
     ) -> Result<(), StoreError> {
-        let (Some(contest), Some(team)) = (&submission.contest, &submission.team) else {
+        let Some(contest) = &submission.contest else {
             return Ok(());
         };
         let key = [
@@ -37,26 +60,10 @@ impl Batch<'_> {
         .concat();
         let known = self.value(Table::Results, &key)?;
         let known = known.and_then(|it| decode_among::<ResultRecord>("results", &it));
-        if known.is_some_and(|it| it.generation >= generation) {
+        if known.is_some_and(|known| known.generation >= record.generation) {
             return Ok(());
         }
-        let mut subtasks = outcome.subtasks;
-        if let Some(scheme) = outcome.scheme {
-            let details = serde_json::json!([scheme, outcome.earned]);
-            subtasks.push((details.to_string(), 0.0));
-        }
-        subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
-        let record = ResultRecord {
-            team: team.0.clone(),
-            problem: submission.problem.0.clone(),
-            received_at: submission.received_at.0,
-            generation,
-            verdict: verdict_code(outcome.verdict),
-            score: outcome.score,
-            max_score: outcome.max_score,
-            subtasks,
-        };
-        self.put(Table::Results, key, &record)
+        self.put(Table::Results, key, record)
     }
 
     /// Adds a submission's attempt to its user's tally.
@@ -74,6 +81,9 @@ impl Batch<'_> {
         if !incarnations.are_first() {
             key.extend(incarnations.problem.to_be_bytes());
             key.extend(incarnations.user.to_be_bytes());
+        }
+        if incarnations.erasure > 0 {
+            key.extend(incarnations.erasure.to_be_bytes());
         }
         let known = self.value(Table::Tallies, &key)?;
         if let Some(known) = known.and_then(|it| decode_among::<Tally>("tallies", &it)) {
@@ -154,8 +164,7 @@ impl Store {
             for row in db.prefix(Table::Tallies, &prefix) {
                 let (key, value) = row?;
                 if let Some(tally) = decode_among::<Tally>("tallies", &value) {
-                    let incarnations = incarnations_in(&key[prefix.len()..], &tally);
-                    all.push((incarnations.unwrap_or_default(), tally));
+                    all.push((incarnations_in(&key[prefix.len()..], &tally), tally));
                 }
             }
             Ok(all)
@@ -164,15 +173,16 @@ impl Store {
 }
 
 /// Parses the end of a tally's key. `key` begins with the problem.
-fn incarnations_in(key: &[u8], tally: &Tally) -> Option<Incarnations> {
+pub(crate) fn incarnations_in(key: &[u8], tally: &Tally) -> Incarnations {
     let id_bytes = tally.contest.as_ref().map_or(0, |_| size_of::<u128>());
-    let (problem, user) = key
-        .get(keys::text(&tally.problem).len() + id_bytes..)?
-        .split_first_chunk()?;
-    Some(Incarnations {
-        problem: u32::from_be_bytes(*problem),
-        user: u32::from_be_bytes(user.try_into().ok()?),
-    })
+    let end = key.get(keys::text(&tally.problem).len() + id_bytes..);
+    let (numbers, _) = end.unwrap_or_default().as_chunks();
+    let number = |index: usize| numbers.get(index).copied().map_or(0, u32::from_be_bytes);
+    Incarnations {
+        problem: number(0),
+        user: number(1),
+        erasure: number(2),
+    }
 }
 
 fn kept_result(

@@ -12,7 +12,8 @@ const REMEMBERED: usize = 64;
 
 /// `tallies/<tenant><user><problem>`: the sum of a user's deleted attempts at a problem. An attempt
 /// in a contest has a row of its own, whose key ends with its id, because a freeze may hide it.
-/// The incarnations of the problem and the user follow, unless both are 0.
+/// The incarnations of the problem and the user follow unless all are 0, and then the number of the
+/// user's last erasure unless it is 0.
 ///
 /// The order of the fields is the layout on disk.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]

@@ -53,6 +53,8 @@ pub(crate) struct Batch<'a> {
     pub(crate) key_free_at: Option<u64>,
     /// Whether the entries belong to a [`crate::History`], whose replicas number events alike.
     pub(crate) has_history: bool,
+    /// Whether only the log deletes replicated rows; see `local_expiry.rs`.
+    pub(crate) is_expiry_shared: bool,
     /// The digest of that history so far.
     pub(crate) digest: Digest,
     /// Whether the batch changes a record.
@@ -113,6 +115,7 @@ impl<'a> Batch<'a> {
             restoring: false,
             key_free_at: None,
             has_history: false,
+            is_expiry_shared: false,
             digest: Digest::default(),
             changes_records: false,
             has_commit: false,

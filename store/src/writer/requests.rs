@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use contests::scoreboards::Outcome;
 use judging::erasures::Erasure;
 use judging::events::Event;
-use judging::ids::{ContentHash, SubmissionId, TenantId, Timestamp, UserId};
+use judging::ids::{ContentHash, SubmissionId, Timestamp};
 use judging::records::{Commit, RecordSet};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
@@ -14,7 +13,7 @@ use tokio::sync::oneshot;
 use crate::artifacts::Found;
 use crate::error::LogError;
 use crate::replica::history::{Digest, History, Origin};
-use crate::retention::tally::Tally;
+use crate::retention::decisions::Expiry;
 use crate::schema::expiry_keys::Target;
 
 /// A request to the store thread.
@@ -54,7 +53,7 @@ impl Request {
             Self::Append { .. } | Self::Snapshot { .. } => true,
             Self::Replicate { replication, .. } => !matches!(
                 replication,
-                Replication::Records(_) | Replication::Commit(_) | Replication::Purge(_)
+                Replication::Records(_) | Replication::Commit(_)
             ),
             Self::Clean { .. } | Self::Sweep { .. } => false,
         }
@@ -101,7 +100,7 @@ pub struct Replicated {
     /// tail, the order is unknown and both may have been acknowledged.
     pub restored: bool,
     /// A sequence number at which the accepting gateway found the submission's idempotency key
-    /// unused. An earlier use has expired, even if this replica has not deleted it yet.
+    /// unused. It counts only while each gateway expires by itself; see `local_expiry.rs`.
     pub key_free_at: Option<u64>,
 }
 
@@ -119,6 +118,11 @@ pub enum Aside {
     Results(Vec<KeptRow>),
     /// Another replica has used the sequence numbers up to this one for other events.
     Skip(u64),
+    /// From here on, only the log deletes replicated rows. It must be alone in its request.
+    StartExpiry,
+    /// A decision to delete. It must be alone in its request, because deleting reads only what
+    /// earlier requests have written.
+    Expiry(Expiry),
 }
 
 /// The result of applying an entry.
@@ -149,8 +153,6 @@ pub(crate) enum Replication {
     Commit(Commit),
     /// All previously skipped entries up to the position have been applied.
     Understood,
-    /// Remove rows from this store only.
-    Purge(Purge),
 }
 
 impl Replication {
@@ -168,7 +170,7 @@ impl Replication {
             Self::Records(sets) | Self::Undone(sets) => sets.len(),
 
             Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
-            Self::Start(_) | Self::Leave | Self::Understood | Self::Purge(_) => 1,
+            Self::Start(_) | Self::Leave | Self::Understood => 1,
         }
     }
 }
@@ -193,35 +195,19 @@ pub enum Deferral {
 /// One step of a cleanup. The janitor selects it, and the store thread checks it again.
 #[derive(Debug)]
 pub enum Cleanup {
-    /// Delete a submission. If that is not possible yet, add it to the expiry index.
-    Delete(Box<Deletion>),
-    /// Delete the large outputs of a submission.
-    DropOutputs(Box<Submission>),
+    /// Apply a decision of this server. A submission that cannot be deleted yet is added to the
+    /// expiry index.
+    Expire(Expiry),
     /// Add a submission to the expiry index.
     Index(Target, Box<Submission>),
     /// Move a cursor to this sequence number.
     Advance(Target, u64),
-    /// Remove the erased progress of a user.
-    EraseTallies(TenantId, UserId),
     /// Note that the submissions of the erasure with this record key are deleted.
     NoteErased(String, Erasure),
     /// Note that these artifacts of erased submissions need no deletion any more.
     ForgetErasedFiles(Vec<ContentHash>),
     /// Note that the erasure with this record key is finished.
     FinishErasure(String, Erasure),
-}
-
-/// A submission to delete, and what remains of it.
-#[derive(Debug)]
-pub struct Deletion {
-    /// The submission to delete.
-    pub submission: Submission,
-    /// The generation that `outcome` and `attempt` were computed from.
-    pub generation: u32,
-    /// Its result on the scoreboard.
-    pub outcome: Option<Outcome>,
-    /// Its share of the user's progress.
-    pub attempt: Option<Tally>,
 }
 
 /// The reply channel of a snapshot request.
@@ -235,14 +221,4 @@ pub struct KeptRow {
     pub(crate) key: Vec<u8>,
     #[serde(with = "judging::bytes")]
     pub(crate) value: Vec<u8>,
-}
-
-/// What to remove.
-pub(crate) enum Purge {
-    /// These records, unless they were written again.
-    Records(Vec<RecordSet>),
-    /// The repetitions with these keys. One from an older version has no time, and gets one.
-    Repetitions(Vec<Vec<u8>>),
-    /// What undoes the commits before this time.
-    Commits(Timestamp),
 }

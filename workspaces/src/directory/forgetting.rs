@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use judging::erasures::Erasure;
 use judging::ids::Timestamp;
 use store::records::RecordError;
 use supervision::clock::wall_now;
@@ -20,11 +21,11 @@ impl Directory {
     pub async fn forget_erased(&self) -> Result<(), RecordError> {
         let (store, mut heads) = (self.records.store(), Vec::new());
         for head in self.select(|it| Some(it.head.clone())) {
-            match store.is_erased(&head.tenant, &head.user, head.created_at) {
-                Ok(true) => heads.push(head),
+            match store.erasure(&Erasure::key(&head.tenant, &head.user)) {
+                Ok(Some(erasure)) if erasure.covers_time(head.created_at) => heads.push(head),
                 Err(error) if !error.is_of_a_record() => return Err(RecordError::Read(error)),
                 // A damaged erasure deletes nothing, and does not stop those of other users.
-                Ok(false) | Err(_) => {}
+                Ok(_) | Err(_) => {}
             }
         }
         try_join_all(heads.into_iter().map(|it| self.forget(it)))

@@ -12,7 +12,7 @@ use serde::Serialize;
 use store::records::Records;
 use store::retention::guard::GUARD_FILE;
 use store::retention::policy::Policy;
-use store::{Kind, Position, Replicated};
+use store::{Kind, Position, Replicated, Target};
 
 use super::*;
 use crate::contests::Registry;

@@ -1,191 +1,148 @@
-//! Hands over the recent commits, each whole or not at all.
+//! Hands over the kept commits, each whole or not at all.
 
-use std::collections::{BTreeSet, HashSet};
-
-use judging::records::commits::{CommitId, Condition, Receipt};
-use judging::records::{AUDIT, Commit, Property, REVISION, RecordSet};
+use actors::janitor::Obsolescence;
+use judging::erasures::Erasure;
+use judging::records::{AUDIT, Commit, DISABLED, ERASURE, REQUEST, REVISION, RecordSet};
 use store::StoreError;
-use store::records::Change;
 
-use super::{Detached, Pass};
-use crate::messages::{CommitMessage, StreamMessage};
-
-/// No record is purged before it has this age.
-const DAY_MS: i64 = 86_400_000;
+use super::sink::commit_messages;
+use super::{Detached, Pass, blocking};
+use crate::rules::handover::{Decision, Found, Item, decide};
 
 impl Pass<'_> {
     pub(super) async fn commits(&mut self) -> Result<(), Detached> {
-        let replaced = self
-            .new
-            .recent_commits()?
-            .into_iter()
-            .flat_map(|it| it.conditions);
-        let replaced = BTreeSet::from_iter(replaced.map(|it| (it.aggregate, it.revision)));
-        let mut undone = HashSet::new();
-        for Receipt { id, conditions, .. } in self.old.recent_commits()? {
+        let mut obsolescence = Obsolescence::new(self.new, self.new.clock().now());
+        // Once the history's kept commits reach back to one of these, it would keep the later ones.
+        let mut is_in_reach = false;
+        for (id, _) in blocking(self.old, |old| old.kept_commits()).await? {
             tokio::task::yield_now().await;
-            let Some((_, changes)) = self.old.recent_commit(id)? else {
+            if self.new.has_commit(id)? {
+                is_in_reach = true;
+                continue;
+            }
+            let Some(commit) = self.old.kept_commit(id)? else {
                 continue;
             };
-            self.of_commits.extend(
-                changes
-                    .iter()
-                    .map(|it| (it.after.kind.clone(), it.after.key.clone())),
-            );
-            let has_rival = conditions
-                .iter()
-                .any(|it| replaced.contains(&(it.aggregate.clone(), it.revision)));
-            let follows_undone = conditions.iter().any(|it| undone.contains(&it.revision));
-            if self.new.has_commit(id)?
-                || !has_rival && !follows_undone && self.is_covered(&changes)?
-            {
-                continue;
-            }
-            if self.may_send
-                && !follows_undone
-                && let Some(commit) = self.rebase(id, conditions, &changes)?
-            {
-                let (last, parts) = CommitMessage::pack(commit);
-                let mut parcel = self.parcel(StreamMessage::Commit(last));
-                parcel
-                    .0
-                    .splice(..0, parts.into_iter().map(StreamMessage::CommitPart));
-                self.send(vec![parcel]).await?;
-            }
-            if !self.new.has_commit(id)? {
-                undone.insert(Some(id));
-                self.keep_commit(changes);
+            let found = if !is_in_reach && self.has_writes(&commit, &mut obsolescence)? {
+                Found::Present
+            } else if self.new.conditions_hold(&commit.conditions)? {
+                Found::Missing
+            } else {
+                Found::Conflicting
+            };
+            let is_in_effect = self.is_in_effect(&commit)?;
+            match decide(Item::Commit { is_in_effect }, found, self.may_publish) {
+                Decision::Skip if found == Found::Present => {}
+                Decision::Skip => self.settle(&commit),
+                // If another commit comes first, the next pass finds the conflict.
+                Decision::Publish => self.publish_commit(commit).await?,
+                Decision::SetAside => {
+                    self.settle(&commit);
+                    self.report_commit(commit);
+                }
             }
         }
         Ok(())
     }
 
     /// Whether the history has each write or a later one, as it does long after a commit.
-    fn is_covered(&self, changes: &[Change]) -> Result<bool, StoreError> {
-        for Change { after, .. } in changes {
-            let may_be_purged = Property::Expiring.applies_to(&after.kind)
-                && self.new.clock().now().0 - after.written_at().0 > DAY_MS;
-            if !may_be_purged && after.replaces(self.current(after)?.as_ref()) {
+    fn has_writes(
+        &self,
+        commit: &Commit,
+        obsolescence: &mut Obsolescence,
+    ) -> Result<bool, StoreError> {
+        for write in &commit.writes {
+            let current = self.new.record(&write.kind, &write.key)?;
+            if write.replaces(current.as_ref()) && !obsolescence.is_obsolete(write)? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Returns the commit with the history's revisions, or `None` if it conflicts with them.
-    fn rebase(
-        &self,
-        id: CommitId,
-        mut conditions: Vec<Condition>,
-        changes: &[Change],
-    ) -> Result<Option<Commit>, StoreError> {
-        for condition in &mut conditions {
-            let current = self
-                .new
-                .record(REVISION, &condition.aggregate.to_string())?;
-            let revision = current
-                .as_ref()
-                .and_then(|it| serde_json::from_str(&it.value).ok());
-            let fits = revision == condition.revision
-                || self.is_only_behind(current.as_ref(), changes)?
-                || only_adds(changes) && self.has_only_added(revision, condition)?;
-            if !fits {
-                return Ok(None);
-            }
-            condition.revision = revision;
-        }
-        let mut writes = Vec::new();
-        for Change { before, after } in changes {
-            let (current, mut write) = (self.current(after)?, after.clone());
-            if let Some(current) = current {
-                // The same value from another commit is a conflict, as when both add one to a
-                // count.
-                let is_known = current == *after
-                    || before.as_ref().is_some_and(|it| it.value == current.value);
-                if after.kind != REVISION && !is_known && current.replaces(before.as_ref()) {
-                    return Ok(None);
-                }
-                write.revision = write.revision.max(current.revision + 1);
-            }
-            writes.push(write);
-        }
-        // Its amendments are handed over with their submissions.
-        Ok(Some(Commit {
-            id,
-            conditions,
-            writes,
-            amendments: Vec::new(),
-            restored: true,
-        }))
-    }
-
-    /// Whether the history has not changed an aggregate since the parting, and only lacks commits
-    /// that the old store no longer lists. `current` is its revision.
-    fn is_only_behind(
-        &self,
-        current: Option<&RecordSet>,
-        changes: &[Change],
-    ) -> Result<bool, StoreError> {
-        let Some(current) = current else {
-            return Ok(true);
-        };
-        let mut replaced = changes.iter().filter_map(|it| it.before.as_ref());
-        let Some(expected) = replaced.find(|it| it.kind == REVISION && it.key == current.key)
-        else {
+    /// Whether the two stores agree about everything that a commit has changed.
+    fn is_in_effect(&self, commit: &Commit) -> Result<bool, StoreError> {
+        let mut changes = commit
+            .writes
+            .iter()
+            .filter(|write| !is_trace(write))
+            .peekable();
+        if changes.peek().is_none() || !commit.amendments.is_empty() {
             return Ok(false);
-        };
-        let is_listed = serde_json::from_str(&expected.value)
-            .map_or(Ok(false), |id| self.old.has_commit(id))?;
-        Ok(!is_listed && !self.is_after_parting(current) && expected.replaces(Some(current)))
-    }
-
-    /// Whether the history has only created records in an aggregate since the expected revision.
-    fn has_only_added(
-        &self,
-        mut revision: Option<CommitId>,
-        expected: &Condition,
-    ) -> Result<bool, StoreError> {
-        let mut seen = HashSet::new();
-        while revision != expected.revision {
-            let commit = revision
-                .filter(|it| seen.insert(*it))
-                .map(|id| self.new.recent_commit(id))
-                .transpose()?;
-            let Some((receipt, _)) = commit.flatten().filter(|it| only_adds(&it.1)) else {
+        }
+        for write in changes {
+            let own = self.old.record(&write.kind, &write.key)?;
+            let current = self.new.record(&write.kind, &write.key)?;
+            let [own, current] = [own, current].map(|set| set.map(|set| set.value));
+            if !has_effect_of(
+                &write.kind,
+                &own.unwrap_or_default(),
+                &current.unwrap_or_default(),
+            ) {
                 return Ok(false);
-            };
-            let own = receipt
-                .conditions
-                .iter()
-                .find(|it| it.aggregate == expected.aggregate);
-            revision = own.and_then(|it| it.revision);
+            }
         }
         Ok(true)
     }
 
-    fn keep_commit(&mut self, changes: Vec<Change>) {
-        let of_kind = |kind| {
-            changes
-                .iter()
-                .map(|it| &it.after)
-                .filter(move |it| it.kind == kind)
+    async fn publish_commit(&mut self, commit: Commit) -> Result<(), Detached> {
+        // An amendment takes effect only if its verdicts are there.
+        let mut needed = Vec::new();
+        for amendment in &commit.amendments {
+            needed.push(amendment.submission);
+            needed.extend(
+                amendment
+                    .needs()
+                    .into_iter()
+                    .map(|judgement| judgement.submission),
+            );
+        }
+        self.hand_over_submissions(needed).await?;
+        // No part of it may be published alone later in this pass.
+        self.settle(&commit);
+        let restored = Commit {
+            restored: true,
+            ..commit
         };
-        let aggregates = Vec::from_iter(of_kind(REVISION).map(|it| &it.key));
-        let audit = Vec::from_iter(of_kind(AUDIT).map(|it| &*it.value)).join(" ");
-        self.kept.add(format!("commit to {aggregates:?} {audit}"));
-        self.kept.commits += 1;
-        changes
-            .into_iter()
-            .for_each(|it| self.kept.note_record(it.after));
+        self.send(vec![self.change(commit_messages(restored))])
+            .await
+    }
+
+    /// Keeps the rest of the pass from deciding about the parts of a commit again.
+    fn settle(&mut self, commit: &Commit) {
+        let records = commit.writes.iter();
+        let records = records.map(|write| (write.kind.clone(), write.key.clone()));
+        self.settled_records.extend(records);
+        let amendments = commit.amendments.iter();
+        let amendments = amendments.map(|amendment| amendment.id.clone());
+        self.settled_amendments.extend(amendments);
+    }
+
+    fn report_commit(&mut self, commit: Commit) {
+        let of_kind = |kind| commit.writes.iter().filter(move |write| write.kind == kind);
+        let aggregates = Vec::from_iter(of_kind(REVISION).map(|write| &write.key));
+        let audit = Vec::from_iter(of_kind(AUDIT).map(|write| &*write.value)).join(" ");
+        self.report
+            .set_aside(format!("commit to {aggregates:?} {audit}"));
+        self.report.commits += 1;
+        for write in commit.writes {
+            self.report.note_undone(write);
+        }
     }
 }
 
-/// Commits that only create different records give the same result in any order.
-fn only_adds(changes: &[Change]) -> bool {
-    changes.iter().all(|it| {
-        it.after.kind == REVISION
-            || it.before.is_none()
-                && !it.after.value.is_empty()
-                && !super::records::revokes(&it.after)
-    })
+/// Whether a write only records that its commit has happened, or that it has steps left.
+fn is_trace(write: &RecordSet) -> bool {
+    [AUDIT, REQUEST, REVISION].contains(&write.kind.as_str()) || write.key.starts_with("~erasing/")
+}
+
+/// Whether the history's value of a record has the effect of the old store's.
+fn has_effect_of(kind: &str, own: &str, current: &str) -> bool {
+    let erasure = |value| serde_json::from_str::<Erasure>(value).ok();
+    match (kind, erasure(own)) {
+        (ERASURE, Some(own)) => own.repeated_over(erasure(current)).is_none(),
+        // The value is only a time.
+        (DISABLED, _) => own.is_empty() == current.is_empty(),
+        _ => own == current,
+    }
 }

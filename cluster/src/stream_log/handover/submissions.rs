@@ -1,4 +1,4 @@
-//! Hands over submissions, verdicts and amendments.
+//! Hands over submissions, verdicts, and the amendments whose commits are no longer kept.
 
 use std::collections::BTreeMap;
 
@@ -6,156 +6,181 @@ use judging::amendments::Amendment;
 use judging::ids::{JudgementId, SubmissionId};
 use store::{Head, Store, StoreError};
 
-use super::{Detached, IN_FLIGHT, Parcel, Pass, blocking};
+use super::{Change, Detached, IN_FLIGHT, Pass, blocking};
 use crate::messages::{Amendments, Envelope, JobNote, Judged, StreamMessage};
+use crate::rules::handover::{Decision, Found, Item, decide};
 
 /// The number of amendments in one message, which keeps it below the broker's limit.
 const MAX_AMENDMENTS: usize = 10_000;
 
-/// What the history lacks of some submissions.
-#[derive(Default)]
-struct Missing {
-    /// Those that it lacks, or whose verdict it lacks.
-    submissions: Vec<SubmissionId>,
+/// What the history has of a submission.
+struct Compared {
+    id: SubmissionId,
+    found: Found,
+    /// What the report says about it.
+    difference: String,
+    /// The amendments that the history lacks.
     amendments: Vec<Amendment>,
-    conflicts: Vec<String>,
-    /// The sequence number of the last submission that was compared.
-    last: Option<u64>,
 }
 
 impl Pass<'_> {
     pub(super) async fn submissions(&mut self) -> Result<(), Detached> {
-        let (mut next, mut amendments) = (Some(0), BTreeMap::<String, Vec<Amendment>>::new());
+        let mut next = Some(0);
+        let mut amendments = BTreeMap::<String, Vec<Amendment>>::new();
         while let Some(after) = next {
             let new = self.new.clone();
-            let missing = blocking(self.old, move |old| {
-                let mut missing = Missing::default();
-                old.heads_after(after)?
-                    .iter()
-                    .try_for_each(|it| missing.compare(it, old, &new))?;
-                Ok(missing)
+            let (compared, last) = blocking(self.old, move |old| {
+                let heads = old.heads_after(after)?;
+                let compared = heads.iter().map(|head| compare(head, old, &new));
+                let compared = compared.collect::<Result<Vec<_>, _>>()?;
+                Ok((compared, heads.last().map(|head| head.seq)))
             })
             .await?;
-            next = missing.last;
-            missing
-                .conflicts
-                .into_iter()
-                .for_each(|it| self.kept.add(it));
-            for amendment in missing.amendments {
-                amendments
-                    .entry(amendment.id.clone())
-                    .or_default()
-                    .push(amendment);
+            next = last;
+            let mut missing = Vec::new();
+            for one in compared {
+                match decide(Item::Submission, one.found, self.may_publish) {
+                    Decision::Skip => {}
+                    Decision::Publish => missing.push(one.id),
+                    Decision::SetAside => {
+                        let line = format!("submission {}: {}", one.id, one.difference);
+                        self.report.set_aside(line);
+                    }
+                }
+                for amendment in one.amendments {
+                    if !self.settled_amendments.contains(&amendment.id) {
+                        let together = amendments.entry(amendment.id.clone()).or_default();
+                        together.push(amendment);
+                    }
+                }
             }
-            for ids in missing.submissions.chunks(IN_FLIGHT) {
-                self.send_submissions(ids).await?;
-            }
+            self.send_submissions(&missing).await?;
         }
         // They follow all verdicts, and those of one rejudging take effect together.
         let mut amendments = Vec::from_iter(amendments.into_values());
-        amendments.sort_by_key(|it| it[0].at);
+        amendments.sort_by_key(|together| together[0].at);
         for all in amendments {
             for together in all.chunks(MAX_AMENDMENTS) {
-                self.send_amendments(together.to_vec()).await?;
+                self.hand_over_amendments(together.to_vec()).await?;
             }
         }
         Ok(())
+    }
+
+    /// Publishes those of these submissions that the history lacks, ahead of the others.
+    pub(super) async fn hand_over_submissions(
+        &mut self,
+        ids: Vec<SubmissionId>,
+    ) -> Result<(), Detached> {
+        let new = self.new.clone();
+        let missing = blocking(self.old, move |old| {
+            let mut missing = Vec::new();
+            for id in ids {
+                if let Some(head) = old.head(id)?
+                    && compare(&head, old, &new)?.found == Found::Missing
+                {
+                    missing.push(id);
+                }
+            }
+            Ok(missing)
+        });
+        self.send_submissions(&missing.await?).await
     }
 
     async fn send_submissions(&mut self, ids: &[SubmissionId]) -> Result<(), Detached> {
-        let mut parcels = Vec::new();
-        for &id in ids {
-            let loaded = match self.may_send {
-                true => blocking(self.old, move |old| load(old, id)).await,
-                false => Ok(None),
-            };
-            match loaded {
-                Ok(Some(parcel)) => parcels.push(parcel),
-                Ok(None) => self.kept.add(format!("submission {id}, or its verdict")),
-                Err(error) if error.is_of_a_record() => {
-                    self.kept.add(format!("submission {id}: {error}"))
+        for ids in ids.chunks(IN_FLIGHT) {
+            let mut changes = Vec::new();
+            for &id in ids {
+                match blocking(self.old, move |old| load(old, id)).await {
+                    Ok(Some(change)) => changes.push(change),
+                    Ok(None) => self
+                        .report
+                        .set_aside(format!("submission {id}: it is damaged")),
+                    Err(error) if error.is_of_a_record() => {
+                        self.report.set_aside(format!("submission {id}: {error}"));
+                    }
+                    Err(error) => return Err(error.into()),
                 }
-                Err(error) => return Err(error.into()),
             }
+            self.send(changes).await?;
         }
-        self.send(parcels).await
+        Ok(())
     }
 
-    async fn send_amendments(&mut self, amendments: Vec<Amendment>) -> Result<(), Detached> {
-        if self.may_send {
+    async fn hand_over_amendments(&mut self, amendments: Vec<Amendment>) -> Result<(), Detached> {
+        if decide(Item::Submission, Found::Missing, self.may_publish) == Decision::Publish {
             let at = amendments[0].at;
-            return self
-                .send(vec![(
-                    vec![StreamMessage::Amended(Amendments {
-                        amendments,
-                        restored: true,
-                    })],
-                    at,
-                )])
-                .await;
+            let messages = vec![StreamMessage::Amended(Amendments {
+                amendments,
+                restored: true,
+            })];
+            return self.send(vec![Change { messages, at }]).await;
         }
-        for Amendment {
-            id,
-            action,
-            submission,
-            ..
-        } in amendments
-        {
-            self.kept
-                .add(format!("{} {id} of submission {submission}", action.name()));
+        for amendment in amendments {
+            self.report.set_aside(format!(
+                "{} {} of submission {}",
+                amendment.action.name(),
+                amendment.id,
+                amendment.submission
+            ));
         }
         Ok(())
     }
 }
 
-impl Missing {
-    fn compare(&mut self, own: &Head, old: &Store, new: &Store) -> Result<(), StoreError> {
-        let (submission, id) = (&own.submission, own.submission.id);
-        self.last = Some(own.seq);
-        let current = new.head(id)?;
-        let is_gone = match current {
-            Some(_) => {
-                new.is_erased(&submission.tenant, &submission.user, submission.received_at)?
-            }
-            None => new.has_purged(submission)?,
-        };
-        if is_gone {
-            return Ok(());
-        }
-        if let Some((one, other)) = Envelope::stored(old, id)?.zip(Envelope::stored(new, id)?)
-            && !one.repeats(&other)
-        {
-            self.conflicts.push(format!(
-                "submission {id}: the cluster has other content with this id"
-            ));
-            return Ok(());
-        }
-        let result = |store: &Store| {
-            let summary = store.summary_at(JudgementId::first(id))?;
-            Ok::<_, StoreError>(summary.map(|it| (it.verdict, it.score)))
-        };
-        match (result(old)?, result(new)?) {
-            (Some(shown), Some(counts)) if shown != counts => self.conflicts.push(format!(
-                "submission {id}: its result was {shown:?}, and is {counts:?}"
-            )),
-            (verdict, None) if verdict.is_some() || current.is_none() => self.submissions.push(id),
-            _ => {}
-        }
-        let (mut amendments, known) = (old.amendments(id)?, new.amendments(id)?);
-        amendments.retain(|it| known.iter().all(|other| other.id != it.id));
-        self.amendments.append(&mut amendments);
-        Ok(())
+/// Compares a submission of the old store with the history. Blocks.
+fn compare(own: &Head, old: &Store, new: &Store) -> Result<Compared, StoreError> {
+    let id = own.submission.id;
+    let mut compared = Compared {
+        id,
+        found: Found::Purged,
+        difference: "the cluster lacks it, or its verdict".to_owned(),
+        amendments: Vec::new(),
+    };
+    let is_stored = new.has_submission(id)?;
+    let is_purged = if is_stored {
+        new.is_erased(&own.submission)?
+    } else {
+        new.has_purged(&own.submission)?
+    };
+    if is_purged || old.is_erased(&own.submission)? {
+        return Ok(compared);
     }
+    if let Some((one, other)) = Envelope::stored(old, id)?.zip(Envelope::stored(new, id)?)
+        && !one.repeats(&other)
+    {
+        compared.found = Found::Conflicting;
+        compared.difference = "the cluster has other content with this id".to_owned();
+        return Ok(compared);
+    }
+    let result = |store: &Store| {
+        let summary = store.summary_at(JudgementId::first(id))?;
+        Ok::<_, StoreError>(summary.map(|summary| (summary.verdict, summary.score)))
+    };
+    compared.found = match (result(old)?, result(new)?) {
+        (Some(shown), Some(counts)) if shown != counts => {
+            compared.difference = format!("its result was {shown:?}, and is {counts:?}");
+            Found::Conflicting
+        }
+        (verdict, None) if verdict.is_some() || !is_stored => Found::Missing,
+        _ => Found::Present,
+    };
+    let known = new.amendments(id)?;
+    compared.amendments = old.amendments(id)?;
+    compared
+        .amendments
+        .retain(|amendment| known.iter().all(|other| other.id != amendment.id));
+    Ok(compared)
 }
 
 /// Builds the messages of a submission. A verdict brings its submission along. Blocks.
-fn load(old: &Store, id: SubmissionId) -> Result<Option<Parcel>, StoreError> {
+fn load(old: &Store, id: SubmissionId) -> Result<Option<Change>, StoreError> {
     let Some(submission) = old.submission(id)? else {
         return Ok(None);
     };
     let received_at = submission.received_at;
     let (mut of, large) = Envelope::pack(submission);
-    if let Some(note) = old.note(id)?.and_then(|it| JobNote::read(&it)) {
+    if let Some(note) = old.note(id)?.and_then(|note| JobNote::read(&note)) {
         (of.reply, of.traceparent) = (note.reply, note.traceparent);
     }
     of.restored = true;
@@ -170,5 +195,6 @@ fn load(old: &Store, id: SubmissionId) -> Result<Option<Parcel>, StoreError> {
         }
     };
     let files = large.into_iter().map(StreamMessage::Artifact);
-    Ok(Some((files.chain([last]).collect(), at)))
+    let messages = files.chain([last]).collect();
+    Ok(Some(Change { messages, at }))
 }

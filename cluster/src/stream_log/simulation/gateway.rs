@@ -1,88 +1,22 @@
-//! The modelled stream, and a gateway's steps on it.
+//! A gateway's steps on the modelled stream, as `apply.rs` takes them.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-use judging::ids::{SubmissionId, Timestamp};
-use parking_lot::Mutex;
+use judging::records::{CLUSTER, RecordType};
+use store::Store;
 use store::event_log::EventLog;
-use store::{Position, Store};
-use supervision::clock::{Clock, ManualClock};
 use uuid::Uuid;
 
 use super::World;
+use super::process::{Link, Process, Setup};
+use crate::gateway::roster::KnownGateway;
 use crate::messages::StreamMessage;
 use crate::rules::history::{Peer, Phase, Plan, StartMarker, Survey};
 use crate::stream_log::detached::Detached;
-use crate::stream_log::handover::{self, Outlet};
-use crate::stream_log::reader::Received;
-use crate::stream_log::{Shared, comparing, folding, joining, tests};
+use crate::stream_log::{Shared, comparing, joining};
 
-#[derive(Default)]
-pub(super) struct Stream(Mutex<Vec<Entry>>);
-
-struct Entry {
-    position: Position,
-    at: Timestamp,
-    history: Option<Uuid>,
-    message: StreamMessage,
-}
-
-impl Stream {
-    pub(super) fn push(&self, message: StreamMessage, at: Timestamp, history: Option<Uuid>) {
-        let position = Position {
-            offset: self.end().map_or(0, |it| it + 1),
-            anchor: Uuid::new_v4().to_string(),
-        };
-        self.0.lock().push(Entry {
-            position,
-            at,
-            history,
-            message,
-        });
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.0.lock().len()
-    }
-
-    pub(super) fn end(&self) -> Option<u64> {
-        self.0.lock().last().map(|it| it.position.offset)
-    }
-
-    pub(super) fn truncate(&self, kept: usize) {
-        self.0.lock().truncate(kept);
-    }
-
-    pub(super) fn trim(&self, first: u64) {
-        self.0.lock().retain(|it| it.position.offset >= first);
-    }
-
-    fn read(&self, from: u64, most: usize) -> Vec<Received> {
-        let entries = self.0.lock();
-        let next = entries
-            .iter()
-            .filter(|it| it.position.offset >= from)
-            .take(most);
-        Vec::from_iter(next.map(|entry| {
-            let mut it = Received::at(0, entry.message.clone());
-            (it.position, it.at, it.history) =
-                (entry.position.clone(), Some(entry.at), entry.history);
-            it
-        }))
-    }
-
-    /// Returns the offset at which a replica resumes, if it can.
-    fn resume(&self, position: Option<&Position>) -> Option<u64> {
-        let offset = position.map_or(0, |it| it.offset);
-        let found = self.read(offset, 1).pop()?.position;
-        position
-            .map_or(found.offset == 0, |it| *it == found)
-            .then_some(offset)
-    }
-}
+const ROSTER: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Mode {
@@ -92,45 +26,45 @@ pub(super) enum Mode {
 }
 
 pub(super) struct Gateway {
+    // It must close its store before the directory is deleted.
+    process: Option<Process>,
     pub(super) dir: tempfile::TempDir,
     pub(super) mode: Mode,
     /// Whether it fails to read the next change.
     pub(super) misses_next: bool,
-    /// What its store, or the store that it was copied from, has deleted by age.
-    pub(super) purged: BTreeSet<SubmissionId>,
-    name: String,
-    clock: Arc<ManualClock>,
+    /// Whether the cluster has refused its store.
+    pub(super) is_refused: bool,
+    setup: Setup,
     instance: Uuid,
-    shared: Option<Arc<Shared>>,
-    /// The next offset, while it is attached.
-    next: tokio::sync::Mutex<Option<u64>>,
     is_joining: bool,
     /// A marker that it has decided on, and that is on its way to the stream.
     marker: Option<StartMarker>,
 }
 
 impl Gateway {
-    pub(super) fn new(name: String, clock: Arc<ManualClock>) -> Self {
+    pub(super) fn new(setup: Setup) -> Self {
         Self {
+            process: None,
             dir: tempfile::tempdir().unwrap(),
             mode: Mode::Stopped,
             misses_next: false,
-            purged: BTreeSet::new(),
-            name,
-            clock,
+            is_refused: false,
+            setup,
             instance: Uuid::nil(),
-            shared: None,
-            next: tokio::sync::Mutex::default(),
             is_joining: false,
             marker: None,
         }
     }
 
     pub(super) fn start(&mut self, mode: Mode) {
-        self.shared.iter().for_each(|it| it.store.close());
-        self.shared =
-            Some(tests::named_log(self.dir.path(), &self.name, self.clock.clone()).shared);
-        (self.mode, self.instance) = (mode, Uuid::now_v7());
+        self.process = None;
+        self.process = Some(Process::start(
+            self.dir.path(),
+            &self.setup,
+            mode == Mode::Alone,
+        ));
+        self.mode = mode;
+        self.instance = Uuid::now_v7();
         self.detach();
         if mode == Mode::Alone && self.store().position().unwrap().is_some() {
             drop(self.store().leave_history());
@@ -140,120 +74,75 @@ impl Gateway {
     }
 
     pub(super) fn wipe(&mut self) {
-        *self = Self::new(self.name.clone(), Arc::clone(&self.clock));
+        *self = Self::new(self.setup.clone());
     }
 
     pub(super) fn detach(&mut self) {
-        (*self.next.get_mut(), self.is_joining, self.marker) = (None, false, None);
-        self.shared
-            .iter()
-            .for_each(|it| it.set_phase(Phase::Attaching));
+        self.is_joining = false;
+        self.marker = None;
+        if let Some(process) = &self.process {
+            *process.link.next.lock() = None;
+            process.link.shared.set_phase(Phase::Attaching);
+        }
+    }
+
+    pub(super) fn process(&self) -> &Process {
+        self.process.as_ref().unwrap()
+    }
+
+    pub(super) fn link(&self) -> &Link {
+        &self.process().link
     }
 
     pub(super) fn shared(&self) -> &Arc<Shared> {
-        self.shared.as_ref().unwrap()
+        &self.link().shared
     }
 
     pub(super) fn store(&self) -> &Store {
-        &self.shared().store
+        self.process().store()
     }
 
     pub(super) fn is_serving(&self) -> bool {
         self.mode == Mode::Gateway && self.peer().standing.phase == Phase::Serving
     }
 
+    /// Whether its store has belonged to the cluster, so that it may return after a time alone.
+    pub(super) fn is_member(&self) -> bool {
+        let state = self.store().replica_state().unwrap();
+        state.history.is_some()
+    }
+
     pub(super) fn peer(&self) -> Peer {
         Peer {
-            name: self.name.clone(),
+            name: self.setup.name.clone(),
             instance: self.instance,
             seq: self.store().log().last_seq(),
             standing: self.shared().agreement().standing,
             ..Peer::default()
         }
     }
-
-    /// Applies up to `most` messages. Returns whether it has missed one on purpose.
-    async fn read(&self, stream: &Stream, most: usize, misses: bool) -> Result<bool, Detached> {
-        let mut next = self.next.lock().await;
-        let mut group = stream.read(next.unwrap(), most);
-        let Some(last) = group.last() else {
-            return Ok(false);
-        };
-        *next = Some(last.position.offset + 1);
-        let is_change = |it: &&mut Received| {
-            misses
-                && matches!(
-                    it.message,
-                    Some(
-                        StreamMessage::Accepted(_)
-                            | StreamMessage::Judged(_)
-                            | StreamMessage::Commit(_)
-                    )
-                )
-        };
-        let missed = group.iter_mut().find(is_change).map(|it| it.message.take());
-        folding::fold(self.shared(), group).await?;
-        Ok(missed.is_some())
-    }
-}
-
-impl Drop for Gateway {
-    fn drop(&mut self) {
-        self.shared.iter().for_each(|it| it.store.close());
-    }
-}
-
-/// Publishes a handover, and fails after some messages.
-struct Publishing<'a> {
-    gateway: &'a Gateway,
-    stream: &'a Stream,
-    left: Mutex<usize>,
-}
-
-impl Outlet for Publishing<'_> {
-    fn send(&self, message: StreamMessage, at: Timestamp) -> BoxFuture<'_, Result<(), Detached>> {
-        Box::pin(async move {
-            if let StreamMessage::Judged(it) = &message {
-                assert!(
-                    !self.gateway.purged.contains(&it.of.id()),
-                    "a purged submission is handed over"
-                );
-            }
-            let left = self.left.lock().checked_sub(1).ok_or(Detached::Silent)?;
-            *self.left.lock() = left;
-            self.stream.push(message, at, None);
-            self.gateway
-                .read(self.stream, usize::MAX, false)
-                .await
-                .map(drop)
-        })
-    }
 }
 
 impl World {
     pub(super) fn publish(&self, at: usize, message: StreamMessage) {
-        self.stream.push(
-            message,
-            self.clock.now(),
-            self.gateways[at].shared().named_history(),
-        );
+        self.gateways[at].link().publish_only(message);
     }
 
     fn peers(&self, at: usize) -> Vec<Peer> {
-        let others = self
-            .gateways
-            .iter()
-            .filter(|it| it.mode == Mode::Gateway && it.name != self.gateways[at].name);
-        others.map(Gateway::peer).collect()
+        let others = self.gateways.iter().enumerate();
+        others
+            .filter(|(index, other)| *index != at && other.mode == Mode::Gateway)
+            .map(|(_, other)| other.peer())
+            .collect()
     }
 
-    /// Takes the next step of `apply.rs`, with up to `most` messages.
+    /// Takes the next step, with up to `most` messages.
     pub(super) async fn step(&mut self, at: usize, most: usize) {
-        let gateway = &mut self.gateways[at];
+        let gateway = &self.gateways[at];
         if gateway.mode != Mode::Gateway {
             return;
         }
-        if gateway.next.get_mut().is_none() {
+        if gateway.link().next.lock().is_none() {
             return self.attach(at).await;
         }
         if !self.read(at, most).await {
@@ -261,31 +150,21 @@ impl World {
         }
         let gateway = &self.gateways[at];
         if gateway.is_serving() {
-            return self.compare(at).await;
-        }
-        match handover::run(
-            gateway.shared(),
-            &Publishing {
-                gateway,
-                stream: &self.stream,
-                left: Mutex::new(most),
-            },
-        )
-        .await
-        {
-            Ok(()) => gateway.shared().begin_serving(0),
-            Err(Detached::Silent) => {
-                self.note("interrupted handover", at);
-                self.gateways[at].start(Mode::Gateway);
-            }
-            Err(error) => panic!("{error}"),
+            self.update_roster(at).await;
+            self.follow_up_erasures(at).await;
+            self.compare(at).await;
+        } else if gateway.process().hand_over(most).await.is_ok() {
+            gateway.shared().begin_serving(0);
+        } else {
+            self.note("interrupted handover", at);
+            self.gateways[at].start(Mode::Gateway);
         }
     }
 
     /// Returns whether the gateway is at the end of the stream.
     pub(super) async fn read(&mut self, at: usize, most: usize) -> bool {
         let gateway = &mut self.gateways[at];
-        match gateway.read(&self.stream, most, gateway.misses_next).await {
+        match gateway.link().read(most, gateway.misses_next).await {
             Ok(has_missed) => {
                 gateway.misses_next &= !has_missed;
                 self.ledger.has_missed |= has_missed;
@@ -296,7 +175,7 @@ impl World {
             }
             Err(error) => panic!("{error}"),
         }
-        *gateway.next.get_mut() > self.stream.end()
+        *gateway.link().next.lock() > self.stream.end()
     }
 
     async fn attach(&mut self, at: usize) {
@@ -305,23 +184,25 @@ impl World {
             return self.publish(at, StreamMessage::Start(marker));
         }
         self.publish(at, StreamMessage::Released(Vec::new()));
-        let (peers, gateway) = (self.peers(at), &mut self.gateways[at]);
+        let peers = self.peers(at);
+        let gateway = &mut self.gateways[at];
         let own = gateway.shared().load_standing().unwrap();
         let resumed = self.stream.resume(own.position.as_ref());
         if resumed.is_some() && !own.is_changed && !gateway.is_joining {
-            *gateway.next.get_mut() = resumed;
+            *gateway.link().next.lock() = resumed;
             return;
         }
         let mut survey = Survey {
             first: self.stream.read(0, 1)[0].position.offset,
             end: self.stream.end().unwrap(),
             has_position: resumed.is_some() && own.position.is_some(),
+            running: joining::running_gateways(gateway.store()).unwrap(),
             ..Survey::default()
         };
         for received in self.stream.read(resumed.unwrap_or(0), usize::MAX) {
             joining::note(&mut survey, &own, &received);
         }
-        let plan = survey.plan(&gateway.name, &own, &peers);
+        let plan = survey.plan(&gateway.setup.name, &own, &peers);
         gateway.shared().set_phase(joining::phase_of(&plan));
         match plan {
             Plan::Adopt(marker) => {
@@ -331,54 +212,65 @@ impl World {
             }
             Plan::Fetch(names) => self.fetch(at, &names[0]).await,
             Plan::Start => gateway.marker = survey.marker(&own),
-            Plan::Defer(_) | Plan::Read | Plan::Blocked => {}
+            Plan::Await(_) if self.random.permille(500) => {
+                gateway.marker = survey.marker(&own);
+                self.note("accepted absence", at);
+            }
+            Plan::Refused => gateway.is_refused = true,
+            Plan::Await(_) | Plan::Defer(_) | Plan::Read | Plan::Blocked => {}
+        }
+    }
+
+    /// Records which gateways are running, as `roster::keep` does.
+    async fn update_roster(&self, at: usize) {
+        let records = &self.gateways[at].process().records;
+        for other in &self.gateways {
+            let known = KnownGateway {
+                url: None,
+                stopped: None,
+                silent: other.mode != Mode::Gateway,
+                reads_commits: true,
+                reads_histories: true,
+                reads_expiry: true,
+            };
+            let key = ROSTER.key([&other.setup.name]);
+            if records.get(&key).unwrap().as_ref() != Some(&known) {
+                records.set(&key, &known).await.unwrap();
+            }
         }
     }
 
     async fn compare(&mut self, at: usize) {
         let gateway = &self.gateways[at];
-        for peer in self
-            .peers(at)
-            .iter()
-            .filter(|it| it.standing.phase == Phase::Serving)
-        {
-            gateway.shared().compare(gateway.instance, peer);
-        }
+        let peers = self.peers(at);
+        let mut serving = peers.clone();
+        serving.retain(|peer| peer.standing.phase == Phase::Serving);
+        gateway
+            .shared()
+            .compare(gateway.instance, &serving)
+            .unwrap();
         let own = gateway.peer().standing.history;
         if let Some(name) = gateway.shared().take_difference() {
-            let is_same_history = self
-                .peers(at)
-                .iter()
-                .any(|it| it.name == name && it.standing.history == own);
+            let is_same_history = |peer: &Peer| peer.name == name && peer.standing.history == own;
             assert!(
-                self.ledger.has_missed || !is_same_history,
+                self.ledger.has_missed || !peers.iter().any(is_same_history),
                 "g{at} reports a false difference"
             );
             self.note("difference", at);
             self.fetch(at, &name).await;
-        } else if own.is_none()
-            && self
-                .peers(at)
-                .iter()
-                .all(|it| it.standing.history.is_none())
-        {
+        } else if own.is_none() && peers.iter().all(|peer| peer.standing.history.is_none()) {
             self.publish(at, comparing::first_marker(gateway.store()).unwrap());
         }
     }
 
     async fn fetch(&mut self, at: usize, from: &str) {
         self.note("snapshot", at);
-        let peer = self.gateways.iter().find(|it| it.name == from).unwrap();
-        let (file, purged) = (
-            self.gateways[at].dir.path().join("snapshot"),
-            peer.purged.clone(),
-        );
-        peer.store()
-            .write_snapshot(&mut File::create(&file).unwrap())
-            .unwrap();
+        let peer = self.gateways.iter().find(|peer| peer.setup.name == from);
+        let file = self.gateways[at].dir.path().join("snapshot");
+        let mut snapshot = File::create(&file).unwrap();
+        peer.unwrap().store().write_snapshot(&mut snapshot).unwrap();
         let gateway = &mut self.gateways[at];
         joining::import(gateway.shared(), &file).await.unwrap();
-        gateway.purged = purged;
         gateway.detach();
     }
 }

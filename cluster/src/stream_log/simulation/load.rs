@@ -3,16 +3,14 @@
 //! An increment leaves a trace beside its counter. A lost update or a partial commit therefore
 //! makes a counter differ from its number of traces.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 
 use judging::amendments::{Action, Amendment};
-use judging::erasures::{ERASURES, Erasure};
 use judging::events::Event;
-use judging::ids::{JudgementId, SubmissionId, Timestamp};
+use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use judging::records::commits::{CommitId, Condition, REVISIONS};
-use judging::records::{
-    AUDIT, Aggregate, CONTEST, Commit, DELIVERY, KEY, RecordSet, RecordType, Write,
-};
+use judging::records::{AUDIT, Aggregate, CONTEST, Commit, DELIVERY, RecordSet, RecordType, Write};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
@@ -21,14 +19,14 @@ use store::{Store, VerdictCursor, samples};
 use supervision::clock::Clock;
 use uuid::Uuid;
 
-use super::World;
+use super::accounts::{Granted, Restricted};
 use super::gateway::Mode;
+use super::{KEEP_SECONDS, World};
 use crate::cursor::Cursor;
 use crate::messages::{CommitMessage, Envelope, Judged, StreamMessage};
 
 const COUNTERS: RecordType<usize, 1> = RecordType::new(CONTEST, "counter/{name}");
 const TRACES: RecordType<bool, 2> = RecordType::new(CONTEST, "trace/{name}/{number}");
-const KEYS: RecordType<bool, 1> = RecordType::new(KEY, "{number}");
 const AUDITS: RecordType<CommitId, 1> = RecordType::new(AUDIT, "{commit}");
 const CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "");
 const NAMES: usize = 3;
@@ -40,13 +38,15 @@ pub(super) struct Ledger {
     submissions: Vec<Submission>,
     /// The generations that clients have seen.
     judgements: BTreeSet<JudgementId>,
+    /// The first verdicts that clients have seen. Two runs of a program may differ.
+    verdicts: BTreeMap<SubmissionId, BTreeSet<String>>,
     commits: Vec<CommitId>,
-    revoked: Vec<String>,
-    erased: Vec<Submission>,
-    /// Older submissions may be deleted anywhere.
-    expired_before: i64,
+    pub(super) granted: Granted,
+    pub(super) restricted: Restricted,
+    /// A submission of each erased user, with the time of the erasure.
+    pub(super) erased: Vec<(Submission, Timestamp)>,
     /// The reports of all stores that were set aside.
-    reports: String,
+    pub(super) reports: String,
 
     /// The verdicts that the consumer has read.
     consumed: BTreeSet<SubmissionId>,
@@ -58,7 +58,10 @@ pub(super) struct Ledger {
 impl Ledger {
     /// Forgets what a restore undoes, and returns those submissions.
     pub(super) fn go_back_to(&mut self, then: Self) -> Vec<SubmissionId> {
-        (self.judgements, self.commits) = (then.judgements, then.commits);
+        self.judgements = then.judgements;
+        self.verdicts = then.verdicts;
+        self.commits = then.commits;
+        self.granted = then.granted;
         let later = self.submissions.split_off(then.submissions.len());
         later.iter().map(|it| it.id).collect()
     }
@@ -102,7 +105,7 @@ impl World {
         let (store, now) = (self.gateways[at].store().clone(), self.clock.now());
         let heads = store.heads_after(0).unwrap();
         let recent = heads.iter().nth_back(self.random.below(3));
-        match (self.random.below(12), recent) {
+        match (self.random.below(20), recent) {
             (0..3, Some(head)) => {
                 self.judge(at, store.submission(head.submission.id).unwrap().unwrap())
                     .await
@@ -112,19 +115,14 @@ impl World {
                     .await
             }
             (7, _) => self.consume(at).await,
-            (8, _) => {
-                self.ledger.expired_before = now.0 - 800;
-                store
-                    .delete_before(Timestamp(self.ledger.expired_before), 100)
-                    .await;
-                let ids = heads.iter().map(|it| it.submission.id);
-                self.gateways[at]
-                    .purged
-                    .extend(ids.filter(|it| !store.has_submission(*it).unwrap()));
-            }
+            (8 | 9, _) => self.clean(at).await,
+            (10..14, _) => self.change_accounts(at).await,
+            (14 | 15, Some(head)) => self.ask(at, &head.submission).await,
+            (16, Some(head)) => self.erase(at, head.submission.clone()).await,
             _ => {
                 let submission = Submission {
                     received_at: now,
+                    tenant: TenantId::named("acme"),
                     ..samples::submission(now.0 as u64, &now.0.to_string())
                 };
                 let message =
@@ -141,6 +139,13 @@ impl World {
             }
         }
         true
+    }
+
+    /// Any gateway may believe that it is the leader.
+    pub(super) async fn clean(&self, at: usize) {
+        let process = self.gateways[at].process();
+        process.link.is_leader.store(true, Ordering::Relaxed);
+        process.clean().await;
     }
 
     async fn consume(&mut self, at: usize) {
@@ -174,7 +179,9 @@ impl World {
 
     /// The submission may have a verdict already.
     async fn judge(&mut self, at: usize, submission: Submission) {
-        let (id, mut report) = (submission.id, samples::report(0, Verdict::Ac));
+        let id = submission.id;
+        let verdict = [Verdict::Ac, Verdict::Wa][self.random.below(2)];
+        let mut report = samples::report(0, verdict);
         (report.judgement, report.ended_at) = (JudgementId::first(id), self.clock.now());
         let judged = Judged {
             report: report.clone(),
@@ -190,7 +197,10 @@ impl World {
     }
 
     fn see(&mut self, at: usize, id: SubmissionId) {
-        let head = self.gateways[at].store().head(id).unwrap();
+        let store = self.gateways[at].store();
+        let seen = self.ledger.verdicts.entry(id).or_default();
+        seen.extend(first_verdict(store, id));
+        let head = store.head(id).unwrap();
         self.ledger
             .judgements
             .extend(head.and_then(|it| it.result).map(|it| it.judgement));
@@ -202,30 +212,9 @@ impl World {
             Records::new(&store, store.clone()),
             self.random.below(NAMES),
         );
-        let (mut revoked, mut erased, mut amendments) = (None, None, Vec::new());
-        let (aggregate, writes) = match (
-            self.random.below(8),
-            &recent,
-            records.all(&KEYS.all()).unwrap().pop(),
-        ) {
-            (0 | 1, ..) => (Aggregate::site(), vec![KEYS.key([&now.0]).write(&true)]),
-            (2, _, Some((key, _))) => (
-                Aggregate::site(),
-                vec![KEYS.key([revoked.insert(key)]).deletion()],
-            ),
-            (3, Some(it), _) => {
-                erased = Some(it.clone());
-                let erasure = Erasure::new(&(Timestamp(0)..now), now, None);
-                (
-                    Aggregate::site(),
-                    vec![
-                        ERASURES
-                            .stored_key(Erasure::key(&it.tenant, &it.user))
-                            .write(&erasure),
-                    ],
-                )
-            }
-            (4, Some(it), _) => {
+        let mut amendments = Vec::new();
+        let (aggregate, writes) = match &recent {
+            Some(it) if self.random.permille(250) => {
                 amendments.push(Amendment {
                     id: now.0.to_string(),
                     submission: it.id,
@@ -261,8 +250,6 @@ impl World {
         }
         if store.record(AUDIT, &id.0.to_string()).unwrap().is_some() {
             self.ledger.commits.push(id);
-            self.ledger.revoked.extend(revoked);
-            self.ledger.erased.extend(erased);
             recent.iter().for_each(|it| self.see(at, it.id));
         }
     }
@@ -286,23 +273,19 @@ impl World {
         ledger.consume(store, usize::MAX);
         ledger.list(store, usize::MAX);
 
-        let is_erased = |it: &Submission| {
-            store
-                .is_erased(&it.tenant, &it.user, it.received_at)
-                .unwrap()
-        };
-        let kept = Vec::from_iter(
-            ledger
-                .submissions
-                .iter()
-                .filter(|it| it.received_at.0 >= ledger.expired_before && !is_erased(it))
-                .map(|it| it.id),
-        );
-        let content = |it: &Store| {
+        let expired_before = self.clock.now().0 - i64::from(KEEP_SECONDS) * 1000;
+        let mut kept = Vec::new();
+        for submission in &ledger.submissions {
+            if submission.received_at.0 >= expired_before && !store.is_erased(submission).unwrap() {
+                kept.push(submission.id);
+            }
+        }
+        let content = |store: &Store| {
             // A missed submission that its verdict brings along differs only in the event's time.
-            let events = kept.iter().flat_map(|id| it.events_of(*id, 0, 99).unwrap());
-            let events = Vec::from_iter(events.map(|it| (it.seq, it.event.clone())));
-            (it.log().last_seq(), it.records(None).unwrap(), events)
+            let ids = ledger.submissions.iter().map(|submission| submission.id);
+            let events = ids.flat_map(|id| store.events_of(id, 0, 99).unwrap());
+            let events = Vec::from_iter(events.map(|event| (event.seq, event.event.clone())));
+            (store.log().last_seq(), store.records(None).unwrap(), events)
         };
         for other in &self.gateways[1..] {
             assert_eq!(content(other.store()), content(store));
@@ -314,6 +297,14 @@ impl World {
                 .unwrap()
                 .expect("a submission is lost")
                 .result;
+            for verdict in ledger.verdicts.get(id).into_iter().flatten() {
+                let current = first_verdict(store, *id);
+                assert_eq!(
+                    current.as_ref(),
+                    Some(verdict),
+                    "{id} has changed unreported"
+                );
+            }
             let seen = ledger.judgements.iter().rfind(|it| it.submission == *id);
             assert!(
                 result.map(|it| it.judgement) >= seen.copied(),
@@ -329,20 +320,14 @@ impl World {
             );
         }
         let records = Records::new(store, store.clone());
-        for id in ledger.commits.iter().filter(|it| !is_reported(it.0)) {
-            assert!(
-                records.get(&AUDITS.key([&id.0])).unwrap().is_some(),
-                "{id:?} is lost"
+        for id in &ledger.commits {
+            let is_applied = records.get(&AUDITS.key([&id.0])).unwrap().is_some();
+            assert_ne!(
+                is_applied,
+                is_reported(id.0),
+                "the report is wrong about {id:?}"
             );
         }
-        for key in &ledger.revoked {
-            assert_eq!(
-                records.get(&KEYS.key([key])).unwrap(),
-                None,
-                "key {key} works again"
-            );
-        }
-        assert!(ledger.erased.iter().all(is_erased), "an erasure is undone");
         for name in 0..NAMES {
             assert_eq!(
                 records.get(&COUNTERS.key([&name])).unwrap().unwrap_or(0),
@@ -351,6 +336,11 @@ impl World {
             );
         }
     }
+}
+
+fn first_verdict(store: &Store, id: SubmissionId) -> Option<String> {
+    let summary = store.summary_at(JudgementId::first(id)).unwrap();
+    summary.map(|summary| summary.verdict.to_string())
 }
 
 fn stamp(store: &Store, Write { kind, key, value }: Write) -> RecordSet {

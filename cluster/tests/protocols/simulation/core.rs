@@ -91,8 +91,8 @@ impl Ord for Scheduled {
 }
 
 /// The features that a run may contain. Normal runs do not combine power cuts with nondeterministic
-/// verdicts or with different content under one id. Resolving those combinations would need a
-/// consensus protocol.
+/// verdicts or with different content under one id. A handover can only report those, which
+/// `stream_log::simulation` checks with the real code.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Profile {
     pub(crate) power_cuts: bool,

@@ -1,5 +1,5 @@
-//! Decides to erase a user's data. The janitor of every gateway then deletes the submissions, and
-//! `finishing.rs` the rest.
+//! Decides to erase a user's data. The janitor then deletes the submissions, and `finishing.rs`
+//! the rest.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -36,6 +36,25 @@ pub(super) struct FollowUp {
     /// The id of the account.
     account: Option<String>,
     unnamed: Range<Timestamp>,
+}
+
+/// How far an erasure reaches.
+#[derive(Clone, Copy)]
+pub(super) enum Extent {
+    /// It covers every submission that was accepted before its commit.
+    UntilCommit,
+    /// It covers no submission that an earlier numbered erasure has spared.
+    UntilTime,
+}
+
+/// Has the questions and stored responses that a repeated erasure covers deleted in the background.
+pub(in crate::access) fn schedule_follow_up(tx: &mut Transaction, key: &str, at: Timestamp) {
+    let follow_up = FollowUp {
+        at,
+        account: None,
+        unnamed: at..at,
+    };
+    tx.set(&FOLLOW_UPS.key([&key]), &follow_up);
 }
 
 /// What an erasure covers.
@@ -81,7 +100,7 @@ impl Service {
                 unnamed: person.owner.unnamed.clone(),
             };
             tx.set(&FOLLOW_UPS.key([&key]), &follow_up);
-            let keys = self.write_erasures(&mut tx, &person, follow_up.at)?;
+            let keys = self.write_erasures(&mut tx, &person, follow_up.at, Extent::UntilCommit)?;
             let account = self.access().erase_account(&mut tx, caller, tenant, user)?;
             let questions = self
                 .erase_questions(&mut tx, tenant, user, Timestamp(i64::MAX))
@@ -90,7 +109,12 @@ impl Service {
             Ok((keys, account, questions))
         })
         .await?;
-        retrying(|| self.follow_up_erasure(&key)).await?;
+        // Requests of the account may have passed authentication before its removal.
+        let extent = match account {
+            Some(_) => Extent::UntilCommit,
+            None => Extent::UntilTime,
+        };
+        retrying(|| self.follow_up_erasure(&key, extent)).await?;
         let finished = self.await_erasures(&keys).await?;
         Ok(ErasureView {
             tenant: tenant.clone(),
@@ -105,7 +129,7 @@ impl Service {
 
     /// Makes the second commit of an erasure, unless that has happened. It covers what the account
     /// sent before the first one took effect.
-    pub(super) async fn follow_up_erasure(&self, key: &str) -> Result<(), Refusal> {
+    pub(super) async fn follow_up_erasure(&self, key: &str, extent: Extent) -> Result<(), Refusal> {
         let (records, mark) = (&self.users.records, FOLLOW_UPS.key([&key]));
         let (tenant, user) = key.split_once('/').unwrap_or_default();
         if records.get(&mark)?.is_some() {
@@ -134,7 +158,7 @@ impl Service {
             },
             user: user.into(),
         };
-        self.write_erasures(&mut tx, &person, until)?;
+        self.write_erasures(&mut tx, &person, until, extent)?;
         // Versions up to 0.4.0 could be interrupted before they had removed the account.
         if self.access().account_id(tenant, user)? == account {
             self.access()
@@ -151,17 +175,26 @@ impl Service {
         tx: &mut Transaction,
         Person { owner, user }: &Person,
         now: Timestamp,
+        extent: Extent,
     ) -> Result<Vec<String>, Refusal> {
         let always = Timestamp(i64::MIN)..Timestamp(i64::MAX);
         let parts = [
             (TenantId::named(&owner.name), &always),
             (TenantId::from(""), &owner.unnamed),
         ];
+        let has_older_peers = self.users.store.may_have_older_peers()?;
         let mut keys = Vec::new();
         for (tenant, within) in parts {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
-                let erasure = Erasure::new(within, now, self.users.store.erasure(&key)?);
+                let earlier = self.users.store.erasure(&key)?;
+                // Gateways of 0.4.0 neither write nor read the numbers.
+                let has_numbers =
+                    !has_older_peers || earlier.is_some_and(|earlier| earlier.number > 0);
+                let erasure = match extent {
+                    Extent::UntilCommit if has_numbers => Erasure::numbered(within, now, earlier),
+                    _ => Erasure::new(within, now, earlier),
+                };
                 tx.set(&ERASURES.stored_key(&key), &erasure);
                 keys.push(key);
             }

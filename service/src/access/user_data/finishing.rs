@@ -13,7 +13,7 @@ use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
 use store::{Cleanup, ErasureStage};
 
-use super::erasing::{COMMIT_MS, FOLLOW_UPS};
+use super::erasing::{COMMIT_MS, Extent, FOLLOW_UPS};
 use crate::commands::retrying;
 use crate::{Refusal, Service};
 
@@ -49,17 +49,17 @@ impl Service {
     ) -> Result<(), Refusal> {
         let (store, records) = (&self.users.store, &self.users.records);
         let unfinished = store.unfinished_erasures()?;
-        if unfinished.is_empty() {
+        let follow_ups = FOLLOW_UPS.all();
+        if unfinished.is_empty() && records.all(&follow_ups)?.is_empty() {
             asked.clear();
             return Ok(());
         }
         self.access().catch_up().await?;
-        for key in &unfinished {
+        for (record_key, due) in records.all(&follow_ups)? {
             // In a cluster, the gateway that has the request goes first.
-            if let Some(due) = records.get(&FOLLOW_UPS.key([key]))?
-                && (!self.is_replica() || self.now().0 - due.at.0 > COMMIT_MS)
-            {
-                retrying(|| self.follow_up_erasure(key)).await?;
+            if !self.is_replica() || self.now().0 - due.at.0 > COMMIT_MS {
+                let key = &record_key[follow_ups.text.len()..];
+                retrying(|| self.follow_up_erasure(key, Extent::UntilTime)).await?;
             }
         }
         if *asked != unfinished {
@@ -127,7 +127,7 @@ impl Service {
         let left = self.directory().select(|it| {
             let head = &it.head;
             let is_own = Erasure::key(&head.tenant, &head.user) == key;
-            (is_own && erasure.covers(&head.tenant, head.created_at)).then_some(head.id)
+            (is_own && erasure.covers_time(head.created_at)).then_some(head.id)
         });
         !left.is_empty()
     }

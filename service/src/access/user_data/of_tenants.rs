@@ -12,6 +12,7 @@ use judging::ids::{ProblemId, TenantId, UserId};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR;
 
+use super::erasing::Extent;
 use super::{Owner, Person};
 use crate::access::aggregates::{credentials, erasures};
 use crate::access::records::TENANT_DELETIONS;
@@ -134,7 +135,12 @@ impl Service {
             let mut tx = self.users.records.begin([erasures()]).await?;
             for user in users {
                 let (owner, user) = (owner.clone(), user.clone());
-                self.write_erasures(&mut tx, &Person { owner, user }, self.now())?;
+                self.write_erasures(
+                    &mut tx,
+                    &Person { owner, user },
+                    self.now(),
+                    Extent::UntilCommit,
+                )?;
             }
             Ok(tx.commit().await?)
         })

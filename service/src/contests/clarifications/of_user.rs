@@ -13,6 +13,12 @@ use crate::{Refusal, Service};
 /// Replaces the text of a question. Its answer stays, because other teams may rely on it.
 const ERASED: &str = "(This question was erased.)";
 
+/// Whether the value of a record is a question whose text was erased.
+pub(crate) fn is_erased_question(value: &str) -> bool {
+    serde_json::from_str(value)
+        .is_ok_and(|message: Message| message.by.is_empty() && message.text == ERASED)
+}
+
 impl Service {
     /// Returns the questions of a user in the contests of a tenant.
     pub(crate) async fn questions_of(

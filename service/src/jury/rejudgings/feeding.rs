@@ -240,7 +240,7 @@ impl Service {
         let Some(found) = found else {
             return Ok(None);
         };
-        match store.is_erased(&found.tenant, &found.user, found.received_at) {
+        match store.is_erased(&found) {
             Ok(false) => {}
             Err(error) if !error.is_of_a_record() => return Err(error.into()),
             // A damaged erasure may cover the submission.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::*;
 use crate::records::{RecordError, Records};
 use crate::tests::temporary;
-use crate::{Aside, Position, Replicated};
+use crate::{Aside, Position, Removal, Replicated};
 
 const NUMBERS: RecordType<u64, 1> = RecordType::new(CONTEST, "{name}");
 
@@ -124,7 +124,26 @@ async fn old_commits_are_forgotten_and_are_still_not_applied_twice() {
     read(&store, 0, &log).await;
     let known = || [0, 1, 1024].map(|at| store.has_commit(log[at].id).unwrap());
     assert_eq!(known(), [false, true, true]);
-    store.purge_commits(Timestamp(2)).await.unwrap();
+    store.expire(vec![Removal::Commits(Timestamp(2))]).await;
     assert_eq!(known(), [false; 3]);
     assert_eq!(read(&store, 2000, &log[..2]).await, [false; 2]);
+}
+
+#[tokio::test]
+async fn replica_that_runs_alone_keeps_more_commits_than_the_ring_in_their_order() {
+    let (_dir, store) = temporary();
+    let log = Vec::from_iter((0..1100).map(|number| commit(number, "a", number.checked_sub(1))));
+    read(&store, 0, &log[..2]).await;
+    store.leave_history().await.unwrap();
+    let alone = log[2..1098].iter().cloned();
+    let applied = Vec::from_iter(alone.map(|commit| store.apply_commit(commit)));
+    futures_util::future::try_join_all(applied).await.unwrap();
+    read(&store, 2, &log[1098..]).await;
+
+    let kept = store.kept_commits().unwrap().into_iter();
+    let kept = Vec::from_iter(kept.map(|(id, _)| store.kept_commit(id).unwrap().unwrap()));
+    assert!(kept == log);
+    let everything = Removal::Commits(Timestamp(i64::MAX));
+    store.expire(vec![everything]).await;
+    assert_eq!(store.kept_commits().unwrap(), []);
 }

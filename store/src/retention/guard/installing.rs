@@ -45,11 +45,13 @@ impl Guard {
                 accepted,
                 checked_ms: clock.monotonic_ms(),
                 saved: None,
+                shared: None,
             }),
             clock,
         });
         store.set_retention_guard(Arc::clone(&guard));
-        guard.holds();
+        // The first check adopts the cluster's record, and sets the metric.
+        let _holds = store.retention_holds();
         guard.save_if_due();
         Ok(guard)
     }
@@ -77,5 +79,9 @@ fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, St
             }
         }
     }
-    Ok(Accepted { time, periods })
+    Ok(Accepted {
+        time,
+        periods,
+        holds: Vec::new(),
+    })
 }

@@ -30,7 +30,7 @@ fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
     let compiled = host.start.data.join("compiled");
     assert!(has_text(&compiled, LUCKY));
     assert!(host.terminate(WAIT_TIMEOUT).success());
-    away.kill();
+    assert!(away.terminate(WAIT_TIMEOUT).success());
     expect(200, jury.post(first.url(), "users/ada/erase", &Value::Null));
     host.start_again();
     within(

@@ -138,7 +138,7 @@ fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
 }
 
 #[test]
-fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
+fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
     let (data, file) = (first.start.data.clone(), fixture.dir.join("backup.tar"));
@@ -146,7 +146,11 @@ fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
     let [kept, revoked] = [(); 2].map(|()| admin(&data, "key add --role operator"));
     admin(&data, "tenant add acme");
     let removed = admin(&data, "user add acme/ada");
+    let promoted = admin(&data, "user add acme/bob");
+    let demoted = admin(&data, "user add acme/eve --role admin");
     admin(&data, &format!("backup {}", file.display()));
+    admin(&data, "user set acme/bob --role admin");
+    admin(&data, "user set acme/eve --role user");
     admin(&data, "user remove acme/ada");
     admin(&data, "user add acme/ada");
     let (operator, line) = (
@@ -169,7 +173,8 @@ fn after_a_restore_an_old_gateway_hands_over_only_revocations() {
     for gateway in [&first, &second] {
         let roles = [&kept, &revoked, &later].map(|it| Caller::of(it).role(gateway.url()));
         assert_eq!(roles, ["operator", "unauthorized", "unauthorized"]);
-        assert_eq!(Caller::of(&removed).role(gateway.url()), "unauthorized");
+        let roles = [&removed, &promoted, &demoted].map(|it| Caller::of(it).role(gateway.url()));
+        assert_eq!(roles, ["unauthorized", "user", "user"]);
     }
     within("the status names the old store", WAIT_TIMEOUT, || {
         operator
@@ -213,7 +218,7 @@ fn a_handover_undoes_no_new_password_and_removes_no_namesake() {
 }
 
 #[test]
-fn an_unrelated_server_erases_nobody_in_the_cluster() {
+fn a_cluster_with_data_refuses_an_unrelated_server() {
     let fixture = Fixture::new();
     let erase = |member: &Member, operator: &Value| {
         let line = "POST /api/v1/users/ada/erase?tenant=acme";
@@ -234,8 +239,34 @@ fn an_unrelated_server_erases_nobody_in_the_cluster() {
     set_up(&other);
     erase(&other, &admin(&other.start.data, "key add --role operator"));
     stop(other);
-    let joined = fixture.gateway("g2");
-    for gateway in [&cluster, &joined] {
-        assert_eq!(ada.get(gateway.url(), &path).status, 200);
-    }
+    let refused = fixture.start(fixture.member("gateway", "g2"));
+    within("the gateway says why it is not ready", WAIT_TIMEOUT, || {
+        let readiness = get(refused.url(), "/readyz").text;
+        readiness.contains("never belonged to the cluster")
+    });
+    assert_eq!(ada.get(cluster.url(), &path).status, 200);
+    stop(refused);
+    let other = start(&fixture, "serve", "g2");
+    assert!(!other.log().contains("this was a gateway's data directory"));
+}
+
+#[test]
+fn after_the_loss_of_the_stream_a_gateway_waits_for_one_that_may_be_ahead() {
+    let fixture = Fixture::new();
+    let [mut stale, mut newest] = ["g1", "g2"].map(|name| fixture.gateway(name));
+    compare_equal(&stale, 2);
+    stale.kill();
+    create(&newest, "unseen");
+    newest.kill();
+    fixture.wire().delete_queue(&fixture.topology.events());
+
+    stale.start_again();
+    within("it names the other gateway", WAIT_TIMEOUT, || {
+        let readiness = get(stale.url(), "/readyz").text;
+        readiness.contains("may have later changes (g2)")
+    });
+    newest.start_again();
+    stale.ready();
+    assert_eq!(name(&stale, "unseen"), "Old");
+    assert_eq!(newest.metric("gavel_stream_repaired_total"), 0.0);
 }

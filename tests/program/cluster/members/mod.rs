@@ -8,6 +8,7 @@ mod backups;
 mod cancelling;
 mod contest_races;
 mod contests;
+mod deletions;
 mod doctor;
 mod draining;
 mod erasure;

@@ -65,11 +65,11 @@ pub(super) fn agree(gateways: &[&Member], problem: &str, many: usize) {
 /// Publishes a record of a kind that only a later version knows. No gateway could recreate it from
 /// its packages.
 pub(super) fn of_the_future(fixture: &Fixture, routing_key: &str) {
-    future_record(fixture, routing_key, routing_key, 1);
+    publish_record(fixture, routing_key, "future", routing_key, 1);
 }
 
-fn future_record(fixture: &Fixture, routing_key: &str, key: &str, revision: u64) {
-    let set = json!({"kind": "future", "key": key, "value": "1", "revision": revision});
+fn publish_record(fixture: &Fixture, routing_key: &str, kind: &str, key: &str, revision: u64) {
+    let set = json!({"kind": kind, "key": key, "value": "1", "revision": revision});
     let kind = BasicProperties::default().with_type("record.set.v1".into());
     let (exchange, body) = (fixture.topology.exchange(), set.to_string());
     fixture
@@ -120,7 +120,7 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     let mut first = start_gateway(&fixture, "g1", "amqp.stream_size=100KiB");
     first.ready();
     let second = fixture.gateway("g2");
-    of_the_future(&fixture, "ev.record");
+    publish_record(&fixture, "ev.record", "sign-in", "early", 1);
     write_concurrently(&fixture, &[&first, &second], "early");
     agree(&[&first, &second], "early", 7);
     submit_long(&fixture, "filling", 60);
@@ -134,7 +134,13 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
     assert!(versions(&lonely, "early").is_empty());
     // Both gateways read these from the stream.
     for hour in 1..=SHARED {
-        future_record(&fixture, "ev.record", &hour.to_string(), hour * 3_600_000);
+        publish_record(
+            &fixture,
+            "ev.record",
+            "sign-in",
+            &hour.to_string(),
+            hour * 3_600_000,
+        );
     }
     first.start_again();
     first.ready();

@@ -11,12 +11,17 @@ use super::records::{agree, write_concurrently};
 use super::uploads::{all_have, upload};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
-use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::member::{Member, Start};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::common::http::get;
 use crate::common::server::GAVEL;
+use crate::common::waiting::within;
 
 fn released(fixture: &Fixture, role: &'static str, name: &str) -> Member {
-    let mut start = fixture.member(role, name);
+    start_released(fixture, fixture.member(role, name))
+}
+
+fn start_released(fixture: &Fixture, mut start: Start) -> Member {
     let program = std::env::var_os("GAVEL_TEST_RELEASED");
     start.program = program
         .expect("GAVEL_TEST_RELEASED is what deploy/released prints")
@@ -62,13 +67,47 @@ fn a_rolling_upgrade_under_load_loses_nothing_and_needs_no_snapshot() {
     }
 }
 
+#[test]
+fn gateways_that_have_purged_differently_agree_after_the_upgrade() {
+    let fixture = Fixture::new();
+    let [mut first, mut last] = ["g1", "g2"].map(|name| released(&fixture, "gateway", name));
+    let start = fixture.member("gateway", "g3");
+    let usual = start.arguments.clone();
+    let start = start.set("retention.every_seconds=1");
+    let mut hasty = start_released(&fixture, start.set("retention.keep_seconds=3"));
+    let mut host = released(&fixture, "judgehost", "j1");
+    let taken = [Program::right("old"), Program::wrong("old")].map(|one| fixture.submit(&one));
+    fixture.all_agree(&[&first, &last], &taken);
+    within("one gateway has deleted them", WAIT_TIMEOUT, || {
+        let path = format!("/api/v1/submissions/{}", taken[1].id);
+        get(hasty.url(), &path).status == 404
+    });
+
+    hasty.start.arguments = usual;
+    hasty.may_differ = true;
+    upgrade(&mut hasty);
+    let load = Load::start(&fixture.directory, Duration::from_millis(300));
+    for member in [&mut first, &mut host, &mut last] {
+        load.take(5);
+        upgrade(member);
+    }
+    hasty.logs("a peer's snapshot was taken over", WAIT_TIMEOUT);
+    load.take(5);
+    hasty.ready();
+    let all = [&first, &last, &hasty];
+    fixture.nothing_lost(&all, &load.stop());
+    fixture.all_agree(&all, &taken);
+    compare_equal(&first, 3);
+    assert_eq!(hasty.metric("gavel_stores_set_aside"), 0.0);
+}
+
 /// Version 0.4.0 refuses these requests while a member does not announce what they need.
 #[test]
 fn a_released_gateway_refuses_nothing_beside_newer_members() {
     let fixture = Fixture::new();
+    let old = released(&fixture, "gateway", "g2");
     let new = fixture.gateway("g1");
     let _host = fixture.judgehost("j1");
-    let old = released(&fixture, "gateway", "g2");
     let send = |path: &str, body: serde_json::Value| {
         let response = crate::common::http::post(old.url(), &format!("/api/v1/{path}"), &body, &[]);
         assert!(response.status < 300, "{path}: {response:?}");
@@ -96,5 +135,7 @@ fn a_released_gateway_refuses_nothing_beside_newer_members() {
     let run = super::runs::submit_run(&old, "kept");
     assert_eq!(super::runs::stdout(&new, &run), "kept");
     let status = super::looks::system(&new);
-    assert_eq!(status["cluster"]["warnings"], json!([]));
+    let warnings = status["cluster"]["warnings"].as_array().unwrap();
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    assert!(warnings[0].to_string().contains("g2: it has version 0.4.0"));
 }

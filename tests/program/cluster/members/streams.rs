@@ -281,7 +281,11 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
                 refused: 0,
             }
         };
-        first.kill();
+        // The first gateway will not wait for one that it has seen stop.
+        assert!(second.terminate(WAIT_TIMEOUT).success());
+        assert!(first.terminate(WAIT_TIMEOUT).success());
+        second.start_again();
+        second.ready();
         let known_to_second = submit(&second);
         second.kill();
         fixture.wire().delete_queue(&fixture.topology.events());
@@ -338,11 +342,13 @@ fn row_21_a_new_history_survives_the_death_of_its_gateway() {
         only.kill();
         only.start_again();
         only.ready();
-        let fresh = fixture.gateway("g2");
+        let mut fresh = fixture.gateway("g2");
         assert_eq!(
             fixture.all_agree(&[&only, &fresh], &taken).submissions,
             before
         );
+        assert!(fresh.terminate(WAIT_TIMEOUT).success());
+        only.ready();
     }
     let _host = fixture.judgehost("j2");
     taken.push(fixture.submit(&Program::right("after")));

@@ -1,0 +1,130 @@
+//! Deletes the submissions and the progress of erased users. That depends on no period and no
+//! clock, so a hold does not stop it.
+//!
+//! The server that decides deletes them. Every server notes when they are gone from its own store.
+
+use judging::erasures::Erasure;
+use judging::ids::{TenantId, UserId};
+use store::event_log::LogError;
+use store::{Cleanup, ErasureStage, Expiry, Head, Removal, StoreError, Target};
+
+use super::cleaner::Cleaner;
+use super::scan::Chunk;
+
+impl Cleaner {
+    /// Advances the erasures whose submissions may still be stored.
+    ///
+    /// # Errors
+    /// [`LogError`] when the store or the stream fails.
+    pub async fn erase(&self) -> Result<(), LogError> {
+        let keys = self.blocking(|this| this.store.erasures_at(ErasureStage::Submissions));
+        for key in keys.await? {
+            let Some((owner, user)) = key.split_once('/') else {
+                continue;
+            };
+            let user = UserId::from(user);
+            let found = self.blocking({
+                let key = key.clone();
+                let owner = owner.to_owned();
+                let user = user.clone();
+                move |this| Ok((this.store.erasure(&key)?, this.tenants_of(&owner, &user)?))
+            });
+            let (Some(erasure), tenants) = found.await? else {
+                continue;
+            };
+            let mut is_done = true;
+            for tenant in tenants {
+                is_done &= self.erase_tallies(&tenant, &user).await?;
+                is_done &= self.erase_submissions(&tenant, &user, erasure).await?;
+            }
+            if is_done {
+                let step = Cleanup::NoteErased(key, erasure);
+                self.store.clean(vec![step]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the values that the tenant field has in the data of an owner's user.
+    fn tenants_of(&self, owner: &str, user: &UserId) -> Result<Vec<TenantId>, StoreError> {
+        let mut tenants = match owner {
+            "" => self.store.unnamed_tenants()?,
+            name => vec![TenantId::named(name)],
+        };
+        // Copies come last, because they stay as long as their originals.
+        tenants.push(TenantId::named(owner).for_reruns());
+        self.store.tenants_with(user, tenants)
+    }
+
+    /// Returns whether none is left.
+    async fn erase_tallies(&self, tenant: &TenantId, user: &UserId) -> Result<bool, LogError> {
+        let are_gone = || {
+            let tenant = tenant.clone();
+            let user = user.clone();
+            self.blocking(move |this| Ok(!this.store.has_erased_tallies(&tenant, &user)?))
+        };
+        if self.decides() && !are_gone().await? {
+            let expiry = Expiry {
+                removals: vec![Removal::Tallies(tenant.clone(), user.clone())],
+                ..Expiry::default()
+            };
+            self.apply(expiry).await?;
+        }
+        are_gone().await
+    }
+
+    /// Returns whether none is left. One stays, for example, until it has a verdict.
+    async fn erase_submissions(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        erasure: Erasure,
+    ) -> Result<bool, LogError> {
+        let mut next = Some(0);
+        let mut are_gone = true;
+        while let Some(after) = next {
+            let tenant = tenant.clone();
+            let user = user.clone();
+            let read = self.blocking(move |this| {
+                let heads = this.store.heads_of(&tenant, &user, after)?;
+                let last = heads.last().map(|head| head.seq);
+                Ok((this.erased_among(heads, erasure)?, last))
+            });
+            let (heads, last) = read.await?;
+            next = last;
+            let found = heads.len();
+            if found == 0 {
+                continue;
+            }
+            if !self.decides() {
+                return Ok(false);
+            }
+            let chunk = Chunk {
+                heads,
+                cursor: None,
+            };
+            let plan = self.blocking(|this| this.plan(Target::Submissions, chunk, |_| true));
+            are_gone &= self.carry_out(plan.await?).await? == found;
+        }
+        Ok(are_gone)
+    }
+
+    /// Keeps the submissions that an erasure covers, except copies that their originals still need.
+    fn erased_among(&self, heads: Vec<Head>, erasure: Erasure) -> Result<Vec<Head>, StoreError> {
+        let mut erased = Vec::new();
+        for head in heads {
+            let submission = &head.submission;
+            let is_needed = match &submission.extras.original {
+                Some(original) => self.store.has_submission(original.submission)?,
+                None => false,
+            };
+            let incarnations = submission.extras.incarnations;
+            if !is_needed
+                && erasure.covers(&submission.tenant, submission.received_at, incarnations)
+            {
+                erased.push(head);
+            }
+        }
+        Ok(erased)
+    }
+}

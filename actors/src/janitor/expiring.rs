@@ -1,0 +1,198 @@
+//! Deletes expired submissions and outputs. It reads on blocking threads, and decides in small
+//! batches.
+
+use std::collections::BTreeSet;
+
+use contests::scoreboards::Outcome;
+use judging::amendments::OPEN;
+use judging::records::{Aggregate, REJUDGING, REVISION};
+use store::event_log::LogError;
+use store::retention::policy::Policy;
+use store::{Basis, Cleanup, CurrentResult, Deletion, Expiry, Head, Removal, StoreError, Target};
+
+use super::cleaner::{Cleaner, Cutoff};
+use super::scan::{Chunk, Scan};
+use crate::progress;
+use crate::scoreboard::Outcomes;
+use crate::usage::Usage;
+
+/// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
+const DELETE_BATCH_SIZE: usize = 10;
+
+/// What happens to one chunk of submissions.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// Each removal, with the event that the scoreboards must have read before it.
+    removals: Vec<(Removal, u64)>,
+    basis: Option<Basis>,
+    /// The changes to this store's own index and cursor, which follow the removals.
+    bookkeeping: Vec<Cleanup>,
+}
+
+impl Cleaner {
+    /// Deletes what has expired, unless another gateway decides or deletion is on hold. Returns
+    /// the number of submissions.
+    ///
+    /// # Errors
+    /// [`LogError`] when the store or the stream fails.
+    pub async fn expire(&self) -> Result<usize, LogError> {
+        self.expire_until(self.cutoff()).await
+    }
+
+    pub(super) async fn expire_until(&self, cutoff: Cutoff) -> Result<usize, LogError> {
+        let mut deleted = 0;
+        for target in [Target::Submissions, Target::Outputs] {
+            let mut scan = None;
+            while self.may_expire(cutoff) {
+                let next = self.blocking(move |this| this.plan_next(scan, target, cutoff));
+                let Some((plan, rest)) = next.await? else {
+                    break;
+                };
+                deleted += self.carry_out(plan).await?;
+                scan = Some(rest);
+            }
+        }
+        Ok(deleted)
+    }
+
+    /// Returns the plan for the next chunk, and the rest of the scan.
+    fn plan_next(
+        &self,
+        scan: Option<Scan>,
+        target: Target,
+        cutoff: Cutoff,
+    ) -> Result<Option<(Plan, Scan)>, StoreError> {
+        let read_policy = || Policy::read(&self.store, cutoff.periods);
+        let mut scan = match scan {
+            Some(scan) => scan,
+            None => Scan::new(&self.store, &read_policy()?, target, cutoff.now)?,
+        };
+        let Some(chunk) = scan.next_chunk()? else {
+            return Ok(None);
+        };
+        // The basis comes first. A change after it, such as a longer period, voids the decision.
+        let basis = Some(self.basis_of(&chunk.heads)?);
+        let policy = read_policy()?;
+        let usage = Usage::read(&self.store, self.contests.current())?;
+        let has_expired =
+            |head: &Head| usage.has_expired(&policy, target, &head.submission, cutoff.now);
+        let plan = self.plan(target, chunk, has_expired)?;
+        Ok(Some((Plan { basis, ..plan }, scan)))
+    }
+
+    /// Returns the state of the tenants' periods, of the open rejudgings and of these submissions'
+    /// contests.
+    fn basis_of(&self, heads: &[Head]) -> Result<Basis, StoreError> {
+        let contests = heads
+            .iter()
+            .filter_map(|head| head.submission.contest.as_ref());
+        let mut aggregates = BTreeSet::from_iter(contests.map(Aggregate::contest));
+        aggregates.insert(Aggregate::site());
+        let mut prefixes = vec![(REJUDGING.to_owned(), OPEN.to_owned())];
+        for aggregate in aggregates {
+            prefixes.push((REVISION.to_owned(), aggregate.to_string()));
+        }
+        self.store.basis(prefixes)
+    }
+
+    pub(super) fn plan(
+        &self,
+        target: Target,
+        chunk: Chunk,
+        has_expired: impl Fn(&Head) -> bool,
+    ) -> Result<Plan, StoreError> {
+        let mut plan = Plan::default();
+        let mut outcomes = Outcomes::new(&self.problems);
+        let is_indexed = chunk.cursor.is_none();
+        for head in chunk.heads {
+            let needs_nothing = target == Target::Outputs
+                && !is_indexed
+                && head.result.is_some()
+                && self.store.large_outputs(head.submission.id)? == 0;
+            let result = self.settled(&head).filter(|_| has_expired(&head));
+            match (result, target) {
+                _ if needs_nothing => {}
+                (None, _) if is_indexed => {}
+                (None, _) => {
+                    let step = Cleanup::Index(target, Box::new(head.submission));
+                    plan.bookkeeping.push(step);
+                }
+                (Some(_), Target::Outputs) => {
+                    let removal = Removal::Outputs((&head.submission).into());
+                    plan.removals.push((removal, 0));
+                }
+                (Some(result), Target::Submissions) => {
+                    let followed = head.submission.contest.as_ref().map_or(0, |_| result.seq);
+                    let deletion = self.deletion(&head, result, &mut outcomes)?;
+                    plan.removals
+                        .push((Removal::Submission(deletion), followed));
+                }
+            }
+        }
+        let advance = chunk.cursor.map(|seq| Cleanup::Advance(target, seq));
+        plan.bookkeeping.extend(advance);
+        Ok(plan)
+    }
+
+    /// Returns the result of a submission, unless it is too early to delete it.
+    fn settled(&self, head: &Head) -> Option<CurrentResult> {
+        let submission = &head.submission;
+        let result = head.result?;
+        let is_followed = submission.contest.is_none() || result.seq <= (self.followed)();
+        // Until its rules are stored, the score that is kept depends on the package.
+        let has_rules = result.score.is_none() || !self.problems.is_fetching(&submission.problem);
+        (is_followed && has_rules).then_some(result)
+    }
+
+    fn deletion(
+        &self,
+        head: &Head,
+        result: CurrentResult,
+        outcomes: &mut Outcomes<'_>,
+    ) -> Result<Deletion, StoreError> {
+        let submission = &head.submission;
+        let mut outcome = (result.counts && submission.contest.is_some()).then(|| Outcome {
+            score: result.score,
+            ..result.verdict.into()
+        });
+        if outcome.is_some() {
+            let report = self.store.scores_of(result.judgement)?;
+            outcome = report
+                .map(|report| outcomes.of_stored(&self.store, &submission.problem, &report))
+                .transpose()?
+                .or(outcome);
+        }
+        let attempt = progress::attempt(submission, result, outcomes);
+        Deletion::new(submission, result.judgement.generation, outcome, attempt)
+    }
+
+    /// Returns the number of deleted submissions.
+    pub(super) async fn carry_out(&self, plan: Plan) -> Result<usize, LogError> {
+        let mut ids = Vec::new();
+        for batch in plan.removals.chunks(DELETE_BATCH_SIZE) {
+            let mut expiry = Expiry {
+                basis: plan.basis.clone(),
+                ..Expiry::default()
+            };
+            for (removal, followed) in batch {
+                if let Removal::Submission(deletion) = removal {
+                    ids.push(deletion.submission.id);
+                }
+                expiry.removals.push(removal.clone());
+                expiry.followed = expiry.followed.max(*followed);
+            }
+            self.apply(expiry).await?;
+        }
+        if !plan.bookkeeping.is_empty() {
+            self.store.clean(plan.bookkeeping).await?;
+        }
+        self.blocking(move |this| {
+            let mut deleted = 0;
+            for id in ids {
+                deleted += usize::from(!this.store.has_submission(id)?);
+            }
+            Ok(deleted)
+        })
+        .await
+    }
+}

@@ -1,0 +1,105 @@
+//! Decides what happens to each thing that a replaced store has.
+//!
+//! **Invariant**: nothing is merged. A thing is published as it is, or it is set aside and
+//! reported.
+
+use judging::records::{Property, RecordSet};
+
+/// A thing in the replaced store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Item {
+    /// A submission, its verdict, or an amendment that belongs to no kept commit.
+    Submission,
+    /// A kept commit.
+    Commit {
+        /// Whether the history has its values all the same, as after a repeated restriction.
+        is_in_effect: bool,
+    },
+    /// A record that was written without a commit, and whose kind is handed over.
+    Bookkeeping,
+    /// A record that each history writes for itself.
+    Rebuilt,
+    /// Any other record. Its commit is no longer kept.
+    Record,
+}
+
+impl Item {
+    /// Classifies a record that no kept commit has written.
+    #[must_use]
+    pub fn of_record(record: &RecordSet) -> Self {
+        if Property::Rebuilt.applies_to(&record.kind) {
+            Self::Rebuilt
+        } else if Property::HandedOver.applies_to(&record.kind) && !record.is_committed() {
+            Self::Bookkeeping
+        } else {
+            Self::Record
+        }
+    }
+}
+
+/// What the history has in its place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Found {
+    /// The same thing, or a later version of it.
+    Present,
+    /// Nothing, because the thing was erased, has expired or is obsolete.
+    Purged,
+    /// Nothing that speaks against it.
+    Missing,
+    /// Other content, another verdict, a deletion, or a change that a commit did not expect.
+    Conflicting,
+}
+
+/// What a handover does with a thing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// Nothing is lost without it.
+    Skip,
+    /// It goes into the stream.
+    Publish,
+    /// It stays in the old store, and is listed in the report.
+    SetAside,
+}
+
+/// `may_publish` is false after a restore, because the operator has chosen the older state.
+#[must_use]
+pub fn decide(item: Item, found: Found, may_publish: bool) -> Decision {
+    match (item, found) {
+        (Item::Rebuilt, _) | (_, Found::Present | Found::Purged) => Decision::Skip,
+        // A part of a commit must not take effect without the rest.
+        (Item::Record, _) => Decision::SetAside,
+        (_, Found::Missing) if may_publish => Decision::Publish,
+        (Item::Commit { is_in_effect: true }, _) => Decision::Skip,
+        _ => Decision::SetAside,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Decision::{Publish, SetAside, Skip};
+    use super::*;
+
+    #[test]
+    fn decisions_follow_the_table() {
+        let commit = |is_in_effect| Item::Commit { is_in_effect };
+        // The columns: missing, missing after a restore, and conflicting.
+        let table = [
+            (Item::Submission, [Publish, SetAside, SetAside]),
+            (commit(false), [Publish, SetAside, SetAside]),
+            (commit(true), [Publish, Skip, Skip]),
+            (Item::Bookkeeping, [Publish, SetAside, SetAside]),
+            (Item::Rebuilt, [Skip, Skip, Skip]),
+            (Item::Record, [SetAside, SetAside, SetAside]),
+        ];
+        for (item, [missing, restored, conflicting]) in table {
+            assert_eq!(decide(item, Found::Missing, true), missing, "{item:?}");
+            assert_eq!(decide(item, Found::Missing, false), restored, "{item:?}");
+            for may_publish in [false, true] {
+                let decided = |found| decide(item, found, may_publish);
+                assert_eq!(decided(Found::Conflicting), conflicting, "{item:?}");
+                assert_eq!(decided(Found::Present), Skip, "{item:?}");
+                assert_eq!(decided(Found::Purged), Skip, "{item:?}");
+            }
+        }
+    }
+}

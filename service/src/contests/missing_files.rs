@@ -1,0 +1,106 @@
+//! Ends the contest of a removed file in a cluster, once every known gateway reports that it does
+//! not have the file. One gateway with a missing mount therefore ends nothing.
+//!
+//! A gateway reports the files that it has lost. The others add their own report if they lack that
+//! file too.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use cluster::gateway::roster::known_gateways;
+use judging::ids::ContestId;
+use judging::records::{CLUSTER, RecordType};
+use store::records::{RecordError, Records};
+
+use crate::{Refusal, Service};
+
+const MISSING_FILES: RecordType<bool, 2> =
+    RecordType::new(CLUSTER, "missing-file/{contest}/{gateway}");
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns the gateways that report a missing file, by its contest.
+pub(crate) fn missing_files(
+    records: &Records,
+) -> Result<BTreeMap<ContestId, BTreeSet<String>>, RecordError> {
+    let prefix = MISSING_FILES.all();
+    let mut reports = BTreeMap::<_, BTreeSet<_>>::new();
+    for (key, _) in records.all(&prefix)? {
+        if let Some((contest, gateway)) = key[prefix.text.len()..].split_once('/') {
+            let gateways = reports.entry(ContestId::from(contest)).or_default();
+            gateways.insert(gateway.to_owned());
+        }
+    }
+    Ok(reports)
+}
+
+impl Service {
+    /// Reports for the gateway with this name. Runs forever.
+    pub async fn report_missing_files(&self, gateway: &str) {
+        let mut unreported = self.contests.registry.files().removed.clone();
+        let mut last_seen = None;
+        loop {
+            // Passing the read barrier adds a message to the stream, so an idle gateway does not.
+            let seen = self.reports_and_gateways().ok();
+            if seen != last_seen {
+                match self.update_reports(gateway, &mut unreported).await {
+                    Ok(()) => last_seen = seen,
+                    Err(error) => tracing::debug!(%error, "missing contest files are not reported"),
+                }
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    fn reports_and_gateways(&self) -> Result<Reports, RecordError> {
+        let records = &self.contests.records;
+        let known = known_gateways(records)?.into_iter();
+        Ok(Reports {
+            by_contest: missing_files(records)?,
+            gateways: known.map(|(name, _)| name).collect(),
+        })
+    }
+
+    async fn update_reports(
+        &self,
+        gateway: &str,
+        unreported: &mut BTreeSet<ContestId>,
+    ) -> Result<(), Refusal> {
+        self.access().catch_up().await?;
+        let records = &self.contests.records;
+        let files = self.contests.registry.files();
+        for id in &*unreported {
+            records
+                .set(&MISSING_FILES.key([id, &gateway]), &true)
+                .await?;
+        }
+        unreported.clear();
+        let reports = self.reports_and_gateways()?;
+        for (id, reporters) in reports.by_contest {
+            let own_report = MISSING_FILES.key([&id, &gateway]);
+            let may_have_file = files.valid.contains_key(&id)
+                || files.uncertain.contains(&id)
+                || !files.broken.is_empty();
+            match (may_have_file, reporters.contains(gateway)) {
+                (true, true) => records.delete(&own_report).await?,
+                (true, false) => {}
+                (false, false) => records.set(&own_report, &true).await?,
+                (false, true) if reports.gateways.is_subset(&reporters) => {
+                    self.contests.registry.note_removed_file(id.clone());
+                    self.store_file(&id).await?;
+                    let all = records.deletions(&MISSING_FILES.below([&id]))?;
+                    records.write_all(all).await?;
+                }
+                (false, true) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What the decision depends on.
+#[derive(PartialEq)]
+struct Reports {
+    by_contest: BTreeMap<ContestId, BTreeSet<String>>,
+    /// The names of the known gateways.
+    gateways: BTreeSet<String>,
+}

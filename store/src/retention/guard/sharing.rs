@@ -1,0 +1,130 @@
+//! Keeps what the guard has accepted in a record, so that all gateways compare their clocks and
+//! configurations with the same values, and show the leader's holds.
+//!
+//! A gateway with an empty data directory and no configuration therefore deletes nothing if it
+//! becomes the leader.
+
+use judging::records::{CLUSTER, RecordType};
+
+use super::{Accepted, Guard, SAVE_INTERVAL_MS};
+use crate::Store;
+use crate::records::{RecordError, Records};
+
+const ACCEPTED: RecordType<Accepted, 0> = RecordType::new(CLUSTER, "retention");
+
+impl Store {
+    /// Returns one sentence for each reason why nothing may be deleted because of its age. Read the
+    /// time before calling this.
+    #[must_use]
+    pub fn retention_holds(&self) -> Vec<String> {
+        let Some(guard) = self.retention_guard() else {
+            return Vec::new();
+        };
+        let shared = guard.follow(self);
+        let mut holds = guard.holds();
+        if holds.is_empty() {
+            holds = shared.map(|shared| shared.holds).unwrap_or_default();
+        }
+        metrics::gauge!("gavel_retention_held").set(u8::from(!holds.is_empty()));
+        holds
+    }
+
+    /// Whether there is such a reason.
+    #[must_use]
+    pub fn is_retention_held(&self) -> bool {
+        !self.retention_holds().is_empty()
+    }
+}
+
+impl Guard {
+    /// Adopts the record if it has changed, and returns it.
+    fn follow(&self, store: &Store) -> Option<Accepted> {
+        let mut state = self.state.lock();
+        // A record that cannot be read is replaced by the next write.
+        let record = Records::new(store, store.clone()).get(&ACCEPTED.key([]));
+        if let Ok(Some(shared)) = record
+            && state.shared.as_ref() != Some(&shared)
+        {
+            state.accepted = shared.clone();
+            state.checked_ms = self.clock.monotonic_ms();
+            state.shared = Some(shared);
+        }
+        state.shared.clone()
+    }
+
+    /// Updates the record on the server that decides what expires. `gateway` is its name in a
+    /// cluster.
+    ///
+    /// # Errors
+    /// [`RecordError`] when the record cannot be written.
+    pub async fn share_as_leader(
+        &self,
+        records: &Records,
+        gateway: Option<&str>,
+    ) -> Result<(), RecordError> {
+        let shared = self.follow(records.store());
+        let mut holds = self.holds();
+        if let Some(name) = gateway {
+            for hold in &mut holds {
+                *hold = format!("at the leading gateway {name}, {hold}");
+            }
+        }
+        let own = Accepted {
+            holds,
+            ..self.state.lock().accepted.clone()
+        };
+        let is_due = match shared {
+            None => records.are_shared(),
+            // The text of a hold contains the time, so only their number is compared.
+            Some(shared) => {
+                shared.periods != own.periods
+                    || shared.holds.len() != own.holds.len()
+                    || shared.time.0.abs_diff(own.time.0) >= SAVE_INTERVAL_MS
+            }
+        };
+        if is_due {
+            records.set(&ACCEPTED.key([]), &own).await?;
+        }
+        Ok(())
+    }
+
+    /// Updates the record on another gateway. It adds only the periods that it has configured to
+    /// be longer than a default, which puts a leader without the configuration on hold.
+    ///
+    /// # Errors
+    /// [`RecordError`] when the record cannot be written.
+    pub async fn share_as_follower(&self, records: &Records) -> Result<(), RecordError> {
+        let shared = self.follow(records.store());
+        let mut wanted = shared.clone().unwrap_or_else(|| {
+            self.holds();
+            self.state.lock().accepted.clone()
+        });
+        for setting in &self.settings {
+            let period = wanted.periods.entry(setting.key.to_owned());
+            let period = period.or_insert(setting.value);
+            if *period == setting.default {
+                *period = setting.value.max(*period);
+            }
+        }
+        if shared.as_ref() != Some(&wanted) {
+            records.set(&ACCEPTED.key([]), &wanted).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores a [confirmation](Guard::confirm) for the whole cluster.
+    ///
+    /// # Errors
+    /// [`RecordError`] when the record cannot be written.
+    pub async fn share_confirmation(&self, records: &Records) -> Result<(), RecordError> {
+        let own = {
+            let state = self.state.lock();
+            let has_record = state.shared.is_some() || records.are_shared();
+            has_record.then(|| state.accepted.clone())
+        };
+        match own {
+            Some(own) => records.set(&ACCEPTED.key([]), &own).await,
+            None => Ok(()),
+        }
+    }
+}
