@@ -18,11 +18,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::future::{join_all, try_join_all};
-use judging::ids::{ContentHash, TenantId};
+use judging::ids::{ContentHash, TenantId, UserId};
 use judging::records::{Aggregate, RecordType, WORKSPACE};
 use parking_lot::Mutex;
 use store::records::{RecordError, Records, Transaction};
-use tokio::sync::{Notify, watch};
+use tokio::sync::{MutexGuard, Notify, watch};
 use uuid::Uuid;
 
 pub use self::following::News;
@@ -53,6 +53,8 @@ pub struct Directory {
     changed: Notify,
     /// How far the changes of records have been read.
     cursor: Mutex<Option<u64>>,
+    /// See [`Directory::lock_quota`]. Users share these by their hash.
+    quota_locks: [tokio::sync::Mutex<()>; 256],
 }
 
 struct Entry {
@@ -71,6 +73,7 @@ impl Directory {
             entries: Mutex::default(),
             changed: Notify::new(),
             cursor: Mutex::default(),
+            quota_locks: std::array::from_fn(|_| tokio::sync::Mutex::default()),
         };
         made.read_records().map(|()| Arc::new(made))
     }
@@ -244,6 +247,13 @@ impl Directory {
             .begin([Aggregate::new("workspaces", shard)])
             .await?;
         self.read_records().map(|()| tx)
+    }
+
+    /// Waits until no other request of this gateway is using a user's quota. Hold the guard from
+    /// the check of the quota until the host has answered, because only then does the use count.
+    pub async fn lock_quota(&self, tenant: &TenantId, user: &UserId) -> MutexGuard<'_, ()> {
+        let shard = ContentHash::of(format!("{tenant}/{user}").as_bytes()).0[0];
+        self.quota_locks[usize::from(shard)].lock().await
     }
 
     /// Commits workspaces, and starts them together on one host. This continues if the handle is

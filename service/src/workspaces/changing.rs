@@ -39,6 +39,7 @@ impl Service {
             return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
         }
         let head = &found.head;
+        let _quota = self.directory().lock_quota(&head.tenant, &head.user).await;
         self.check_workspace_limits(caller, &caller.limits, (&head.tenant, &head.user))?;
         self.order_once(head, HostOrder::Change(id, prompt)).await?;
         self.own(caller, id, Scope::Submit)

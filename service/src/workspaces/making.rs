@@ -69,7 +69,9 @@ impl Service {
         asked: &WorkspaceRequest,
         has_token: &AtomicBool,
     ) -> Result<Uuid, Refusal> {
-        let tx = self.directory().begin_start(&caller.tenant).await?;
+        let directory = self.directory();
+        let _quota = directory.lock_quota(&caller.tenant, &caller.user).await;
+        let tx = directory.begin_start(&caller.tenant).await?;
         let heads = self.heads(caller, profiles, asked)?;
         if let Some(id) = self.earlier(&heads[0])? {
             return Ok(id);

@@ -158,6 +158,31 @@ web: cat /tmp/gavel/app-venv/package >package || true; node server.js
 }
 
 #[test]
+fn simultaneous_prompts_do_not_exceed_the_quota() {
+    let quota = ["http.quotas=true", "admission.quota.per_day=3"];
+    let mock = Mock::with(&[&quota[..], &["apps.model=m", &own_cpu()]].concat());
+    let changes = ["a page", "another page"].map(|prompt| {
+        let id = mock.prompt(prompt);
+        mock.call().reply(PAGE);
+        mock.ready(&id);
+        format!("{ALL}/{id}/change")
+    });
+    let url = mock.yard.url();
+    let paths = [changes[0].as_str(), changes[1].as_str(), ALL];
+    let start = std::sync::Barrier::new(paths.len());
+    let send = |path: &str| {
+        start.wait();
+        post(url, path, &json!({"prompt": "more"}), &[]).status
+    };
+    let statuses = std::thread::scope(|scope| {
+        let requests = paths.map(|path| scope.spawn(move || send(path)));
+        requests.map(|request| request.join().unwrap())
+    });
+    let refused = statuses.iter().filter(|status| **status == 429);
+    assert_eq!(refused.count(), 2, "{statuses:?}");
+}
+
+#[test]
 fn each_prompt_counts_once_towards_the_quota() {
     let quota = ["http.quotas=true", "admission.quota.per_day=3"];
     let mut mock = Mock::with(&[&quota[..], &["apps.model=m", &own_cpu()]].concat());
