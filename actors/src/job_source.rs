@@ -5,8 +5,8 @@
 mod embedded;
 mod parties;
 mod paused;
-mod programs;
 mod queue;
+mod restarts;
 mod shares;
 mod trials;
 mod weighted;
@@ -18,7 +18,6 @@ use futures_util::future::{BoxFuture, ready};
 use judging::ids::JudgementId;
 use judging::packages::ProblemPackage;
 use judging::submissions::{Priority, Submission};
-pub use programs::{ProgramTurns, time_spent};
 use tokio::sync::Notify;
 pub use trials::slots_for_trials;
 pub use weighted::{Choice, Weights};
@@ -107,6 +106,14 @@ pub trait JobSource: Send + Sync + 'static {
     /// Notes that a job is about to end as `JE` because this host has too little memory. A cluster
     /// passes it to another judgehost instead.
     fn lacked_memory(&self, _judgement: JudgementId) {}
+
+    /// Returns whether a run that has outlasted its short first turn must now give up its slot,
+    /// because other runs of its party wait.
+    fn should_stop(&self, judgement: JudgementId) -> bool;
+
+    /// Takes back a run that was stopped. It restarts later with its whole limit, in the same
+    /// attempt.
+    fn postpone(&self, job: Job);
 
     /// Settles a job whose verdict is durable.
     fn settle(&self, judgement: JudgementId);

@@ -76,6 +76,7 @@ pub use self::ahead::precompile;
 pub use self::answers::ANSWERS;
 pub use self::communication::misses_pool;
 pub use self::environment::{Environment, Measuring, PrecompiledPackages};
+use self::errors::AttemptError;
 pub use self::forking::ForkPolicy;
 pub use self::function::{lacks_templates, starter_code};
 pub use self::jury::{
@@ -99,6 +100,8 @@ const LOG_RETRIES: usize = 8;
 pub(crate) enum Ended {
     /// The verdict is durable and the job settled.
     Settled,
+    /// The run was stopped after its first turn, and must start again later.
+    Stopped,
     /// This attempt failed without a verdict.
     Failed(String),
 }
@@ -179,6 +182,7 @@ impl Work {
                 Ended::Settled
             }
             Some(Ok(report)) => self.settle(progress.into_inner(), report).await,
+            Some(Err(AttemptError::Stopped)) => Ended::Stopped,
             Some(Err(error)) => {
                 progress.borrow_mut().flush();
                 Ended::Failed(error.to_string())

@@ -24,6 +24,7 @@ mod separate;
 mod slots;
 #[cfg(test)]
 mod tests;
+mod turn_lengths;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

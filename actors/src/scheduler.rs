@@ -345,6 +345,13 @@ impl Handler<ChildDown> for Scheduler {
                     draining.report.finished += 1;
                 }
             }
+            (Ok(Ended::Stopped), _) => {
+                metrics::counter!("gavel_runs_stopped_total").increment(1);
+                if let Some(draining) = &mut self.draining {
+                    draining.report.given_back += 1;
+                }
+                self.env.jobs.postpone(running.job);
+            }
             (Ok(Ended::Failed(reason)), _) => self.failed(running.job, reason, ctx),
             (Err(_), ExitReason::Panic(text)) => {
                 self.failed(running.job, format!("the judge panicked: {text}"), ctx);

@@ -23,6 +23,7 @@ mod peer_checks;
 
 mod records;
 mod releasing;
+mod restarts;
 pub mod roster;
 mod sharing;
 mod sweeping;

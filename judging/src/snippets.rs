@@ -37,9 +37,10 @@ pub struct Head {
     pub expects: bool,
     /// Whether the inputs were given as a list, in which case the results are returned as a list.
     pub lists_inputs: bool,
-    /// A short hash of the program without its inputs. A caller's programs take turns in the queue.
-    #[serde(default)]
-    pub program: u32,
+    /// In a cluster, whether its party had other unfinished work when it was accepted. A judgehost
+    /// may then stop it after a short turn, so that other runs go first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_stop: bool,
 }
 
 impl Head {
@@ -150,25 +151,8 @@ impl Snippet {
             awaited,
             expects: self.inputs.iter().any(|input| input.expected.is_some()),
             lists_inputs: self.lists_inputs,
-            program: self.program(),
+            may_stop: false,
         }
-    }
-
-    /// Hashes the sources. Other files are left out, because clients send test data in them.
-    fn program(&self) -> u32 {
-        let mut hasher = blake3::Hasher::new();
-        for file in self.files.iter().filter(|file| file.is_source) {
-            hasher.update(&file.content);
-        }
-        // Without a source, the program is in the other files.
-        if hasher.count() == 0 {
-            hasher.update(&self.archive);
-            for file in &self.files {
-                hasher.update(&file.content);
-            }
-        }
-        let [a, b, c, d, ..] = *hasher.finalize().as_bytes();
-        u32::from_le_bytes([a, b, c, d])
     }
 
     /// Packs the snippet into the single file of its submission. The first line is JSON with the

@@ -1,5 +1,6 @@
 //! Accepts runs without a problem. After this point they are handled as submissions.
 
+mod capacity;
 mod files;
 pub(crate) mod parts;
 mod reading;
@@ -145,12 +146,14 @@ impl Service {
         let (Deadline::Start(max_wait) | Deadline::Answer(max_wait)) = deadline;
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
+        let time_limit = draft.body.snippet.limits.wall;
         let id = match self.run_with_retries(caller, draft, until).await {
             Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,
         };
         drop(reservation);
+        let unfinished_at_start = self.outstanding(caller);
         let left = until.saturating_duration_since(Instant::now());
         let mut ran = self.ran(caller, id, left).await?;
         if ran.status == Status::Judging && matches!(deadline, Deadline::Start(_)) {
@@ -159,6 +162,10 @@ impl Service {
         }
         if ran.status == Status::Done {
             return Ok(Some(ran));
+        }
+        if matches!(deadline, Deadline::Answer(_)) {
+            let unfinished = self.outstanding(caller).max(unfinished_at_start);
+            capacity::warn_of_missed_deadline(unfinished, time_limit, max_wait);
         }
         match self.cancel(caller, id).await {
             Err(Refusal::AlreadyJudged) => self.ran(caller, id, Duration::ZERO).await.map(Some),

@@ -16,10 +16,6 @@ use super::refusal::AdmissionError;
 use super::shedding::{Shedding, Waiting};
 use crate::breaker::Breaker;
 
-/// In a cluster, this many runs of one program go directly into the broker's queue. Further ones
-/// are deferred, unless it is known to be quick, so that other programs can overtake them.
-const DIRECT_RUNS: usize = 2;
-
 /// The retry delay while the drain rate of the queue is unknown.
 const UNMEASURED: Duration = Duration::from_secs(30);
 
@@ -29,6 +25,8 @@ pub struct Admitted {
     /// Whether its tenant or its party has exceeded its fair share. Where jobs are scheduled by
     /// share, others go first.
     pub deferred: bool,
+    /// For a run, the value of [`judging::snippets::Head::may_stop`].
+    pub may_stop: bool,
 }
 
 /// The state that all checks need.
@@ -106,19 +104,17 @@ impl Checks {
         if let Some(breaker) = &mut self.breaker {
             breaker.enter(at.now);
         }
-        let mut deferred = self.is_over_share(config, asking, waiting);
+        let deferred = self.is_over_share(config, asking, waiting);
+        // A stopped trial run would still count towards its party's share, so none would gain.
+        let may_stop = self.has_broker
+            && !submission.extras.leaves_slot
+            && self.load.of_party(whose.party) > 0;
         self.load
             .add(submission.id, *whose, submission.priority, at.now);
-        if let Some(head) = submission.extras.snippet.filter(|_| self.has_broker) {
-            deferred |= self
-                .load
-                .count_slow_run(submission.id, whose.party, head.program)
-                > DIRECT_RUNS;
-        }
         if client.is_run {
             self.load.awaits(submission.id, limits.tenant);
         }
-        Ok(Admitted { deferred })
+        Ok(Admitted { deferred, may_stop })
     }
 
     fn is_over_share(

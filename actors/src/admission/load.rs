@@ -1,7 +1,6 @@
 //! Counts outstanding submissions (accepted and without a verdict) by priority and tenant.
 //! Submissions that are not durable yet are included, so that the next request sees a burst.
 
-use std::collections::HashMap;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,8 +14,6 @@ use super::shedding::Waiting;
 
 /// With this many submissions waiting, all slots are assumed to be busy.
 const BACKLOG: usize = 8;
-/// A run is quick if it ends this soon after its arrival.
-const QUICK: Duration = Duration::from_secs(1);
 
 /// The tenant of a submission, and its party within that tenant.
 #[derive(Clone, Copy)]
@@ -61,10 +58,6 @@ pub(super) struct Load {
     members: BTreeMap<u128, Member>,
     tenants: ByMark<usize>,
     parties: ByMark<usize>,
-    /// The party and program of each run that this gateway admitted.
-    runs: BTreeMap<u128, (Mark, u32)>,
-    /// The number of those runs for each party and program, and whether its last run was quick.
-    programs: HashMap<(Mark, u32), (usize, bool)>,
     low: usize,
     normal: usize,
     high: usize,
@@ -117,20 +110,6 @@ impl Load {
 
     pub(super) fn of_party(&self, party: Mark) -> usize {
         self.parties.get(&party).copied().unwrap_or(0)
-    }
-
-    /// Records the program of the run that was just added. Returns how many runs of that program
-    /// the party has outstanding now, or zero if its last run was quick.
-    pub(super) fn count_slow_run(&mut self, id: SubmissionId, party: Mark, program: u32) -> usize {
-        let key = (party, program);
-        if let Entry::Vacant(unknown) = self.runs.entry(id.number()) {
-            unknown.insert(key);
-            self.programs.entry(key).or_default().0 += 1;
-        }
-        match self.programs.get(&key) {
-            Some((count, false)) => *count,
-            _ => 0,
-        }
     }
 
     /// Records that a client is waiting for the run that was just added.
@@ -251,12 +230,6 @@ impl Load {
                     counts.remove(&mark);
                 }
             }
-        }
-        if let Some(key) = self.runs.remove(&id.number())
-            && let Some((count @ 2.., _)) = self.programs.remove(&key)
-        {
-            let is_quick = now.saturating_sub(member.added_at) < QUICK;
-            self.programs.insert(key, (count - 1, is_quick));
         }
         *self.slot(member.priority) -= 1;
         self.begun -= usize::from(member.has_begun);

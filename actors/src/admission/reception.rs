@@ -81,6 +81,9 @@ impl Reception {
             .map(|key| (submission.tenant.clone(), key, submission.fingerprint()));
         let admitted = self.gate.check(&submission, client)?;
         submission.extras.charge = self.gate.charge_of(client).map(Box::new);
+        if let Some(head) = &mut submission.extras.snippet {
+            head.may_stop = admitted.may_stop;
+        }
         let ticket = Ticket::of(&submission);
         let id = submission.id;
         let seq = self.append(submission, admitted, &ticket, client).await?;

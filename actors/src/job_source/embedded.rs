@@ -25,7 +25,7 @@ use tokio::sync::Notify;
 use super::paused::Paused;
 use super::queue::{Arrival, Join, Queue};
 use super::weighted::Weights;
-use super::{Classify, Job, JobSource, QueueDepth, time_spent};
+use super::{Classify, Job, JobSource, QueueDepth};
 use crate::pool::PoolKind;
 
 /// Attempts before a submission ends as a judge error.
@@ -128,7 +128,7 @@ impl EmbeddedJobSource {
                         let pool = (self.classify)(submission);
                         queue.push(Arrival::of(submission, pool, judgement));
                     }
-                    Event::Judged(report) => queue.forget(report.judgement, time_spent(report)),
+                    Event::Judged(report) => queue.forget(report.judgement),
                     Event::JudgingStarted { .. }
                     | Event::Compiled { .. }
                     | Event::RunJudged { .. }
@@ -152,7 +152,7 @@ fn resumed(store: &Store, classify: &Classify, one: &PendingJudgement) -> Arriva
             priority: one.priority,
             join: Join::InTurn,
             leaves_slot: false,
-            program: None,
+            is_run: false,
             attempt: 1,
         },
     };
@@ -185,7 +185,7 @@ impl JobSource for EmbeddedJobSource {
                 }
                 Ok(None) => {
                     tracing::warn!(%judgement, "a pending submission is not in the store any more");
-                    self.queue.lock().forget(judgement, None);
+                    self.queue.lock().forget(judgement);
                 }
                 Err(error) if error.is_of_a_record() => {
                     tracing::error!(%judgement, %error, "a pending submission is damaged: judge error");
@@ -222,11 +222,23 @@ impl JobSource for EmbeddedJobSource {
         Arc::clone(&self.wake)
     }
 
+    fn should_stop(&self, judgement: JudgementId) -> bool {
+        let mut queue = self.queue.lock();
+        self.follow(&mut queue);
+        queue.should_stop(judgement)
+    }
+
+    fn postpone(&self, job: Job) {
+        let pool = (self.classify)(&job.submission);
+        let arrival = Arrival::of(&job.submission, pool, job.judgement);
+        self.queue.lock().postpone(arrival);
+        self.wake.notify_one();
+    }
+
     fn settle(&self, judgement: JudgementId) {
         let mut queue = self.queue.lock();
-        // The verdict in the log says how long a run took.
         self.follow(&mut queue);
-        queue.forget(judgement, None);
+        queue.forget(judgement);
     }
 
     fn requeue_job(&self, job: Job) {

@@ -1,17 +1,14 @@
 //! The queue of judgements for each pool. Priorities are served 6:3:1, tenants take turns within a
-//! priority, parties within a tenant, and programs among the runs of a party. Pure.
+//! priority, and parties within a tenant. Pure.
 
-use std::collections::HashMap;
 use std::collections::btree_map::{BTreeMap, Entry};
-use std::sync::Arc;
-use std::time::Duration;
 
 use judging::ids::{JudgementId, TenantId};
 use judging::submissions::{Party, Priority, Submission};
 
 use super::QueueDepth;
 use super::parties::{PartyQueues, Ticket};
-use super::programs::ProgramTurns;
+use super::restarts::Restarts;
 use super::shares::{Shares, Turn};
 use super::trials::Trials;
 use super::weighted::{CLASSES, Choice, Weights};
@@ -45,23 +42,6 @@ struct Waiting {
     attempt: u32,
 }
 
-/// Runs that may use each other's turns.
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct RunGroup {
-    pool: usize,
-    class: usize,
-    tenant: TenantId,
-    party: Party,
-    goes_first: bool,
-}
-
-/// What a party's turn is for.
-#[derive(Debug)]
-enum Work {
-    Judgement(Waiting),
-    AnyRun(Arc<RunGroup>),
-}
-
 /// Where a judgement is inserted into the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Join {
@@ -84,8 +64,7 @@ pub(super) struct Arrival {
     pub(super) join: Join,
     /// See [`judging::submissions::Extras::leaves_slot`].
     pub(super) leaves_slot: bool,
-    /// For a run, the hash of its program.
-    pub(super) program: Option<u32>,
+    pub(super) is_run: bool,
     pub(super) attempt: u32,
 }
 
@@ -104,7 +83,7 @@ impl Arrival {
                 false => Join::InTurn,
             },
             leaves_slot: submission.extras.leaves_slot,
-            program: submission.extras.snippet.map(|head| head.program),
+            is_run: submission.is_snippet(),
             attempt: 1,
         }
     }
@@ -116,12 +95,10 @@ pub(super) struct Queue {
     choice: Choice,
     /// Indexed by pool, then priority, then turn. Turns are numbered across all pools, so pools
     /// that are queried together behave like one queue.
-    waiting: [[BTreeMap<Turn, Ticket<Work>>; 3]; 3],
+    waiting: [[BTreeMap<Turn, Ticket<Waiting>>; 3]; 3],
     /// By pool, then by class.
-    parties: [[PartyQueues<Work>; 3]; 3],
-    programs: ProgramTurns<Arc<RunGroup>, JudgementId>,
-    /// The unused turns of each group. Cancelled runs leave more turns than there are runs.
-    turns_by_group: HashMap<Arc<RunGroup>, usize>,
+    parties: [[PartyQueues<Waiting>; 3]; 3],
+    restarts: Restarts,
     trials: Trials,
     /// The number of slots, by pool.
     slots: [usize; 3],
@@ -140,8 +117,7 @@ impl Queue {
             choice: Choice::new(weights),
             waiting: Default::default(),
             parties: Default::default(),
-            programs: ProgramTurns::default(),
-            turns_by_group: HashMap::new(),
+            restarts: Restarts::default(),
             trials: Trials::default(),
             slots: [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted].map(slots),
             depths: [QueueDepth::default(); 3],
@@ -154,7 +130,7 @@ impl Queue {
     pub(super) fn depth(&self) -> QueueDepth {
         let sum = |priority| {
             let queued = self.depths.iter().map(|depth| depth.of(priority));
-            queued.sum::<usize>() + self.trials.held(priority)
+            queued.sum::<usize>() + self.trials.held(priority) + self.restarts.held(priority)
         };
         QueueDepth {
             high: sum(Priority::High),
@@ -181,6 +157,10 @@ impl Queue {
     }
 
     fn insert(&mut self, arrival: Arrival) {
+        // A later attempt may crash the server, which counts against every run that has started.
+        if arrival.is_run && arrival.attempt == 1 {
+            self.restarts.add(&arrival, self.slots[index(arrival.pool)]);
+        }
         let Arrival {
             pool,
             judgement,
@@ -188,7 +168,6 @@ impl Queue {
             party,
             priority,
             join,
-            program,
             attempt,
             ..
         } = arrival;
@@ -206,21 +185,7 @@ impl Queue {
         };
         unknown.insert(place);
         let waiting = self.depth().of(CLASSES[class]);
-        let one = match program.filter(|_| attempt == 1) {
-            None => Work::Judgement(Waiting { judgement, attempt }),
-            Some(program) => {
-                let group = Arc::new(RunGroup {
-                    pool: place.pool,
-                    class,
-                    tenant: tenant.clone(),
-                    party: party.clone(),
-                    goes_first: join == Join::Ahead,
-                });
-                self.programs.add(&group, program, judgement);
-                *self.turns_by_group.entry(Arc::clone(&group)).or_default() += 1;
-                Work::AnyRun(group)
-            }
-        };
+        let one = Waiting { judgement, attempt };
         let (turn, ticket) = match join {
             Join::InTurn | Join::Ahead => (
                 self.shares[class].arrive(&tenant, waiting),
@@ -244,7 +209,7 @@ impl Queue {
         place.waiting = true;
         let place = *place;
         let turn = self.shares[place.class].before_all();
-        let one = Work::Judgement(Waiting { judgement, attempt });
+        let one = Waiting { judgement, attempt };
         self.waiting[place.pool][place.class].insert(turn, Ticket::Job(one));
         self.count(place, 1);
     }
@@ -265,8 +230,7 @@ impl Queue {
             });
             let (_, pool) = fronts.min()?;
             let (turn, ticket) = self.waiting[pool][class].pop_first()?;
-            let work = self.parties[pool][class].serve(ticket);
-            let Some(next) = work.and_then(|work| self.choose(work)) else {
+            let Some(next) = self.parties[pool][class].serve(ticket) else {
                 continue;
             };
             // Skip a judgement that was settled while it waited.
@@ -284,34 +248,28 @@ impl Queue {
         }
     }
 
-    /// Returns the judgement that uses a turn, or `None` if the turn was a cancelled run's.
-    fn choose(&mut self, work: Work) -> Option<Waiting> {
-        let group = match work {
-            Work::Judgement(waiting) => return Some(waiting),
-            Work::AnyRun(group) => group,
-        };
-        let turns = self.turns_by_group.remove(&group)?;
-        if turns > 1 {
-            self.turns_by_group.insert(Arc::clone(&group), turns - 1);
-        }
-        if turns > self.programs.waiting(&group) {
-            return None;
-        }
-        let judgement = self.programs.in_turn(&group, usize::MAX).next()?;
-        self.programs.start(judgement);
-        Some(Waiting {
-            judgement,
-            attempt: 1,
-        })
+    /// Returns whether a run must be stopped if it outlasts its first turn now.
+    pub(super) fn should_stop(&self, judgement: JudgementId) -> bool {
+        self.restarts.should_stop(judgement)
     }
 
-    /// Removes a judgement that has a verdict. A run's program is charged `spent`.
-    pub(super) fn forget(&mut self, judgement: JudgementId, spent: Option<Duration>) {
-        self.programs.finish(judgement, spent);
+    /// Takes back a run that was stopped after its first turn.
+    pub(super) fn postpone(&mut self, arrival: Arrival) {
+        self.known.remove(&key(arrival.judgement));
+        if let Some(next) = self.restarts.stop(arrival) {
+            self.insert(next);
+        }
+    }
+
+    /// Removes a judgement that has a verdict.
+    pub(super) fn forget(&mut self, judgement: JudgementId) {
         if let Some(place) = self.known.remove(&key(judgement))
             && place.waiting
         {
             self.count(place, -1);
+        }
+        if let Some(next) = self.restarts.remove(judgement) {
+            self.insert(next);
         }
         if let Some(next) = self.trials.remove(judgement) {
             self.insert(next);

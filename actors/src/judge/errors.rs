@@ -28,6 +28,9 @@ pub(crate) enum AttemptError {
     /// The pool no longer leases slots.
     #[error("the pool is closed")]
     Closed,
+    /// A run has outlasted its first turn while others wait. This does not count as an attempt.
+    #[error("the run was stopped after its first turn")]
+    Stopped,
 }
 
 /// A failure to reach a verdict, classified by whether a retry can help.

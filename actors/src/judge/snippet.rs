@@ -97,7 +97,7 @@ pub(super) async fn judge(
         test_report: test_report.filter(|_| !snippet.ignores_test_report),
         is_script: toolchain.language().is_script(),
     };
-    let runs = running.all(env).await?;
+    let runs = running.all(env, job).await?;
     if runs.iter().any(|run| run.verdict == Verdict::Mle)
         && let Some(asked_bytes) = snippet.limits.memory_bytes
         && let Some(shortfall) = lease.pool().memory_offer().shortfall(asked_bytes, 1)

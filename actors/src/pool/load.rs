@@ -1,6 +1,8 @@
-//! A pool's recent load, for the autoscaler: how long jobs waited and how long they took. Pure.
+//! A pool's recent load: how long jobs waited and how long they took. Pure.
 
 use std::time::Duration;
+
+use super::turn_lengths::TurnLengths;
 
 /// How many wait times are kept. This is enough for a 95th percentile over a few seconds on a busy
 /// machine, and uses only a few kilobytes.
@@ -15,6 +17,7 @@ pub(crate) struct Load {
     waits: Vec<Duration>,
     service: Option<Duration>,
     cold_start: Option<Duration>,
+    pub(crate) turn_lengths: TurnLengths,
 }
 
 /// The load of one interval.

@@ -115,6 +115,14 @@ impl JobSource for MemoryJobs {
         Arc::clone(&self.wake)
     }
 
+    fn should_stop(&self, _: JudgementId) -> bool {
+        false
+    }
+
+    fn postpone(&self, job: Job) {
+        self.push(job);
+    }
+
     fn settle(&self, judgement: JudgementId) {
         self.settled.lock().push(judgement);
     }

@@ -1,6 +1,6 @@
 //! Handles dead letters, which are jobs that no judgehost judged. A job that a judgehost could not
 //! start goes to another judgehost, or is requeued later. A job that has used up its deliveries
-//! ends as a judge error.
+//! ends as a judge error. A run that was stopped after its first turn is requeued in its turn.
 //!
 //! **Invariants**: a job is never failed while a judgehost is working on it. The sweeper ignores
 //! jobs that are held here. A job that a judgehost passes on counts only if its submission was
@@ -20,6 +20,7 @@ use lapin::types::FieldTable;
 
 use super::leader::can_lead;
 use super::members::FORGET_AFTER;
+use super::restarts::Restarts;
 use super::sweeping::publish_end;
 use super::{ClusterLanguages, Members};
 use crate::broker::start_consumer;
@@ -46,9 +47,10 @@ const HELD_AT_MOST: Duration = Duration::from_secs(1200);
 const UNKNOWN_FOR: Millis = 300_000;
 
 pub(super) async fn run(shared: &Arc<Shared>, members: &Members, languages: &ClusterLanguages) {
+    let restarts = Restarts::default();
     loop {
         let connection = shared.broker.shared().await;
-        if let Err(error) = consume(shared, members, languages, &connection).await {
+        if let Err(error) = consume(shared, members, languages, &restarts, &connection).await {
             tracing::debug!(%error, "lost the connection to the dead-letter queue");
             // The queue may have been deleted. Dead letters wait in quarantine until it exists
             // again.
@@ -65,6 +67,7 @@ async fn consume(
     shared: &Arc<Shared>,
     members: &Members,
     languages: &ClusterLanguages,
+    restarts: &Restarts,
     connection: &Connection,
 ) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
@@ -80,7 +83,7 @@ async fn consume(
         tokio::select! {
             delivery = dead.next() => {
                 let Some(delivery) = delivery else { return Ok(()) };
-                handling.push(settle(shared, members, languages, delivery?));
+                handling.push(settle(shared, members, languages, restarts, delivery?));
             }
             Some(settled) = handling.next() => settled?,
         }
@@ -92,9 +95,10 @@ async fn settle(
     shared: &Arc<Shared>,
     members: &Members,
     languages: &ClusterLanguages,
+    restarts: &Restarts,
     delivery: Delivery,
 ) -> Result<(), lapin::Error> {
-    let handled = handle(shared, members, languages, &delivery);
+    let handled = handle(shared, members, languages, restarts, &delivery);
     if tokio::time::timeout(HELD_AT_MOST, handled).await.is_ok() {
         let settled = delivery.acker.ack(BasicAckOptions::default());
         return settled.await.map(drop);
@@ -111,6 +115,7 @@ async fn handle(
     shared: &Arc<Shared>,
     members: &Members,
     languages: &ClusterLanguages,
+    restarts: &Restarts,
     delivery: &Delivery,
 ) {
     let kind = delivery.properties.kind().as_ref();
@@ -134,6 +139,9 @@ async fn handle(
     }
     match known(shared, &envelope).await {
         Known::Accepted if passed.is_paused => resume(shared, judgement, *envelope, passed).await,
+        Known::Accepted if passed.is_stopped => {
+            restart(shared, members, restarts, judgement, *envelope, passed).await;
+        }
         Known::Accepted => {
             find_another(shared, members, languages, judgement, *envelope, passed).await;
         }
@@ -216,6 +224,28 @@ async fn resume(
     hand_over(shared, judgement, envelope, passed).await;
 }
 
+/// Holds a stopped run until its turn, and requeues it.
+async fn restart(
+    shared: &Arc<Shared>,
+    members: &Members,
+    restarts: &Restarts,
+    judgement: JudgementId,
+    envelope: Envelope,
+    passed: Passed,
+) {
+    let turn = restarts.wait_for_turn(shared, members, judgement, envelope.head());
+    if !turn.await {
+        return;
+    }
+    hand_over(shared, judgement, envelope, passed).await;
+    // The sweeper must learn that the job is now the newest in its queue. It takes the oldest for
+    // lost while other stopped runs are on their way to a gateway.
+    let released = StreamMessage::Released(vec![judgement.submission]);
+    if let Err(error) = shared.confirmed(&released, "ev.released").await {
+        tracing::warn!(%judgement, %error, "failed to report a restarted run; it may run twice");
+    }
+}
+
 /// Holds a job until another judgehost can take it, or fails it if none ever will.
 async fn find_another(
     shared: &Arc<Shared>,
@@ -267,7 +297,12 @@ async fn hand_over(
 ) {
     let destination = (shared.route)(envelope.head());
     let pool = destination.pool;
+    let own_queue = JobQueue::of(pool, envelope.head());
+    let is_stopped = std::mem::take(&mut passed.is_stopped);
+    passed.is_restarted |= is_stopped;
     let priority = match passed.lack {
+        // The run was stopped so that the others in its queue go first.
+        _ if is_stopped => own_queue.priority,
         // The job has already waited its turn. At the end of its queue it would wait again for each
         // host that cannot judge it.
         Lack::Ability => Priority::High,
@@ -280,7 +315,7 @@ async fn hand_over(
     };
     let queue = JobQueue {
         priority,
-        ..JobQueue::of(pool, envelope.head())
+        ..own_queue
     };
     let key = match passed.next_queue() {
         Origin::Job => queue.name(&shared.topology),

@@ -92,7 +92,6 @@ impl Releasing<'_> {
         let room = Room {
             places,
             trials: slots_for_trials(slots),
-            slots,
         };
         let leads = self.leading.is_leader(self.shared.now());
         // Thousands of submissions may wait for one paused problem.

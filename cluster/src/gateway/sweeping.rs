@@ -156,7 +156,8 @@ impl<'a> Sweeping<'a> {
                 self.sweep(due).await;
             }
             let topology = &self.shared.topology;
-            let deferred = self.shared.turns.waiting();
+            let mut deferred = self.shared.turns.waiting();
+            deferred.extend(self.held_runs(members).into_iter().map(|queue| (queue, 1)));
             self.gauges
                 .sample(&channel, topology, members, &deferred, now)
                 .await?;
@@ -166,6 +167,19 @@ impl<'a> Sweeping<'a> {
             // Limits the sweep rate, however fast the log grows.
             tokio::time::sleep(EVERY / 2).await;
         }
+    }
+
+    /// Returns the queue of each run that a gateway holds, usually until it may restart.
+    fn held_runs(&self, members: &Members) -> Vec<JobQueue> {
+        let mut queues = Vec::new();
+        members.each(|member| {
+            if member.role == Role::Gateway {
+                let held = member.state.resting.iter();
+                queues.extend(held.filter_map(|id| self.due.get(id).copied()));
+            }
+        });
+        queues.retain(|queue: &JobQueue| queue.of_runs);
+        queues
     }
 
     /// Processes the events that were logged since the last call.
@@ -318,7 +332,7 @@ fn for_each_pending(
 }
 
 /// Whether a judgement may still need a verdict. An erasure or a snapshot ends it without an event.
-fn is_pending(store: &Store, id: JudgementId) -> bool {
+pub(super) fn is_pending(store: &Store, id: JudgementId) -> bool {
     store.has_submission(id.submission).unwrap_or(true) && !store.has_verdict(id).unwrap_or(false)
 }
 

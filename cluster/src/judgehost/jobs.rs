@@ -18,12 +18,13 @@ use tokio::sync::{Notify, watch};
 
 use super::link::PULLS;
 use super::outbox::Outbox;
+use super::passing::PreparingGuard;
 use super::pull::fetch;
-use super::shared::{Differences, HasLanguage, Lacks, SelfTest, Shared};
+use super::shared::{Differences, HasLanguage, Lacks, Place, SelfTest, Shared};
 use super::shelf::Shelf;
 use crate::broker::Broker;
 use crate::publisher::Publisher;
-use crate::topology::Topology;
+use crate::topology::{JobQueue, Topology};
 use crate::transfer::Transfer;
 
 /// The dependencies and settings of a judgehost in a cluster.
@@ -219,6 +220,31 @@ impl JobSource for AmqpJobs {
         if let Some(held) = self.shared.state.lock().held.get_mut(&judgement) {
             held.lacked_memory = true;
         }
+    }
+
+    fn should_stop(&self, judgement: JudgementId) -> bool {
+        let state = self.shared.state.lock();
+        let Some(held) = state.held.get(&judgement) else {
+            return false;
+        };
+        let run = held.envelope.head();
+        let may_stop = run.extras.snippet.is_some_and(|head| head.may_stop);
+        let is_first_turn = held.attempt == 1 && !held.passed.is_restarted;
+        let has_backlog = state.ready_in(Place::Jobs(JobQueue::of(held.pool, run))) > 0;
+        may_stop && is_first_turn && has_backlog
+    }
+
+    fn postpone(&self, job: Job) {
+        let guard = PreparingGuard::begin(&self.shared, job.judgement);
+        let Some(mut held) = self.shared.state.lock().held.remove(&job.judgement) else {
+            return;
+        };
+        held.passed.is_stopped = true;
+        let message = self
+            .shared
+            .passed(job.judgement, &held.envelope, &held.passed);
+        self.shared.hand_on(guard, message, held.acker);
+        self.shared.wake.notify_one();
     }
 
     fn settle(&self, judgement: JudgementId) {

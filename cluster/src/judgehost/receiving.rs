@@ -147,6 +147,7 @@ impl Arrived {
                 let held = Held {
                     acker: self.acker,
                     envelope: self.envelope,
+                    pool: self.pool,
                     origin: self.origin,
                     passed: self.passed,
                     attempt: job.attempt,
@@ -157,7 +158,7 @@ impl Arrived {
                 if let Some(traceparent) = &held.envelope.traceparent {
                     tracing::info!(%judgement, traceparent, "received a job that belongs to a trace");
                 }
-                let older = shared.state.lock().hold(self.pool, job, held);
+                let older = shared.state.lock().hold(job, held);
                 older.into_iter().for_each(|one| shared.acknowledge(one));
                 if shared.is_stopping() {
                     shared.requeue_unstarted();

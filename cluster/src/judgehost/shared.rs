@@ -56,6 +56,8 @@ pub type SelfTest = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Sen
 pub(super) struct Held {
     pub(super) acker: Acker,
     pub(super) envelope: Arc<Envelope>,
+    /// The pool from whose queues it was pulled.
+    pub(super) pool: PoolKind,
     pub(super) origin: Origin,
     /// The job's history of being passed on.
     pub(super) passed: Passed,
@@ -206,10 +208,11 @@ impl State {
 
     /// Holds a delivery. If the judgement is already held, only replaces its acknowledgement handle
     /// and returns the old one, which the caller must acknowledge.
-    pub(super) fn hold(&mut self, pool: PoolKind, job: Job, new: Held) -> Option<Acker> {
+    pub(super) fn hold(&mut self, job: Job, new: Held) -> Option<Acker> {
         if let Some(held) = self.held.get_mut(&job.judgement) {
             return Some(std::mem::replace(&mut held.acker, new.acker));
         }
+        let pool = new.pool;
         self.held.insert(job.judgement, new);
         self.unstarted.push_back((pool, job));
         None

@@ -6,14 +6,11 @@
 //!
 //! **Invariants**: a gateway never releases a submission twice. The tenant with the fewest
 //! unfinished jobs goes first, within a tenant the party with the fewest, and then the oldest
-//! submission, except that the runs of a party take turns by program. A waiting submission is
-//! removed only when it has a job or a verdict.
+//! submission. A waiting submission is removed only when it has a job or a verdict.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
-use std::time::Duration;
 
-use actors::job_source::ProgramTurns;
 use judging::ids::{SubmissionId, TenantId};
 use judging::submissions::{Party, Submission};
 
@@ -52,9 +49,6 @@ pub struct Room {
     pub places: usize,
     /// How many trial runs of one party may have a job at the same time.
     pub trials: usize,
-    /// How many runs of one slow program may have a job at the same time. More would wait in the
-    /// queue, where no other program can overtake them.
-    pub slots: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -86,7 +80,6 @@ pub struct Deferral<Q, N> {
     of_claim: HashMap<Claim, usize>,
     /// The number of entries per tenant.
     held: HashMap<TenantId, usize>,
-    programs: ProgramTurns<Claim, SubmissionId>,
     arrivals: u64,
 }
 
@@ -99,21 +92,12 @@ impl<Q, N> Default for Deferral<Q, N> {
             of_tenant: HashMap::new(),
             of_claim: HashMap::new(),
             held: HashMap::new(),
-            programs: ProgramTurns::default(),
             arrivals: 0,
         }
     }
 }
 
 impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
-    /// Records the program of a run, before [`Self::direct`] or [`Self::deferred`].
-    pub fn note_program(&mut self, submission: &Submission) {
-        if let Some(head) = submission.extras.snippet {
-            self.programs
-                .add(&Claim::of(submission), head.program, submission.id);
-        }
-    }
-
     /// Records a submission whose job was queued immediately.
     pub fn direct(&mut self, id: SubmissionId, claim: &Claim) {
         if !self.entries.contains_key(&id) {
@@ -148,9 +132,8 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
         }
     }
 
-    /// Records that a submission has a verdict. A run's program is charged `spent`.
-    pub fn judged(&mut self, id: SubmissionId, spent: Option<Duration>) {
-        self.programs.finish(id, spent);
+    /// Records that a submission has a verdict.
+    pub fn judged(&mut self, id: SubmissionId) {
         self.leave(id);
         self.comes_back(id);
     }
@@ -187,7 +170,6 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
             return;
         };
         entry.is_chosen = false;
-        self.programs.put_back(id);
         let entry = entry.clone();
         self.enqueue(id, &entry);
         self.comes_back(id);
@@ -228,18 +210,11 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
                     .values()
                     .filter_map(|id| self.entries.get_key_value(id));
                 let (id, entry) = entries.find(|(_, entry)| may(&entry.note))?;
-                let id = match self.programs.contains(*id) {
-                    false => *id,
-                    true => self.programs.in_turn(claim, room.slots).find(|id| {
-                        let entry = self.entries.get(id);
-                        entry.is_some_and(|it| it.queue == queue && may(&it.note))
-                    })?,
-                };
                 let order = (
                     count(&self.of_tenant, &claim.tenant),
                     own,
                     entry.arrival,
-                    id,
+                    *id,
                 );
                 (room.places > 0 || entry.is_within_share).then_some(order)
             });
@@ -275,7 +250,6 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
     }
 
     fn goes_out(&mut self, id: SubmissionId, claim: Claim) {
-        self.programs.start(id);
         if let std::collections::hash_map::Entry::Vacant(free) = self.out.entry(id) {
             *self.of_tenant.entry(claim.tenant.clone()).or_default() += 1;
             *self.of_claim.entry(claim.clone()).or_default() += 1;
@@ -331,11 +305,7 @@ mod tests {
     }
 
     fn room(places: usize) -> Room {
-        Room {
-            places,
-            trials: 2,
-            slots: 3,
-        }
+        Room { places, trials: 2 }
     }
 
     fn chosen(deferral: &mut Deferral<u8, &'static str>, most: usize) -> Vec<u128> {
@@ -369,8 +339,8 @@ mod tests {
         deferral.released(id(10));
         deferral.deferred(id(10), &tenant("flood"), 0, "here");
         assert!(!deferral.holds(id(10)), "it has its job");
-        deferral.judged(id(10), None);
-        deferral.judged(id(10), None);
+        deferral.judged(id(10));
+        deferral.judged(id(10));
         assert_eq!(deferral.of_tenant[&tenant("flood").tenant], 13);
     }
 
@@ -392,7 +362,7 @@ mod tests {
             deferral.deferred(id(number), &team("otters", false), 0, "here");
         }
         assert_eq!(chosen(&mut deferral, 0), [0u128; 0]);
-        deferral.judged(id(0), None);
+        deferral.judged(id(0));
         assert_eq!(chosen(&mut deferral, 0), [1]);
     }
 
@@ -403,7 +373,7 @@ mod tests {
             deferral.deferred(id(number), &team("otters", true), 0, "here");
         }
         assert_eq!(chosen(&mut deferral, 9), [0, 1]);
-        deferral.judged(id(1), None);
+        deferral.judged(id(1));
         assert_eq!(chosen(&mut deferral, 9), [2]);
     }
 
@@ -419,7 +389,7 @@ mod tests {
                     0 => deferral.direct(id(number), &whose),
                     1 => deferral.deferred(id(number), &whose, queue, ()),
                     2 => deferral.released(id(number)),
-                    3 => deferral.judged(id(number), None),
+                    3 => deferral.judged(id(number)),
                     4 => drop(deferral.choose(queue, room(2), |()| true)),
                     _ => deferral.put_back(id(number)),
                 }

@@ -86,6 +86,12 @@ pub struct Passed {
     /// The judgehosts in `unable` then do not start it again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_memory: bool,
+    /// Whether it was passed on because it is a run that has outlasted its first turn.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_stopped: bool,
+    /// Whether a gateway has queued it again after that. It is not stopped a second time.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_restarted: bool,
 }
 
 impl Passed {

@@ -3,7 +3,6 @@
 
 use std::collections::HashMap;
 
-use actors::job_source::time_spent;
 use judging::ids::SubmissionId;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
@@ -34,7 +33,6 @@ impl Turns {
                 continue;
             };
             let claim = Claim::of(&submission);
-            core.note_program(&submission);
             match note {
                 Some(note) => core.deferred(id, &claim, queue_of(&submission, route), note),
                 None => core.direct(id, &claim),
@@ -49,7 +47,6 @@ impl Turns {
         match message {
             StreamMessage::Accepted(envelope) => {
                 let (id, head) = (envelope.id(), envelope.head());
-                self.core.lock().note_program(head);
                 if envelope.deferred {
                     let (queue, note) = (queue_of(head, route), envelope.job_note());
                     self.core.lock().deferred(id, &Claim::of(head), queue, note);
@@ -58,11 +55,7 @@ impl Turns {
                 }
             }
             StreamMessage::Judged(judged) => {
-                let (id, spent) = (
-                    judged.report.judgement.submission,
-                    time_spent(&judged.report),
-                );
-                self.core.lock().judged(id, spent);
+                self.core.lock().judged(judged.report.judgement.submission);
             }
             StreamMessage::Released(_)
             | StreamMessage::Results(_)

@@ -160,11 +160,14 @@ fn a_run_that_starts_late_is_answered_before_its_client_leaves() {
         open.post(ROUTES[0], &body)
     };
     std::thread::scope(|scope| {
-        scope.spawn(|| sleep(15, 50));
+        scope.spawn(|| sleep(14, 50));
         let newest = || open.get("/judge0/submissions")["submissions"][0].clone();
         until("it runs", || newest()["status"]["id"] == 2);
-        // Its deadline is after 16 s. It starts after 15 s, and would succeed after 22 s.
+        // Its deadline is after 16 s. It gets the slot after 14 or 15 s, and needs 7 s.
         assert_eq!(sleep(7, 8).status, 504);
+    });
+    until("the log says how many slots are needed", || {
+        open.server.log().contains(r#""slots_needed":2"#)
     });
 }
 

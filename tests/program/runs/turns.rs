@@ -17,27 +17,41 @@ const SYNCHRONOUS: &str = r#"
 "#;
 
 #[test]
-fn a_correct_program_overtakes_the_tests_of_one_that_hangs() {
+fn quick_runs_overtake_hanging_ones_whatever_their_sources_are() {
     let open = Open::only("bash", &["pools.container.max_concurrent=1"]);
     let hangs = |test: u32| {
-        merged(
-            bash("sleep 50"),
-            &json!({"stdin": test.to_string(), "wallTimeLimitMs": 1000}),
-        )
+        let run = bash(&format!("sleep 50 # {test}"));
+        merged(run, &json!({"wallTimeLimitMs": 4000}))
     };
-    let hanging = open.batch("runs", (0..30).map(hangs));
-    for id in open.batch("runs", vec![bash("true"); 10]) {
-        assert_eq!(open.ended(&id)["outcome"], "OK");
-    }
-    assert_eq!(
-        open.get(&format!("/api/v1/runs/{}", hanging[7]))["status"],
-        "queued"
-    );
-    // The turns of cancelled runs neither block nor lose the remaining run.
-    for id in &hanging[..29] {
+    let hanging = open.batch("runs", (0..10).map(hangs));
+    assert_eq!(open.run(&bash("true"))["outcome"], "OK");
+    let has_ended = |id: &&String| open.get(&format!("/api/v1/runs/{id}"))["status"] == "done";
+    assert!(hanging.iter().filter(has_ended).count() <= 4);
+
+    // Cancelled runs do not block the last one, which gets its whole limit.
+    for id in &hanging[..9] {
         open.ask(&format!("POST /api/v1/submissions/{id}/cancel"));
     }
-    assert_eq!(open.ended(&hanging[29])["outcome"], "TLE");
+    let last = open.ended(&hanging[9]);
+    assert_eq!(last["outcome"], "TLE");
+    assert!(last["wallMs"].as_f64().unwrap() >= 4000.0, "{last}");
+}
+
+#[test]
+fn a_stopped_run_starts_again_without_the_traces_of_its_first_turn() {
+    let open = Open::only("bash", &["pools.container.max_concurrent=1"]);
+    let counts = |number: u32| {
+        let run = bash("cat >> seen; cat seen; sleep 2; echo ' end'");
+        merged(run, &json!({"stdin": number.to_string()}))
+    };
+    for (number, id) in open.batch("runs", (0..3).map(counts)).iter().enumerate() {
+        let expected = json!({"outcome": "OK", "stdout": format!("{number} end\n")});
+        has(&open.ended(id), &expected);
+    }
+    let metrics = open.ask("GET /metrics").text;
+    let mut lines = metrics.lines();
+    let stopped = lines.find_map(|line| line.strip_prefix("gavel_runs_stopped_total "));
+    assert!(matches!(stopped, Some("1" | "2" | "3")), "{stopped:?}");
 }
 
 /// Sends a request without reading the response. Returns the connection and the id of the new run.

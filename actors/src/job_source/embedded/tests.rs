@@ -336,3 +336,69 @@ async fn the_trial_runs_of_a_team_leave_a_slot_free() {
         assert_eq!(source.depth().total(), 0);
     }
 }
+
+/// Accepts runs of one user.
+async fn accept_runs(store: &Store, numbers: std::ops::RangeInclusive<u64>, user: &str) {
+    let events = numbers.map(|number| {
+        let mut run = submission(number, user);
+        run.extras.snippet = Some(judging::snippets::Head::default());
+        Event::SubmissionAccepted(Box::new(run))
+    });
+    let appended = store.log().append(events.collect());
+    appended.await.expect("it appends");
+}
+
+/// Gives the next runs their first turn, which they all outlast.
+fn stop_next(source: &EmbeddedJobSource, count: usize) {
+    for _ in 0..count {
+        let job = source.take(&ALL).expect("a job");
+        assert!(source.should_stop(job.judgement));
+        source.postpone(job);
+    }
+}
+
+#[tokio::test]
+async fn new_run_waits_for_one_stopped_run_on_each_slot() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let source = source(&store);
+    accept_runs(&store, 1..=6, "ada").await;
+    stop_next(&source, 6);
+    accept_runs(&store, 7..=7, "ada").await;
+    assert_eq!((source.waiting(&ALL), source.depth().normal), (4, 7));
+    assert_eq!(taken(&source), [1, 2, 3, 7].map(|run| (first(run), 1)));
+    assert!(!source.should_stop(first(1)), "it has had its short turn");
+
+    // Neither a new run nor a held one makes room by ending.
+    source.settle(first(7));
+    source.settle(first(4));
+    assert_eq!(taken(&source), []);
+    for (ended, next) in [(2, 5), (5, 6)] {
+        source.settle(first(ended));
+        assert_eq!(taken(&source), [(first(next), 1)]);
+    }
+    assert_eq!(source.depth().total(), 0);
+}
+
+#[tokio::test]
+async fn run_is_stopped_only_for_the_backlog_of_its_own_party() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let source = source(&store);
+    accept_runs(&store, 1..=3, "ada").await;
+    accept_runs(&store, 4..=7, "bob").await;
+    assert!(!source.should_stop(first(1)));
+    assert!(source.should_stop(first(4)));
+}
+
+#[tokio::test]
+async fn run_that_is_cancelled_while_it_stops_does_not_restart() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    let source = source(&store);
+    accept_runs(&store, 1..=4, "ada").await;
+    let job = source.take(&ALL).expect("a job");
+    source.settle(job.judgement);
+    source.postpone(job);
+    assert_eq!(taken(&source), [2, 3, 4].map(|run| (first(run), 1)));
+}

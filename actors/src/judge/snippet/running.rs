@@ -14,9 +14,11 @@ use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
     BOX_DIR, BackendError, Content, FURNISHED_DIR, Limits, PlacedFile, Policy, Run, Sandbox,
 };
+use tokio::time::{Instant, sleep};
 
 use super::reports::{Reports, bytes};
 use super::{returned, unit_tests};
+use crate::job_source::Job;
 use crate::judge::Environment;
 use crate::judge::errors::AttemptError;
 use crate::judge::evidence::{enforced_limits, evidence};
@@ -65,8 +67,12 @@ pub(super) fn in_working_directory(mut plan: RunPlan) -> RunPlan {
 }
 
 impl Running<'_> {
-    /// A report for each input.
-    pub(super) async fn all(&self, env: &Environment) -> Result<Vec<RunReport>, AttemptError> {
+    /// Returns a report for each input, unless the run is stopped after its first turn.
+    pub(super) async fn all(
+        &self,
+        env: &Environment,
+        job: &Job,
+    ) -> Result<Vec<RunReport>, AttemptError> {
         let (pool, inputs) = (self.lease.pool(), self.snippet.inputs.len());
         let memory_bytes = pool.memory_of(&[self.limits.memory_bytes], false);
         let _memory = self.lease.memory(memory_bytes).await;
@@ -92,12 +98,23 @@ impl Running<'_> {
             let mut sandbox = self.sandbox(lease).await?;
             self.work(&mut sandbox, &reports, Some(first)).await
         });
+        let began = Instant::now();
+        let turn = pool.load(|load| load.turn_lengths.of(&job.submission));
+        // The question is asked only once, so that a run loses no more work than one turn.
+        let must_stop = async {
+            sleep(turn).await;
+            env.jobs.should_stop(job.judgement)
+        };
         tokio::select! {
             biased;
             done = own => done?,
+            true = must_stop => return Err(AttemptError::Stopped),
             never = helpers, if inputs > 1 => never,
         }
         let runs = reports.finish();
+        let has_timed_out = runs.iter().any(|run| run.verdict == Verdict::Tle);
+        let took = (!has_timed_out).then(|| began.elapsed());
+        pool.load(|load| load.turn_lengths.record(&job.submission, took));
         let is_quiet = |run: &RunReport| matches!(run.verdict, Verdict::Ac | Verdict::Wa);
         if runs.iter().all(is_quiet) && !self.keeps_work() {
             self.lease.keep(self.identity, sandbox);

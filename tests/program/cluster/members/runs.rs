@@ -4,8 +4,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::cluster::fixture::Fixture;
 use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::environments::{env, module_folder};
 use crate::common::http::{ask, get, post};
 use crate::common::receiver::{FAILS, OK, Receiver};
@@ -71,7 +71,7 @@ fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
         member
     };
     let mut first = gateway("g1");
-    first.logs("leads", crate::cluster::fixture::WAIT_TIMEOUT);
+    first.logs("leads", WAIT_TIMEOUT);
     let second = gateway("g2");
     assert_eq!(
         post(
@@ -124,15 +124,11 @@ fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
     std::fs::write(dir.path().join("lock.toml"), &exported).unwrap();
     gavel(&host.start.data, "add --file lock.toml");
     assert_eq!(gavel(&host.start.data, "export"), exported);
-    within(
-        "the environment is announced",
-        crate::cluster::fixture::WAIT_TIMEOUT,
-        || {
-            let listed = get(gateway.url(), "/api/v1/languages").json();
-            let mut all = listed["languages"].as_array().unwrap().iter();
-            all.any(|it| it["id"] == "lib" && it["state"] == "on")
-        },
-    );
+    within("the environment is announced", WAIT_TIMEOUT, || {
+        let listed = get(gateway.url(), "/api/v1/languages").json();
+        let mut all = listed["languages"].as_array().unwrap().iter();
+        all.any(|it| it["id"] == "lib" && it["state"] == "on")
+    });
     let body = json!({"language": "lib", "source": "import answer; print(answer.VALUE)"});
     for round in 0..4 {
         if round == 3 {
@@ -146,14 +142,46 @@ fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
 #[test]
 fn a_program_that_hangs_is_overtaken_although_queues_keep_their_order() {
     let fixture = Fixture::new();
-    let (gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
-    let hangs = json!({"language": "bash", "source": "sleep 50", "wallTimeLimitMs": 1000});
-    let batch = json!({"items": vec![hangs; 60]});
-    let hanging = post(gateway.url(), "/api/v1/runs/batch", &batch, &[]).json();
-    for id in [(); 4].map(|()| submit_run(&gateway, "a")) {
-        assert_eq!(stdout(&gateway, &id), "a");
+    let [first, second] = ["g1", "g2"].map(|name| fixture.start(fixture.member("gateway", name)));
+    let mut start = fixture.member("judgehost", "j1");
+    let one_slot = ["--set", "pools.container.max_concurrent=1"];
+    start.arguments.extend(one_slot.map(str::to_owned));
+    let host = fixture.start(start);
+    [&first, &second, &host].into_iter().for_each(Member::ready);
+
+    let hangs = |test: u32| {
+        let source = format!("sleep 50 # {test}");
+        json!({"language": "bash", "source": source, "wallTimeLimitMs": 3000})
+    };
+    let mut items = Vec::from_iter((0..12).map(hangs));
+    items.push(json!({"language": "bash", "source": "sleep 2; echo -n slow"}));
+    let batch = json!({"items": items});
+    let batch = post(first.url(), "/api/v1/runs/batch", &batch, &[]).json();
+    let items = batch["items"].as_array().unwrap();
+    let ids = Vec::from_iter(items.iter().map(|item| item["id"].as_str().unwrap()));
+    let state = |id: &str| get(second.url(), &format!("/api/v1/runs/{id}")).json();
+    let count_ended = || {
+        ids.iter()
+            .filter(|id| state(id)["status"] == "done")
+            .count()
+    };
+
+    let quick = submit_run(&second, "a");
+    within("the quick run ends", WAIT_TIMEOUT, || {
+        stdout(&second, &quick) == "a"
+    });
+    assert!(count_ended() <= 6, "{}", count_ended());
+    within("held runs count as demand", WAIT_TIMEOUT, || {
+        first.metric("gavel_pool_deferred") > 0.0
+    });
+
+    within("all runs end", WAIT_TIMEOUT * 2, || count_ended() == 13);
+    for id in &ids[..12] {
+        assert_eq!(state(id)["outcome"], "TLE");
     }
-    let last = hanging["items"][59]["id"].as_str().unwrap();
-    let last = get(gateway.url(), &format!("/api/v1/runs/{last}")).json();
-    assert_eq!(last["status"], "queued");
+    assert_eq!(state(ids[12])["stdout"], "slow");
+    assert!(host.metric("gavel_runs_stopped_total") <= 13.0);
+    for gateway in [&first, &second] {
+        assert_eq!(gateway.metric("gavel_jobs_resent_total"), 0.0);
+    }
 }
