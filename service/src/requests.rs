@@ -12,6 +12,7 @@ mod responses;
 mod steps;
 
 pub use self::guard::WriteGuard;
+pub(crate) use self::guard::claim_key;
 pub use self::keys::{Claim, Fingerprint, IdempotencyKey};
 pub use self::resources::Resource;
 pub use self::responses::{Replay, StoredResponse};

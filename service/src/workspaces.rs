@@ -24,6 +24,7 @@ use workspaces::state::{Head, Workspace, contender};
 use self::views::{JobView, WorkspaceView};
 use super::{Caller, Refusal, Role, Scope, Service};
 use crate::paging::{Page, PageQuery};
+use crate::requests::claim_key;
 
 /// The maximum number of ended workspaces in a list.
 const LISTED: usize = 100;
@@ -170,7 +171,7 @@ impl Service {
     /// host may act even if its response is lost.
     async fn order_once(&self, head: &Head, order: HostOrder) -> Result<(), Refusal> {
         self.directory().check_host(head)?;
-        self.claim_key().await?;
+        claim_key(&self.workspaces.records).await?;
         Ok(self.directory().order(head, order).await?)
     }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use judging::records::commits::{CommitId, REVISIONS};
-use store::records::{CommitHook, RecordError, Transaction, with_hook};
+use store::records::{CommitHook, RecordError, Records, Transaction, with_hook};
 
 use super::steps::KEY_ID;
 use super::{IdempotencyKey, Resource};
@@ -75,7 +75,8 @@ impl WriteGuard {
     /// Claims the key of a request that succeeded without a commit, so that a late retry does not
     /// act on a newer state.
     pub async fn claim_key(self: &Arc<Self>) {
-        if let Err(error) = with_hook(Arc::<Self>::clone(self), self.service.claim_key()).await {
+        let claim = claim_key(&self.service.requests.records);
+        if let Err(error) = with_hook(Arc::<Self>::clone(self), claim).await {
             tracing::debug!(%error, "an idempotency key was not claimed");
         }
     }
@@ -145,10 +146,8 @@ impl CommitHook for WriteGuard {
     }
 }
 
-impl Service {
-    /// Claims the idempotency key of the current request now. Call it before an action that is no
-    /// commit and must not be repeated.
-    pub(crate) async fn claim_key(&self) -> Result<(), Refusal> {
-        retrying(|| async { Ok(self.requests.records.commit_hook().await?) }).await
-    }
+/// Claims the idempotency key of the current request now. Call it before an action that is no
+/// commit and must not be repeated.
+pub(crate) async fn claim_key(records: &Records) -> Result<(), Refusal> {
+    retrying(|| async { Ok(records.commit_hook().await?) }).await
 }

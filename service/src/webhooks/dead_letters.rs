@@ -13,6 +13,7 @@ use super::records::{DEAD_LETTERS, TENANT_WEBHOOKS, webhooks_of};
 use super::sending::Letter;
 use crate::commands::retrying;
 use crate::paging::{Page, PageQuery};
+use crate::requests::claim_key;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -78,7 +79,7 @@ impl Service {
         let tenant = managed_tenant(caller, Scope::Submit)?;
         let (key, find) = (key(tenant, id), || self.dead_letter(tenant, id));
         let dead = find()?.ok_or(Refusal::NoSuch("dead letter"))?;
-        self.claim_key().await?;
+        claim_key(&self.webhooks.records).await?;
         let sent = self.send(&dead.letter).await;
         if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
             self.webhooks.records.delete(&key).await?;
