@@ -222,7 +222,7 @@ fn serve_packages(
     trials.enable(Arc::clone(members), Arc::clone(speak));
     state.members = Some(Arc::clone(members));
     state.log = Some(gateway.log.clone());
-    state.directory = Some(Arc::clone(system.service().directory()));
+    state.directory = Some(Arc::clone(system.service().workspaces().directory()));
     let scheme = if tls.is_some() { "https" } else { "http" };
     let running = cluster::start(
         bound.listen()?,
@@ -268,10 +268,13 @@ fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::
     let addresses = apps::Addresses::of(&config.apps.url)
         .or(apps::Addresses::of(&usual))
         .context("apps.url")?;
-    system.service().serve_apps_at(addresses.clone());
+    system
+        .service()
+        .workspaces()
+        .serve_apps_at(addresses.clone());
     let apps = Arc::new(Apps {
         max_connections: system.connections.apps,
-        directory: Arc::clone(system.service().directory()),
+        directory: Arc::clone(system.service().workspaces().directory()),
         addresses,
         is_proxy: Box::new(move |peer| proxies.iter().any(|it| it.contains(&peer))),
     });

@@ -24,8 +24,8 @@ use crate::requests::parts::RequestParts;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::parts::WebhookParts;
-use crate::workspaces::parts::WorkspaceParts;
-use crate::{LanguageAvailability, Stop, problems, webhooks, workspaces};
+use crate::workspaces::Workspaces;
+use crate::{LanguageAvailability, Stop, problems, webhooks};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {
@@ -55,7 +55,7 @@ pub struct Parts {
     pub ceilings: judging::snippets::MaxLimits,
     pub records: store::records::Records,
     pub webhooks: Arc<webhooks::Webhooks>,
-    pub workspaces: Arc<workspaces::Workspaces>,
+    pub workspaces: Arc<Workspaces>,
 }
 
 /// The service layer. Each feature has only the parts that it uses, and reaches other features
@@ -73,7 +73,7 @@ pub struct Service {
     pub(crate) runs: RunParts,
     pub(crate) submissions: SubmissionParts,
     pub(crate) webhooks: WebhookParts,
-    pub(crate) workspaces: WorkspaceParts,
+    workspaces: Arc<Workspaces>,
 }
 
 impl Service {
@@ -91,13 +91,18 @@ impl Service {
             runs: RunParts::new(&parts),
             submissions: SubmissionParts::new(&parts),
             webhooks: WebhookParts::new(&parts),
-            workspaces: WorkspaceParts::new(&parts),
+            workspaces: Arc::clone(&parts.workspaces),
         })
     }
 
     /// Returns the authentication and account service.
     pub fn access(&self) -> &Arc<Access> {
         &self.access
+    }
+
+    /// Returns the service for workspaces, races and apps.
+    pub fn workspaces(&self) -> &Arc<Workspaces> {
+        &self.workspaces
     }
 
     /// Returns the time of the server's clock.

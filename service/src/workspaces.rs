@@ -5,15 +5,16 @@ mod changing;
 mod files;
 pub mod following;
 pub mod making;
-pub(crate) mod parts;
 pub mod views;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use actors::admission;
+use actors::admission::{self, Reception};
 use futures_util::future::try_join_all;
 use judging::codes::Code;
+use judging::ids::Timestamp;
+use store::records::Records;
 use uuid::Uuid;
 use workspaces::apps::Addresses;
 use workspaces::directory::{Directory, OrderError};
@@ -22,7 +23,7 @@ use workspaces::profiles::Offer;
 use workspaces::state::{Head, Workspace, contender};
 
 use self::views::{JobView, WorkspaceView};
-use super::{Caller, Refusal, Role, Scope, Service};
+use super::{Caller, Refusal, Role, Scope};
 use crate::paging::{Page, PageQuery};
 use crate::requests::claim_key;
 
@@ -30,11 +31,16 @@ use crate::requests::claim_key;
 const LISTED: usize = 100;
 const MOST_CONTENDERS: u8 = 8;
 
+/// Creates, shows and controls workspaces and races. It calls no other feature of the service.
 pub struct Workspaces {
-    pub directory: Arc<Directory>,
-    pub config: gavel_config::workspaces::Workspaces,
+    directory: Arc<Directory>,
+    config: gavel_config::workspaces::Workspaces,
     /// The app URL pattern, set once the port is known.
-    pub addresses: OnceLock<Addresses>,
+    addresses: OnceLock<Addresses>,
+    reception: Arc<Reception>,
+    records: Records,
+    /// Whether this process is a gateway in a cluster.
+    is_replica: bool,
 }
 
 /// Returns the default contenders, with the profile `alternative` in place of one whose tool is
@@ -63,21 +69,36 @@ impl Caller {
     }
 }
 
-impl Service {
+impl Workspaces {
+    pub fn new(
+        config: gavel_config::workspaces::Workspaces,
+        directory: Arc<Directory>,
+        reception: Arc<Reception>,
+        records: Records,
+        is_replica: bool,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            directory,
+            config,
+            addresses: OnceLock::new(),
+            reception,
+            records,
+            is_replica,
+        })
+    }
+
     pub fn directory(&self) -> &Arc<Directory> {
-        &self.workspaces.state.directory
+        &self.directory
     }
 
     pub fn serve_apps_at(&self, addresses: Addresses) {
-        self.workspaces.state.addresses.get_or_init(|| addresses);
+        self.addresses.get_or_init(|| addresses);
     }
 
-    pub fn may_make_workspaces(&self, caller: &Caller) -> Result<(), Refusal> {
+    pub fn may_create(&self, caller: &Caller) -> Result<(), Refusal> {
         caller.needs(Scope::Submit)?;
         let role = format!("{:?}", caller.rights.role).to_lowercase();
-        self.workspaces
-            .state
-            .config
+        self.config
             .roles
             .contains(&role)
             .then_some(())
@@ -87,32 +108,22 @@ impl Service {
     /// Returns all profiles and the default contenders. Both are empty if the caller may not create
     /// workspaces.
     pub fn profiles(&self, caller: &Caller) -> (Vec<Offer>, Vec<String>) {
-        self.may_make_workspaces(caller)
-            .map(|()| {
-                (
-                    self.directory().profiles(),
-                    self.workspaces.state.config.contenders.clone(),
-                )
-            })
+        self.may_create(caller)
+            .map(|()| (self.directory.profiles(), self.config.contenders.clone()))
             .unwrap_or_default()
     }
 
-    pub fn workspace(&self, caller: &Caller, id: Uuid) -> Result<WorkspaceView, Refusal> {
-        self.own(caller, id, Scope::Read)
-            .map(|it| self.workspace_view(it))
+    pub fn read(&self, caller: &Caller, id: Uuid) -> Result<WorkspaceView, Refusal> {
+        self.find(caller, id, Scope::Read).map(|it| self.view(it))
     }
 
     /// Lists the active workspaces and then the most recent ended ones, each newest first.
-    pub fn workspaces(
-        &self,
-        caller: &Caller,
-        page: &PageQuery,
-    ) -> Result<Page<WorkspaceView>, Refusal> {
+    pub fn list(&self, caller: &Caller, page: &PageQuery) -> Result<Page<WorkspaceView>, Refusal> {
         self.listed(
             caller,
             ("workspaces", page),
             |it| Some(it.id),
-            |id| self.workspace(caller, id),
+            |id| self.read(caller, id),
         )
     }
 
@@ -130,56 +141,50 @@ impl Service {
         try_join_all(
             self.contenders(caller, id)
                 .iter()
-                .map(|it| self.cancel_workspace(caller, it.head.id)),
+                .map(|it| self.cancel(caller, it.head.id)),
         )
         .await?;
         JobView::of(self.contenders(caller, id), self.now()).ok_or(Refusal::NoSuch("job"))
     }
 
     /// Cancels a workspace and returns once all of its processes have stopped.
-    pub async fn cancel_workspace(
-        &self,
-        caller: &Caller,
-        id: Uuid,
-    ) -> Result<WorkspaceView, Refusal> {
-        let found = self.own(caller, id, Scope::Submit)?;
+    pub async fn cancel(&self, caller: &Caller, id: Uuid) -> Result<WorkspaceView, Refusal> {
+        let found = self.find(caller, id, Scope::Submit)?;
         if !found.status.has_ended() {
-            self.directory().cancel(found).await?;
+            self.directory.cancel(found).await?;
         }
-        self.own(caller, id, Scope::Submit)
-            .map(|it| self.workspace_view(it))
+        self.find(caller, id, Scope::Submit).map(|it| self.view(it))
     }
 
-    pub async fn extend_workspace(
+    pub async fn extend(
         &self,
         caller: &Caller,
         id: Uuid,
         by: Option<Duration>,
     ) -> Result<WorkspaceView, Refusal> {
-        let Workspace { head, status } = self.own(caller, id, Scope::Submit)?;
+        let Workspace { head, status } = self.find(caller, id, Scope::Submit)?;
         if status.has_ended() || status.started_at.is_none() || head.job.is_some() {
             return Err(Refusal::Conflict(
                 "only a running workspace that is not part of a race can be extended".to_owned(),
             ));
         }
         self.order_once(&head, HostOrder::Extend(id, by)).await?;
-        self.own(caller, id, Scope::Submit)
-            .map(|it| self.workspace_view(it))
+        self.find(caller, id, Scope::Submit).map(|it| self.view(it))
     }
 
     /// Sends an order that must not be repeated. The idempotency key is claimed first, because the
     /// host may act even if its response is lost.
     async fn order_once(&self, head: &Head, order: HostOrder) -> Result<(), Refusal> {
-        self.directory().check_host(head)?;
-        claim_key(&self.workspaces.records).await?;
-        Ok(self.directory().order(head, order).await?)
+        self.directory.check_host(head)?;
+        claim_key(&self.records).await?;
+        Ok(self.directory.order(head, order).await?)
     }
 
     pub async fn recording(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
         let opened = self
-            .directory()
+            .directory
             .open_stream(
-                &self.own(caller, id, Scope::Read)?.head,
+                &self.find(caller, id, Scope::Read)?.head,
                 StreamTarget::Recording,
             )
             .await;
@@ -191,9 +196,9 @@ impl Service {
         })
     }
 
-    fn own(&self, caller: &Caller, id: Uuid, scope: Scope) -> Result<Workspace, Refusal> {
+    fn find(&self, caller: &Caller, id: Uuid, scope: Scope) -> Result<Workspace, Refusal> {
         let found = self
-            .directory()
+            .directory
             .get(id)
             .filter(|it| caller.sees_workspace(&it.head))
             .ok_or(Refusal::NoSuch("workspace"))?;
@@ -203,7 +208,7 @@ impl Service {
     fn contenders(&self, caller: &Caller, job: Uuid) -> Vec<Workspace> {
         (0..MOST_CONTENDERS)
             .map_while(|place| {
-                self.directory()
+                self.directory
                     .get(contender(job, place))
                     .filter(|it| caller.sees_workspace(&it.head))
             })
@@ -218,7 +223,7 @@ impl Service {
         view: impl Fn(Uuid) -> Result<T, Refusal>,
     ) -> Result<Page<T>, Refusal> {
         caller.needs(Scope::Read)?;
-        let all = self.directory().select(|it| {
+        let all = self.directory.select(|it| {
             caller.sees_workspace(&it.head).then(|| {
                 Some((
                     it.status.has_ended(),
@@ -235,8 +240,12 @@ impl Service {
         })
     }
 
-    pub(crate) fn workspace_view(&self, workspace: Workspace) -> WorkspaceView {
-        WorkspaceView::of(workspace, self.workspaces.state.addresses.get())
+    fn now(&self) -> Timestamp {
+        self.records.store().clock().now()
+    }
+
+    pub(crate) fn view(&self, workspace: Workspace) -> WorkspaceView {
+        WorkspaceView::of(workspace, self.addresses.get())
     }
 }
 

@@ -9,8 +9,8 @@ use actix_web::http::header::{ContentDisposition, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_config::units::parse_span;
-use gavel_service::Service;
 use gavel_service::paging::PageQuery;
+use gavel_service::workspaces::Workspaces;
 use gavel_service::workspaces::making::WorkspaceRequest;
 use gavel_service::workspaces::views::WorkspaceView;
 use serde::de::DeserializeOwned;
@@ -184,12 +184,12 @@ fn encoded(files: Vec<WorkspaceFile>) -> Result<Vec<(String, String)>, ApiError>
 #[utoipa::path(post, path = "/api/v1/workspaces", operation_id = "create_workspace", tag = "workspaces", request_body = NewWorkspace,
     responses((status = 202, body = WorkspaceView, description = "the workspace is stored and will start"), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn create(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    service.may_make_workspaces(&caller)?;
+    workspaces.may_create(&caller)?;
     let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MOST_BODY).await?;
     let files = encoded(new.files.unwrap_or_default())?;
     let wish = StartOptions {
@@ -208,7 +208,7 @@ pub(crate) async fn create(
         wish,
         idempotency_key: idempotency_key(request.headers())?,
     };
-    let made = service.make_workspaces(&caller, asked).await?;
+    let made = workspaces.create(&caller, asked).await?;
     Ok(HttpResponse::Accepted()
         .insert_header((LOCATION, format!("/api/v1/workspaces/{}", made.id)))
         .json(made))
@@ -217,11 +217,11 @@ pub(crate) async fn create(
 /// Lists the active workspaces and the last hundred that have ended.
 #[utoipa::path(get, path = "/api/v1/workspaces", operation_id = "list_workspaces", tag = "workspaces", params(PageQuery), responses((status = 200, body = WorkspaceList)))]
 pub(crate) async fn list(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<WorkspaceList>, ApiError> {
-    let page = service.workspaces(&caller, &page)?;
+    let page = workspaces.list(&caller, &page)?;
     Ok(web::Json(WorkspaceList {
         workspaces: page.items,
         next_cursor: page.next_cursor,
@@ -231,11 +231,11 @@ pub(crate) async fn list(
 /// Lists the workspace profiles available to the caller.
 #[utoipa::path(get, path = "/api/v1/profiles", operation_id = "list_profiles", tag = "workspaces", params(PageQuery), responses((status = 200, body = Profiles)))]
 pub(crate) async fn profiles(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<Profiles>, ApiError> {
-    let (profiles, contenders) = service.profiles(&caller);
+    let (profiles, contenders) = workspaces.profiles(&caller);
     let suggested = gavel_service::workspaces::suggested_contenders(&profiles, &contenders);
     let page = page.open::<usize>("profiles")?.by_position(profiles);
     Ok(web::Json(Profiles {
@@ -251,11 +251,11 @@ pub(crate) async fn profiles(
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
 pub(crate) async fn read(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
-    Ok(web::Json(service.workspace(&caller, *id)?))
+    Ok(web::Json(workspaces.read(&caller, *id)?))
 }
 
 /// Returns the status and progress of an app.
@@ -263,7 +263,7 @@ pub(crate) async fn read(
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = AppStatus), (status = 404, body = ErrorBody)))]
 pub(crate) async fn status(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<web::Json<AppStatus>, ApiError> {
@@ -279,7 +279,7 @@ pub(crate) async fn status(
         reason,
         message,
         ..
-    } = service.workspace(&caller, *id)?;
+    } = workspaces.read(&caller, *id)?;
     Ok(web::Json(AppStatus {
         status: state,
         progress,
@@ -298,11 +298,11 @@ pub(crate) async fn status(
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody)))]
 pub(crate) async fn end(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
-    Ok(web::Json(service.cancel_workspace(&caller, *id).await?))
+    Ok(web::Json(workspaces.cancel(&caller, *id).await?))
 }
 
 /// Extends the lifetime of a workspace, up to its profile's maximum.
@@ -310,7 +310,7 @@ pub(crate) async fn end(
     params(("id" = String, Path, description = "a workspace's id")), request_body = Extension,
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn extend(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
     request: HttpRequest,
@@ -318,8 +318,8 @@ pub(crate) async fn extend(
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
     let (Extension { ttl }, _) = body(&request, payload, 1024).await?;
     Ok(web::Json(
-        service
-            .extend_workspace(&caller, *id, duration(ttl, "/ttl")?)
+        workspaces
+            .extend(&caller, *id, duration(ttl, "/ttl")?)
             .await?,
     ))
 }
@@ -329,14 +329,14 @@ pub(crate) async fn extend(
     params(("id" = String, Path, description = "a workspace's id")), request_body = NewAppChange,
     responses((status = 202, body = WorkspaceView, description = "the change has begun"), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn change(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     let (NewAppChange { prompt }, _reservation) = body(&request, payload, 256 << 10).await?;
-    Ok(HttpResponse::Accepted().json(service.change_app(&caller, *id, prompt).await?))
+    Ok(HttpResponse::Accepted().json(workspaces.change_app(&caller, *id, prompt).await?))
 }
 
 #[derive(Deserialize)]
@@ -350,12 +350,15 @@ pub(crate) struct RecordingFormat {
         ("version" = Option<u8>, Query, minimum = 2, maximum = 3, description = "the asciicast version; the default is 3")),
     responses((status = 200), (status = 404, body = ErrorBody)))]
 pub(crate) async fn recording(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
     format: web::Query<RecordingFormat>,
 ) -> Result<HttpResponse, ApiError> {
-    let (file, mut response) = (service.recording(&caller, *id).await?, HttpResponse::Ok());
+    let (file, mut response) = (
+        workspaces.recording(&caller, *id).await?,
+        HttpResponse::Ok(),
+    );
     response.content_type("application/x-asciicast");
     match format.version.unwrap_or(3) {
         2 => Ok(response.streaming(workspaces::asciicast::to_version_2(file))),
@@ -372,11 +375,11 @@ pub(crate) async fn recording(
     params(("id" = String, Path, description = "a workspace's id")),
     responses((status = 200, description = "a gzipped tar archive"), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
 pub(crate) async fn download(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<HttpResponse, ApiError> {
-    let archive = service.workspace_files(&caller, *id).await?;
+    let archive = workspaces.files(&caller, *id).await?;
     let name = format!("{:.8}.tar.gz", id.to_string());
     Ok(HttpResponse::Ok()
         .content_type("application/gzip")
@@ -392,14 +395,14 @@ pub(crate) async fn download(
     params(("id" = String, Path, description = "a workspace's id")), request_body = ChangedFiles,
     responses((status = 200, body = WorkspaceView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 422, body = ErrorBody)))]
 pub(crate) async fn upload(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
-    service.writable_workspace(&caller, *id)?;
+    workspaces.writable(&caller, *id)?;
     let (ChangedFiles { files }, _reservation) = body(&request, payload, MOST_BODY).await?;
-    let written = service.write_workspace_files(&caller, *id, encoded(files)?);
+    let written = workspaces.write_files(&caller, *id, encoded(files)?);
     Ok(web::Json(written.await?))
 }

@@ -197,7 +197,10 @@ impl Session {
             subscription,
             ignored,
         } = requests::parse(text, |id| {
-            self.system.service().is_job(self.watch.caller(), id)
+            self.system
+                .service()
+                .workspaces()
+                .is_job(self.watch.caller(), id)
         });
         let subscribes = matches!(request, Ok(Request::Subscribe { .. } | Request::Follow(..)));
         let done = request.and_then(|request| match request {

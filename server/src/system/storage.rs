@@ -202,6 +202,7 @@ impl SubsystemBuilder<'_> {
             true => Issuers::open(&self.config.access.issuers).context("access.issuers")?,
             false => Issuers::default(),
         };
+        let reception = Arc::new(Reception::new(Arc::clone(gate), Arc::clone(log), store));
         let service = Service::new(Parts {
             access: Access::new(
                 self.config,
@@ -213,7 +214,7 @@ impl SubsystemBuilder<'_> {
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),
             copies: gateway.map_or(Ok(None), |it| it.copies(self.config))?,
-            reception: Arc::new(Reception::new(Arc::clone(gate), Arc::clone(log), store)),
+            reception: Arc::clone(&reception),
             store: store.clone(),
             log: Arc::clone(log),
             boards: Arc::clone(&storage.boards),
@@ -236,7 +237,13 @@ impl SubsystemBuilder<'_> {
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
             webhooks: Arc::new(settings::webhooks(self.config, self.launch)?),
-            workspaces: Arc::new(self.workspace_parts(records)?),
+            workspaces: Workspaces::new(
+                self.config.workspaces.clone(),
+                Directory::open(records.clone()).context("failed to read the workspaces")?,
+                reception,
+                records.clone(),
+                gateway.is_some(),
+            ),
         });
         for warning in service.contest_warnings() {
             tracing::warn!(contest = warning.contest, "{}", warning.message);
@@ -248,13 +255,5 @@ impl SubsystemBuilder<'_> {
         let root = self.config.paths.data.join("packages/.imports");
         let name = gateway.map(|it| it.link.name.clone()).unwrap_or_default();
         Imports::open(&root, name).with_context(|| format!("failed to open {}", root.display()))
-    }
-
-    fn workspace_parts(&self, records: &Records) -> anyhow::Result<Workspaces> {
-        Ok(Workspaces {
-            directory: Directory::open(records.clone()).context("failed to read the workspaces")?,
-            config: self.config.workspaces.clone(),
-            addresses: Default::default(),
-        })
     }
 }

@@ -222,7 +222,7 @@ impl System {
                     })?;
             }
             (Some(host), None) => {
-                let directory = Arc::clone(self.service().directory());
+                let directory = Arc::clone(self.service().workspaces().directory());
                 self.tasks
                     .early
                     .actor("workspace-updates", host, move |host| directory.hear(host));
@@ -231,7 +231,10 @@ impl System {
         }
         if let Some(service) = &self.service {
             let (state, keep) = (
-                (Arc::clone(service.directory()), self.host_may_live()),
+                (
+                    Arc::clone(service.workspaces().directory()),
+                    self.host_may_live(),
+                ),
                 config.workspaces.keep.0,
             );
             self.tasks

@@ -62,7 +62,8 @@ impl System {
                 // Allow time for the final events to arrive.
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
-            self.service.as_ref()?.directory().store_all().await.ok()
+            let workspaces = self.service.as_ref()?.workspaces();
+            workspaces.directory().store_all().await.ok()
         };
         if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
             tracing::warn!("workspaces did not end in time");

@@ -138,7 +138,7 @@ impl Service {
     }
 
     fn workspaces_of(&self, person: &Person) -> Vec<uuid::Uuid> {
-        self.directory().select(|it| {
+        self.workspaces().directory().select(|it| {
             let head = &it.head;
             (head.user == person.user && person.owner.owns(&head.tenant, head.created_at))
                 .then_some(head.id)

@@ -75,6 +75,7 @@ impl Service {
         let records = &self.operations.records;
         let drained = DrainList::read(records).unwrap_or_default();
         let hosting = self
+            .workspaces()
             .directory()
             .select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let (instance, mut hears_itself) = (Some(members.instance()), false);

@@ -142,20 +142,6 @@ impl Service {
         Ok(gateway)
     }
 
-    /// Returns the names of the drained judgehosts. A single server has none.
-    pub(crate) fn drained_hosts(&self) -> Result<Vec<String>, Refusal> {
-        if !self.is_replica() {
-            return Ok(Vec::new());
-        }
-        let all = DrainList::read(&self.operations.records)?
-            .members
-            .into_iter();
-        Ok(all
-            .filter(|it| it.role == Role::Judgehost)
-            .map(|it| it.name)
-            .collect())
-    }
-
     /// Returns whether this process must leave builds to other judgehosts.
     pub(crate) fn is_host_paused(&self) -> bool {
         let members = self.operations.availability.members.as_ref();

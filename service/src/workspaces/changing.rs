@@ -4,15 +4,16 @@ use uuid::Uuid;
 use workspaces::link::HostOrder;
 use workspaces::state::{State, Workspace};
 
+use super::Workspaces;
 use super::making::{PROMPT_RULE, is_prompt};
 use super::views::WorkspaceView;
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Scope};
 
-impl Service {
+impl Workspaces {
     /// Returns the app if the caller may change it with a prompt now.
     fn changeable_app(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
-        let found = self.own(caller, id, Scope::Submit)?;
-        self.may_make_workspaces(caller)?;
+        let found = self.find(caller, id, Scope::Submit)?;
+        self.may_create(caller)?;
         let status = &found.status;
         let why = if status.is_changing() {
             "the app is being changed; wait until that has finished"
@@ -39,10 +40,9 @@ impl Service {
             return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
         }
         let head = &found.head;
-        let _quota = self.directory().lock_quota(&head.tenant, &head.user).await;
-        self.check_workspace_limits(caller, &caller.limits, (&head.tenant, &head.user))?;
+        let _quota = self.directory.lock_quota(&head.tenant, &head.user).await;
+        self.check_limits(caller, &caller.limits, (&head.tenant, &head.user))?;
         self.order_once(head, HostOrder::Change(id, prompt)).await?;
-        self.own(caller, id, Scope::Submit)
-            .map(|it| self.workspace_view(it))
+        self.find(caller, id, Scope::Submit).map(|it| self.view(it))
     }
 }

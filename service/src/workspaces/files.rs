@@ -4,14 +4,15 @@ use uuid::Uuid;
 use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
 use workspaces::state::{State, Workspace};
 
+use super::Workspaces;
 use super::making::check_files;
 use super::views::WorkspaceView;
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Scope};
 
-impl Service {
+impl Workspaces {
     /// Opens the files of a running workspace or a failed app as a gzipped tar archive.
-    pub async fn workspace_files(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
-        let Workspace { head, status } = self.own(caller, id, Scope::Read)?;
+    pub async fn files(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
+        let Workspace { head, status } = self.find(caller, id, Scope::Read)?;
         if !status.has_files {
             return Err(Refusal::Conflict(
                 "this workspace has no files to download: it has not started, or they were \
@@ -19,7 +20,7 @@ impl Service {
                     .to_owned(),
             ));
         }
-        let opening = self.directory().open_stream(&head, StreamTarget::Files);
+        let opening = self.directory.open_stream(&head, StreamTarget::Files);
         opening.await.map_err(|error| match error.kind() {
             std::io::ErrorKind::HostUnreachable => {
                 Refused::NotNow("the host that has the files is unreachable".to_owned()).into()
@@ -30,8 +31,8 @@ impl Service {
 
     /// Returns the workspace if the caller may change its files now. Before an app is ready, a
     /// change would enter the cache of generated apps.
-    pub fn writable_workspace(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
-        let found = self.own(caller, id, Scope::Submit)?;
+    pub fn writable(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
+        let found = self.find(caller, id, Scope::Submit)?;
         if found.status.state != State::Ready || found.head.job.is_some() {
             return Err(Refusal::Conflict(
                 "files can be written only to a ready workspace that is not part of a race"
@@ -42,20 +43,20 @@ impl Service {
     }
 
     /// Creates or replaces files, given by their paths and base64-encoded contents.
-    pub async fn write_workspace_files(
+    pub async fn write_files(
         &self,
         caller: &Caller,
         id: Uuid,
         files: Vec<(String, String)>,
     ) -> Result<WorkspaceView, Refusal> {
-        let found = self.writable_workspace(caller, id)?;
+        let found = self.writable(caller, id)?;
         if files.is_empty() {
             return Err(Refusal::invalid("files must not be empty").at("/files"));
         }
         check_files(&files)?;
-        self.directory()
+        self.directory
             .order(&found.head, HostOrder::WriteFiles(id, files))
             .await?;
-        Ok(self.workspace_view(found))
+        Ok(self.view(found))
     }
 }

@@ -11,10 +11,11 @@ use workspaces::directory::News;
 use workspaces::link::{Frame, Keyboard};
 use workspaces::state::{Head, Reason, Workspace};
 
+use super::Workspaces;
 use super::views::WorkspaceView;
 use crate::submissions::views::feed;
 use crate::views::times;
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Scope};
 
 /// The format in which a subscriber receives terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +69,7 @@ pub struct Build<'a> {
 }
 
 struct MessageEncoder {
-    service: Arc<Service>,
+    workspaces: Arc<Workspaces>,
     id: Uuid,
     /// The id that the client subscribed to: that of this workspace or of its race.
     followed: Uuid,
@@ -77,14 +78,14 @@ struct MessageEncoder {
     has_rung: bool,
 }
 
-impl Service {
+impl Workspaces {
     pub fn is_job(&self, caller: &Caller, id: Uuid) -> bool {
         !self.contenders(caller, id).is_empty()
     }
 
     /// Subscribes to the race or workspace `id`. The stream starts with the current state, so
     /// resubscribing loses no persistent state.
-    pub fn follow_workspaces(
+    pub fn follow(
         self: &Arc<Self>,
         caller: &Caller,
         id: Uuid,
@@ -93,12 +94,12 @@ impl Service {
         caller.needs(Scope::Read)?;
         let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
         let (mut streams, mut keyboards, followed) = (Vec::new(), Vec::new(), id);
-        for one in all.map_or_else(|| self.own(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
+        for one in all.map_or_else(|| self.find(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
             let Head {
                 id, job, profile, ..
             } = one.head;
             let (news, keyboard) = self
-                .directory()
+                .directory
                 .follow(id, form != Form::None)
                 .ok_or(Refusal::NoSuch("workspace"))?;
             let source = Source {
@@ -110,7 +111,7 @@ impl Service {
                 keyboards.push((source.clone(), keyboard));
             }
             let mut encoder = MessageEncoder {
-                service: Arc::clone(self),
+                workspaces: Arc::clone(self),
                 id,
                 followed,
                 source,
@@ -124,9 +125,10 @@ impl Service {
                 })
             }));
         }
-        let (service, caller) = (Arc::clone(self), caller.clone());
+        let workspaces = Arc::clone(self);
+        let caller = caller.clone();
         let last = stream::once(async move {
-            service
+            workspaces
                 .job(&caller, id)
                 .map(|it| text_message("job_completed", 0, it))
         });
@@ -141,7 +143,7 @@ impl Service {
 
 impl MessageEncoder {
     fn state(&mut self, workspace: Workspace) -> Vec<WsMessage> {
-        let view = self.service.workspace_view(workspace);
+        let view = self.workspaces.view(workspace);
         let build = |seconds| Build {
             source: &self.source,
             seconds,

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actors::admission::{self, Client, Rule};
+use cluster::operating::drains::DrainList;
+use cluster::rules::presence::Role as MemberRole;
 use judging::codes::Code;
 use judging::ids::{ContentHash, TenantId, UserId};
 use judging::snippets::{MOST_FILE_BYTES, check_path};
@@ -14,10 +16,10 @@ use workspaces::link::StartOptions;
 use workspaces::profiles::LONGEST_INSTRUCTIONS;
 use workspaces::state::{Head, contender, printable};
 
-use super::MOST_CONTENDERS;
 use super::views::WorkspaceView;
+use super::{MOST_CONTENDERS, Workspaces};
 use crate::commands::retrying;
-use crate::{Caller, Refusal, Role, Scope, Service};
+use crate::{Caller, Refusal, Role, Scope};
 
 /// The maximum number of files in a request.
 pub const MOST_FILES: usize = 1000;
@@ -37,17 +39,17 @@ pub struct WorkspaceRequest {
     pub idempotency_key: Option<String>,
 }
 
-impl Service {
+impl Workspaces {
     /// Creates the workspaces. Returns the workspace, or a race's first contender, once it is
     /// stored durably.
-    pub async fn make_workspaces(
+    pub async fn create(
         &self,
         caller: &Caller,
         mut asked: WorkspaceRequest,
     ) -> Result<WorkspaceView, Refusal> {
-        self.may_make_workspaces(caller)?;
+        self.may_create(caller)?;
         let profiles = asked.profiles.take().unwrap_or_else(|| match &asked.wish {
-            _ if asked.is_race => self.workspaces.state.config.contenders.clone(),
+            _ if asked.is_race => self.config.contenders.clone(),
             wish if wish.prompt.is_some() && self.has_model() => vec![MODEL_PROFILE.to_owned()],
             wish if wish.prompt.is_some() || !wish.files.is_empty() => {
                 vec!["static-site".to_owned()]
@@ -56,43 +58,54 @@ impl Service {
         });
         check(&profiles, &asked.wish)?;
         let has_token = AtomicBool::new(false);
-        let id = retrying(|| self.start_workspaces(caller, &profiles, &asked, &has_token)).await?;
-        self.own(caller, id, Scope::Submit)
-            .map(|it| self.workspace_view(it))
+        let id = retrying(|| self.start(caller, &profiles, &asked, &has_token)).await?;
+        self.find(caller, id, Scope::Submit).map(|it| self.view(it))
     }
 
     /// Returns the first of the new workspaces, or an earlier one with the same idempotency key.
-    async fn start_workspaces(
+    async fn start(
         &self,
         caller: &Caller,
         profiles: &[String],
         asked: &WorkspaceRequest,
         has_token: &AtomicBool,
     ) -> Result<Uuid, Refusal> {
-        let directory = self.directory();
+        let directory = &self.directory;
         let _quota = directory.lock_quota(&caller.tenant, &caller.user).await;
         let tx = directory.begin_start(&caller.tenant).await?;
         let heads = self.heads(caller, profiles, asked)?;
         if let Some(id) = self.earlier(&heads[0])? {
             return Ok(id);
         }
-        self.admit_workspaces(caller, heads.len())?;
+        self.admit(caller, heads.len())?;
         // A commit that lost against another one is retried, and must not take a second token.
         let mut limits = caller.limits.clone();
         if has_token.load(Ordering::Relaxed) {
             limits.bucket = Rule::Off;
         }
-        self.check_workspace_limits(caller, &limits, (&caller.tenant, &caller.user))?;
+        self.check_limits(caller, &limits, (&caller.tenant, &caller.user))?;
         has_token.store(true, Ordering::Relaxed);
         let (id, mut wish) = (heads[0].id, asked.wish.clone());
-        wish.app_host = self.workspaces.state.addresses.get().map(|it| it.host(id));
-        let started = self.directory().start(tx, heads, wish).await;
+        wish.app_host = self.addresses.get().map(|it| it.host(id));
+        let started = self.directory.start(tx, heads, wish).await;
         started.map_err(|error| Refusal::failed("start a workspace", &error))??;
         Ok(id)
     }
 
+    /// Returns the names of the drained judgehosts. A single server has none.
+    fn drained_hosts(&self) -> Result<Vec<String>, Refusal> {
+        if !self.is_replica {
+            return Ok(Vec::new());
+        }
+        let drained = DrainList::read(&self.records)?.members.into_iter();
+        Ok(drained
+            .filter(|member| member.role == MemberRole::Judgehost)
+            .map(|member| member.name)
+            .collect())
+    }
+
     fn has_model(&self) -> bool {
-        let offers = self.directory().profiles();
+        let offers = self.directory.profiles();
         offers
             .iter()
             .any(|it| it.name == MODEL_PROFILE && it.app && it.unavailable.is_none())
@@ -119,12 +132,12 @@ impl Service {
                 && now.0 - it.created_at.0 < 3_600_000
         };
         let preferred = self
-            .directory()
+            .directory
             .select(|it| is_alike(&it.head).then(|| it.head.host.clone()))
             .pop();
-        let host =
-            self.directory()
-                .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
+        let host = self
+            .directory
+            .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
         let hash = || {
             ContentHash::of(
                 serde_json::json!([profiles, asked.is_race, wish])
@@ -162,7 +175,7 @@ impl Service {
                 .filter(|it| (&it.0, &old.tenant, &old.user) == (key, &new.tenant, &new.user))
                 .map(|it| (old.id, it.1 == *hash))
         };
-        match self.directory().select(|it| same(&it.head)).pop() {
+        match self.directory.select(|it| same(&it.head)).pop() {
             Some((_, false)) => Err(admission::AdmissionError {
                 code: Code::IdempotencyConflict,
                 message: "This key was used for another request.".to_owned(),
@@ -173,8 +186,8 @@ impl Service {
         }
     }
 
-    fn admit_workspaces(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
-        let (config, directory) = (&self.workspaces.state.config, self.directory());
+    fn admit(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
+        let (config, directory) = (&self.config, &self.directory);
         let of_tenant = |it: &Head| it.tenant == caller.tenant;
         let of_user = |it: &Head| of_tenant(it) && it.user == caller.user;
         let per_user = if caller.rights.role < Role::Service {
@@ -210,17 +223,17 @@ impl Service {
 
     /// Applies the caller's rate limit and quota to a new workspace or a follow-up prompt of
     /// `owner`.
-    pub(super) fn check_workspace_limits(
+    pub(super) fn check_limits(
         &self,
         caller: &Caller,
         limits: &Client,
         (tenant, owner): (&TenantId, &UserId),
     ) -> Result<(), Refusal> {
-        let earlier = self.directory().select(|it| {
+        let earlier = self.directory.select(|it| {
             let is_owned = it.head.tenant == *tenant && it.head.user == *owner;
             is_owned.then(|| it.quota_uses())
         });
-        let gate = self.workspaces.reception.gate();
+        let gate = self.reception.gate();
         Ok(gate.check_other(&caller.tenant, &caller.user, limits, &earlier.concat())?)
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
-use gavel_service::Service;
 use gavel_service::paging::PageQuery;
+use gavel_service::workspaces::Workspaces;
 use gavel_service::workspaces::making::WorkspaceRequest;
 use gavel_service::workspaces::views::JobView;
 use serde::{Deserialize, Serialize};
@@ -60,7 +60,7 @@ pub(crate) struct JobList {
 #[utoipa::path(post, path = "/api/jobs", operation_id = "create_job", tag = "workspaces", request_body = NewJob,
     responses((status = 201, body = JobCreated), (status = 409, body = ErrorBody)))]
 pub(crate) async fn create(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     request: HttpRequest,
     payload: web::Payload,
@@ -81,8 +81,8 @@ pub(crate) async fn create(
         wish,
         idempotency_key: idempotency_key(request.headers())?,
     };
-    let job_id = service
-        .make_workspaces(&caller, asked)
+    let job_id = workspaces
+        .create(&caller, asked)
         .await?
         .job_id
         .unwrap_or_default();
@@ -97,11 +97,11 @@ pub(crate) async fn create(
 /// Lists the latest races.
 #[utoipa::path(get, path = "/api/jobs", operation_id = "list_jobs", tag = "workspaces", params(PageQuery), responses((status = 200, body = JobList)))]
 pub(crate) async fn list(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<JobList>, ApiError> {
-    let page = service.jobs(&caller, &page)?;
+    let page = workspaces.jobs(&caller, &page)?;
     Ok(web::Json(JobList {
         jobs: page.items,
         next_cursor: page.next_cursor,
@@ -113,12 +113,12 @@ pub(crate) async fn list(
     params(("id" = String, Path, description = "a race's id")),
     responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]
 pub(crate) async fn read(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<web::Json<OneJob>, ApiError> {
     Ok(web::Json(OneJob {
-        job: service.job(&caller, *id)?,
+        job: workspaces.job(&caller, *id)?,
     }))
 }
 
@@ -127,11 +127,11 @@ pub(crate) async fn read(
     params(("id" = String, Path, description = "a race's id")),
     responses((status = 200, body = OneJob), (status = 404, body = ErrorBody)))]
 pub(crate) async fn cancel(
-    service: web::Data<Service>,
+    workspaces: web::Data<Workspaces>,
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<web::Json<OneJob>, ApiError> {
     Ok(web::Json(OneJob {
-        job: service.cancel_job(&caller, *id).await?,
+        job: workspaces.cancel_job(&caller, *id).await?,
     }))
 }

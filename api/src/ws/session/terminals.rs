@@ -37,7 +37,8 @@ impl Session {
         let following = self
             .system
             .service()
-            .follow_workspaces(self.watch.caller(), id, form)?;
+            .workspaces()
+            .follow(self.watch.caller(), id, form)?;
         let stream = ctx.add_stream(
             following
                 .messages

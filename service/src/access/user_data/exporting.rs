@@ -98,9 +98,9 @@ impl Service {
             first += &line("question", question);
         }
         let workspaces = self.workspaces_of(&person).into_iter();
-        for workspace in workspaces.filter_map(|id| self.directory().get(id)) {
+        for workspace in workspaces.filter_map(|id| self.workspaces().directory().get(id)) {
             if workspace.head.created_at >= holder.since {
-                first += &line("workspace", self.workspace_view(workspace));
+                first += &line("workspace", self.workspaces().view(workspace));
             }
         }
         let ids = self

@@ -63,7 +63,7 @@ impl Service {
             }
         }
         if *asked != unfinished {
-            self.directory().forget_erased().await?;
+            self.workspaces().directory().forget_erased().await?;
             *asked = unfinished;
         }
         *begun = self.begin_rounds(programs, begun).await?;
@@ -124,7 +124,7 @@ impl Service {
     }
 
     fn has_workspaces(&self, key: &str, erasure: Erasure) -> bool {
-        let left = self.directory().select(|it| {
+        let left = self.workspaces().directory().select(|it| {
             let head = &it.head;
             let is_own = Erasure::key(&head.tenant, &head.user) == key;
             (is_own && erasure.covers_time(head.created_at)).then_some(head.id)

@@ -104,7 +104,7 @@ impl Service {
     }
 
     async fn erase_users_of(&self, owner: &Owner) -> Result<(), Refusal> {
-        let with_workspaces = self.directory().select(|it| {
+        let with_workspaces = self.workspaces().directory().select(|it| {
             let head = &it.head;
             owner
                 .owns(&head.tenant, head.created_at)
