@@ -85,6 +85,7 @@ pub(crate) fn start(
             .app_data(system.clone())
             .app_data(web::Data::from(system.service().clone()))
             .app_data(web::Data::from(system.service().access().clone()))
+            .app_data(web::Data::from(system.service().webhooks().clone()))
             .app_data(web::Data::from(system.service().workspaces().clone()))
             .app_data(counters.clone())
             .app_data(

@@ -23,9 +23,9 @@ use crate::problems::parts::ProblemParts;
 use crate::requests::parts::RequestParts;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
-use crate::webhooks::parts::WebhookParts;
+use crate::webhooks::{WebhookSettings, Webhooks};
 use crate::workspaces::Workspaces;
-use crate::{LanguageAvailability, Stop, problems, webhooks};
+use crate::{LanguageAvailability, Stop, problems};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {
@@ -54,7 +54,7 @@ pub struct Parts {
     /// The maximum limits of runs.
     pub ceilings: judging::snippets::MaxLimits,
     pub records: store::records::Records,
-    pub webhooks: Arc<webhooks::Webhooks>,
+    pub webhooks: Arc<WebhookSettings>,
     pub workspaces: Arc<Workspaces>,
 }
 
@@ -72,7 +72,7 @@ pub struct Service {
     pub(crate) requests: RequestParts,
     pub(crate) runs: RunParts,
     pub(crate) submissions: SubmissionParts,
-    pub(crate) webhooks: WebhookParts,
+    webhooks: Arc<Webhooks>,
     workspaces: Arc<Workspaces>,
 }
 
@@ -90,7 +90,7 @@ impl Service {
             requests: RequestParts::new(&parts),
             runs: RunParts::new(&parts),
             submissions: SubmissionParts::new(&parts),
-            webhooks: WebhookParts::new(&parts),
+            webhooks: Webhooks::new(&parts),
             workspaces: Arc::clone(&parts.workspaces),
         })
     }
@@ -98,6 +98,11 @@ impl Service {
     /// Returns the authentication and account service.
     pub fn access(&self) -> &Arc<Access> {
         &self.access
+    }
+
+    /// Returns the service for webhooks.
+    pub fn webhooks(&self) -> &Arc<Webhooks> {
+        &self.webhooks
     }
 
     /// Returns the service for workspaces, races and apps.

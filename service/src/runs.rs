@@ -220,7 +220,7 @@ impl Service {
             entry_point: entry_point.filter(|name| !name.is_empty()),
             extras: Extras {
                 snippet: Some(snippet.head(draft.awaited && priority != Priority::Low)),
-                webhook: self.webhook_of_request(caller, draft.webhook)?,
+                webhook: self.webhooks().of_request(caller, draft.webhook)?,
                 dialect: language.dialect,
                 ..Extras::default()
             },

@@ -10,12 +10,11 @@ mod endpoints;
 mod following;
 mod guard;
 mod keyring;
-pub(crate) mod parts;
 mod records;
 mod sealing;
 mod sending;
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use cluster::cursor::MARGIN;
 use gavel_config::model::Config;
@@ -26,26 +25,43 @@ use judging::records::Aggregate;
 use judging::webhooks::{Form, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use store::records::without_hook;
+use store::Store;
+use store::event_log::EventLog;
+use store::records::{Records, SortedKeys, without_hook};
 use utoipa::ToSchema;
 
 use self::guard::Guard;
+use self::keyring::StateAtStart;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::ConfiguredKeys;
 pub use self::sealing::KeySource;
 pub(crate) use self::sealing::{CLUSTER_KEYS_FILE, KEY_FILE, Key as SealingKey};
-use super::access::{Secret, random_bytes};
+use super::access::{Access, Secret, random_bytes};
 use super::commands::retrying;
 use super::operations::audit::{self, Subject};
 use super::views::times;
-use super::{Caller, Refusal, Role, RunState, Scope, Service};
+use super::{Caller, Parts, Refusal, Role, RunState, Scope};
 use crate::paging::{Page, PageQuery};
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
 const MOST: usize = 16;
 
-/// The settings and clients for sending webhooks.
+/// Manages and delivers webhooks, and has the keys that seal secrets. Only the bodies of events
+/// come from other features, so the methods that send an event are given the [`Service`].
+///
+/// [`Service`]: crate::Service
 pub struct Webhooks {
+    access: Arc<Access>,
+    store: Store,
+    log: Arc<dyn EventLog>,
+    records: Records,
+    settings: Arc<WebhookSettings>,
+    dead_letter_ids: SortedKeys<u64>,
+    at_start: StateAtStart,
+}
+
+/// The settings and clients for sending webhooks.
+pub struct WebhookSettings {
     config: runs::Webhooks,
     public_url: String,
     guard: Guard,
@@ -57,7 +73,7 @@ pub struct Webhooks {
     callback: fn(&RunState) -> Value,
 }
 
-impl Webhooks {
+impl WebhookSettings {
     pub fn new(config: &Config, key: KeySource, callback: fn(&RunState) -> Value) -> Self {
         Self {
             config: config.webhooks.clone(),
@@ -160,17 +176,25 @@ fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     Ok(caller.tenant.owner())
 }
 
-impl Service {
-    pub fn webhooks(
-        &self,
-        caller: &Caller,
-        page: &PageQuery,
-    ) -> Result<Page<WebhookView>, Refusal> {
+impl Webhooks {
+    pub(crate) fn new(parts: &Parts) -> Arc<Self> {
+        Arc::new(Self {
+            access: Arc::clone(&parts.access),
+            store: parts.store.clone(),
+            log: Arc::clone(&parts.log),
+            records: parts.records.clone(),
+            settings: Arc::clone(&parts.webhooks),
+            dead_letter_ids: SortedKeys::default(),
+            at_start: StateAtStart::read(&parts.records),
+        })
+    }
+
+    pub fn list(&self, caller: &Caller, page: &PageQuery) -> Result<Page<WebhookView>, Refusal> {
         let all = self.registered(managed_tenant(caller, Scope::Admin)?)?;
         let view = |one: TenantWebhook| {
             Ok(WebhookView {
-                disabled_at: self.webhook_disabled_at(&one.id)?.map(times::iso),
-                error: self.webhook_error(&one.webhook),
+                disabled_at: self.disabled_at(&one.id)?.map(times::iso),
+                error: self.signing_error(&one.webhook),
                 ..one.view(None)
             })
         };
@@ -180,7 +204,7 @@ impl Service {
     }
 
     /// Registers a webhook for all future submissions and runs of the caller's tenant.
-    pub async fn add_webhook(
+    pub async fn add(
         &self,
         caller: &Caller,
         mut asked: WebhookRequest,
@@ -192,12 +216,12 @@ impl Service {
             .clone();
         let one = TenantWebhook {
             id: uuid::Uuid::now_v7().to_string(),
-            webhook: self.validate_webhook(caller, asked)?,
-            since: (self.webhooks.log.last_seq(), self.now()),
+            webhook: self.validate(caller, asked)?,
+            since: (self.log.last_seq(), self.access.now()),
         };
         self.begin_delivering().await?;
         retrying(|| async {
-            let mut tx = self.webhooks.records.begin([webhooks_of(tenant)]).await?;
+            let mut tx = self.records.begin([webhooks_of(tenant)]).await?;
             if self.registered(tenant)?.len() >= MOST {
                 return Err(Refusal::Conflict(format!(
                     "a tenant can have at most {MOST} webhooks; remove one first"
@@ -219,14 +243,14 @@ impl Service {
     }
 
     /// Removes a webhook and drops its pending deliveries.
-    pub async fn remove_webhook(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
+    pub async fn remove(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
-        let (records, key) = (&self.webhooks.records, TENANT_WEBHOOKS.key([&tenant, &id]));
+        let (records, key) = (&self.records, TENANT_WEBHOOKS.key([&tenant, &id]));
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             records.get(&key)?.ok_or(Refusal::NoSuch("webhook"))?;
             tx.delete(&key);
-            if self.webhook_disabled_at(id)?.is_some() {
+            if self.disabled_at(id)?.is_some() {
                 tx.delete(&WEBHOOK_DISABLED_AT.key([&id]));
             }
             audit::add(
@@ -243,34 +267,30 @@ impl Service {
 
     /// Returns the tenant's default signing secret, which is used for per-request webhooks without
     /// their own.
-    pub fn webhook_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
+    pub fn default_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
         Ok(sealing::spelled(&self.keyring()?.of_tenant(tenant)))
     }
 
     /// Validates a webhook URL as far as possible without a DNS lookup.
     pub fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
-        self.webhooks
-            .settings
-            .guard
-            .check(url)
-            .map_err(Refusal::invalid)
+        self.settings.guard.check(url).map_err(Refusal::invalid)
     }
 
     /// Checks that a request's webhook can be used.
-    pub fn check_webhook(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
-        self.validate_webhook(caller, asked.clone())
+    pub fn check(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
+        self.validate(caller, asked.clone())
             .map(drop)
             .map_err(|it| it.at("/webhook"))
     }
 
-    pub(super) fn webhook_of_request(
+    pub(super) fn of_request(
         &self,
         caller: &Caller,
         asked: Option<Box<WebhookRequest>>,
     ) -> Result<Option<Box<Webhook>>, Refusal> {
         asked
-            .map(|asked| self.validate_webhook(caller, *asked).map(Box::new))
+            .map(|asked| self.validate(caller, *asked).map(Box::new))
             .transpose()
             .map_err(|it| it.at("/webhook"))
     }
@@ -278,7 +298,7 @@ impl Service {
     /// Starts following the log for deliveries. The log is not followed until the first webhook
     /// exists, so the feature costs nothing when unused.
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
-        let (records, key) = (&self.webhooks.records, IN_USE_SINCE.key([]));
+        let (records, key) = (&self.records, IN_USE_SINCE.key([]));
         if records.get(&key)?.is_some() {
             return Ok(());
         }
@@ -286,7 +306,7 @@ impl Service {
         Box::pin(retrying(|| async {
             let mut tx = records.begin([Aggregate::new("deliveries", "")]).await?;
             if records.get(&key)?.is_none() {
-                tx.set(&key, &self.webhooks.log.last_seq().saturating_sub(MARGIN));
+                tx.set(&key, &self.log.last_seq().saturating_sub(MARGIN));
             }
             Ok(without_hook(tx.commit()).await?)
         }))
@@ -294,14 +314,11 @@ impl Service {
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
-        let all = self
-            .webhooks
-            .records
-            .all(&TENANT_WEBHOOKS.below([&tenant]))?;
+        let all = self.records.all(&TENANT_WEBHOOKS.below([&tenant]))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 
-    fn validate_webhook(&self, caller: &Caller, asked: WebhookRequest) -> Result<Webhook, Refusal> {
+    fn validate(&self, caller: &Caller, asked: WebhookRequest) -> Result<Webhook, Refusal> {
         caller.needs(Scope::Read)?;
         let is_name =
             |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());
@@ -315,7 +332,7 @@ impl Service {
                 "/fields"
             }));
         }
-        let keys = &self.webhooks.settings.keys;
+        let keys = &self.settings.keys;
         if !asked.is_callback {
             keys.current()?;
         }

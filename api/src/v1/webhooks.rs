@@ -7,7 +7,7 @@ use gavel_service::Service;
 use gavel_service::access::Secret;
 use gavel_service::paging::PageQuery;
 use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
-use gavel_service::webhooks::{WebhookRequest, WebhookView};
+use gavel_service::webhooks::{WebhookRequest, WebhookView, Webhooks};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -40,11 +40,11 @@ pub(crate) struct DeadLetters {
 /// Lists the webhooks.
 #[utoipa::path(get, path = "/api/v1/webhooks", operation_id = "list_webhooks", tag = "webhooks", params(PageQuery), responses((status = 200, body = WebhookList)))]
 pub(crate) async fn list(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<WebhookList>, ApiError> {
-    let page = service.webhooks(&caller, &page)?;
+    let page = webhooks.list(&caller, &page)?;
     Ok(web::Json(WebhookList {
         webhooks: page.items,
         next_cursor: page.next_cursor,
@@ -55,22 +55,22 @@ pub(crate) async fn list(
 #[utoipa::path(post, path = "/api/v1/webhooks", operation_id = "add_webhook", tag = "webhooks", request_body = WebhookRequest,
     responses((status = 201, body = WebhookView), (status = 409, body = ErrorBody)))]
 pub(crate) async fn add(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
     asked: Json<WebhookRequest>,
 ) -> Result<HttpResponse, ApiError> {
-    Ok(HttpResponse::Created().json(service.add_webhook(&caller, asked.0).await?))
+    Ok(HttpResponse::Created().json(webhooks.add(&caller, asked.0).await?))
 }
 
 /// Deletes a webhook and drops its pending events.
 #[utoipa::path(delete, path = "/api/v1/webhooks/{id}", operation_id = "remove_webhook", tag = "webhooks",
     params(("id" = String, Path, description = "a webhook's id")), responses((status = 204), (status = 404, body = ErrorBody)))]
 pub(crate) async fn remove(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
-    service.remove_webhook(&caller, &id).await?;
+    webhooks.remove(&caller, &id).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -78,32 +78,32 @@ pub(crate) async fn remove(
 #[utoipa::path(post, path = "/api/v1/webhooks/{id}/enable", operation_id = "enable_webhook", tag = "webhooks",
     params(("id" = String, Path, description = "a webhook's id")), responses((status = 200, body = WebhookView), (status = 404, body = ErrorBody)))]
 pub(crate) async fn enable(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<web::Json<WebhookView>, ApiError> {
-    Ok(web::Json(service.enable_webhook(&caller, &id).await?))
+    Ok(web::Json(webhooks.enable(&caller, &id).await?))
 }
 
 /// Returns the secret that signs per-request webhooks that have no secret of their own.
 #[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks", responses((status = 200, body = WebhookSecret)))]
 pub(crate) async fn secret(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
 ) -> Result<web::Json<WebhookSecret>, ApiError> {
     Ok(web::Json(WebhookSecret {
-        secret: service.webhook_secret(&caller)?,
+        secret: webhooks.default_secret(&caller)?,
     }))
 }
 
 /// Lists the events that could not be delivered, oldest first.
 #[utoipa::path(get, path = "/api/v1/webhooks/dead-letters", tag = "webhooks", params(PageQuery), responses((status = 200, body = DeadLetters)))]
 pub(crate) async fn dead_letters(
-    service: web::Data<Service>,
+    webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<DeadLetters>, ApiError> {
-    let page = service.dead_letters(&caller, &page)?;
+    let page = webhooks.dead_letters(&caller, &page)?;
     Ok(web::Json(DeadLetters {
         dead_letters: page.items,
         next_cursor: page.next_cursor,
@@ -118,5 +118,6 @@ pub(crate) async fn resend(
     Authenticated(caller): Authenticated,
     id: web::Path<u64>,
 ) -> Result<web::Json<Resent>, ApiError> {
-    Ok(web::Json(service.resend(&caller, *id).await?))
+    let resent = service.webhooks().resend(&service, &caller, *id).await?;
+    Ok(web::Json(resent))
 }

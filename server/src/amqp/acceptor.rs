@@ -118,7 +118,7 @@ impl Orders {
         let mut fields = Fields::of(json!({"webhook": value}), Names::Bounded)?;
         let webhook = WebhookRequest::read(&mut fields)?;
         if let Some(webhook) = &webhook {
-            self.service.check_webhook(caller, webhook)?;
+            self.service.webhooks().check(caller, webhook)?;
         }
         Ok(webhook)
     }

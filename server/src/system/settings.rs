@@ -9,7 +9,7 @@ use actors::warm::WarmConfig;
 use anyhow::Context;
 use gavel_config::model::{Config, Http};
 use gavel_config::units::Size;
-use gavel_service::webhooks::{KeySource, Webhooks};
+use gavel_service::webhooks::{KeySource, WebhookSettings};
 use judging::drafts::Bounds;
 use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
 use judging::snippets::MaxLimits;
@@ -198,7 +198,7 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLi
 }
 
 /// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
-pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<Webhooks> {
+pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<WebhookSettings> {
     let is_in_cluster = config.amqp.is_on();
     let secret = match crate::amqp::secret(config) {
         // A single server needs the secrets only for the data of a gateway of version 0.3.0.
@@ -211,5 +211,5 @@ pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<Webho
         of_secrets: keys.collect(),
         is_in_cluster,
     };
-    Ok(Webhooks::new(config, key, launch.judge0_callback))
+    Ok(WebhookSettings::new(config, key, launch.judge0_callback))
 }

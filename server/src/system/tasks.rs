@@ -106,11 +106,12 @@ impl System {
             "webhooks",
             (service(), duty()),
             |(service, duty)| async move {
-                duty.run("webhooks", || service.deliver_webhooks()).await;
+                let deliver = || service.webhooks().deliver(&service);
+                duty.run("webhooks", deliver).await;
             },
         );
         tasks.actor("webhook-keys", service(), |service| async move {
-            service.reseal_webhook_keys().await;
+            service.webhooks().reseal_keys().await;
         });
         tasks.actor(
             "rejudgings",

@@ -77,7 +77,7 @@ impl IdempotencyKey {
             _ => None,
         };
         let purpose = json!([scoped, caller.rights, caller.scopes, secret]).to_string();
-        let mut roots = service.sealing_keys()?;
+        let mut roots = service.webhooks().sealing_keys()?;
         roots.extend(secret.map(|_| SealingKey::PUBLIC));
         Ok(Self {
             service: Arc::clone(service),

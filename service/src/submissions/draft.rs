@@ -46,7 +46,7 @@ impl Service {
         let mut language = self.resolve_language(&draft, package)?;
         self.select_environment(caller, &draft, package, &mut language.id);
         self.check_function_language(package, &language.id)?;
-        let webhook = self.webhook_of_request(caller, draft.webhook.take())?;
+        let webhook = self.webhooks().of_request(caller, draft.webhook.take())?;
         let mut submission = draft.into_submission(caller, language, self.now());
         submission.extras.webhook = webhook;
         self.place(caller, &mut submission)?;

@@ -236,7 +236,7 @@ impl Service {
     ) -> Result<Receipt, Refusal> {
         self.check_member_versions()?;
         if submission.extras.webhook.is_some() {
-            Box::pin(self.begin_delivering()).await?;
+            Box::pin(self.webhooks().begin_delivering()).await?;
         }
         if submission.contest.is_some() {
             Box::pin(self.enter(caller, &submission)).await?;

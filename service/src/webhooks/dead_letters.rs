@@ -8,9 +8,9 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::managed_tenant;
 use super::records::{DEAD_LETTERS, TENANT_WEBHOOKS, webhooks_of};
 use super::sending::Letter;
+use super::{Webhooks, managed_tenant};
 use crate::commands::retrying;
 use crate::paging::{Page, PageQuery};
 use crate::requests::claim_key;
@@ -48,10 +48,10 @@ fn key(tenant: &str, id: u64) -> TypedKey<DeadLetter> {
     DEAD_LETTERS.key([&tenant, &(id % KEPT)])
 }
 
-impl Service {
+impl Webhooks {
     /// Deletes the dead letters of a removed tenant, together with its webhooks.
-    pub(crate) async fn delete_webhooks_of(&self, tenant: &str) -> Result<(), Refusal> {
-        let records = &self.webhooks.records;
+    pub(crate) async fn delete_all_of(&self, tenant: &str) -> Result<(), Refusal> {
+        let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             tx.write_all(records.deletions(&TENANT_WEBHOOKS.below([&tenant]))?);
@@ -75,14 +75,19 @@ impl Service {
     }
 
     /// Makes one more attempt to deliver a dead letter.
-    pub async fn resend(&self, caller: &Caller, id: u64) -> Result<Resent, Refusal> {
+    pub async fn resend(
+        &self,
+        service: &Service,
+        caller: &Caller,
+        id: u64,
+    ) -> Result<Resent, Refusal> {
         let tenant = managed_tenant(caller, Scope::Submit)?;
         let (key, find) = (key(tenant, id), || self.dead_letter(tenant, id));
         let dead = find()?.ok_or(Refusal::NoSuch("dead letter"))?;
-        claim_key(&self.webhooks.records).await?;
-        let sent = self.send(&dead.letter).await;
+        claim_key(&self.records).await?;
+        let sent = self.send(service, &dead.letter).await;
         if matches!(sent, Ok(()) | Err(super::sending::SendError::Gone)) && find()?.is_some() {
-            self.webhooks.records.delete(&key).await?;
+            self.records.delete(&key).await?;
         }
         Ok(Resent {
             delivered: sent.is_ok(),
@@ -107,20 +112,20 @@ impl Service {
             id,
             letter: letter.clone(),
             reason: format!("{reason:.200}"),
-            at: times::iso(self.now()),
+            at: times::iso(self.access.now()),
         };
-        Ok(self.webhooks.records.set(&key(tenant, id), &dead).await?)
+        Ok(self.records.set(&key(tenant, id), &dead).await?)
     }
 
     fn dead_letter(&self, tenant: &str, id: u64) -> Result<Option<DeadLetter>, Refusal> {
-        let found = self.webhooks.records.get(&key(tenant, id))?;
+        let found = self.records.get(&key(tenant, id))?;
         Ok(found.filter(|it| it.id == id))
     }
 
     fn dead_ids(&self, tenant: &str) -> Result<Arc<Vec<(u64, String)>>, Refusal> {
-        let (parts, prefix) = (&self.webhooks, DEAD_LETTERS.below([&tenant]));
-        Ok(parts
+        let prefix = DEAD_LETTERS.below([&tenant]);
+        Ok(self
             .dead_letter_ids
-            .get(&parts.records, &prefix, |it| it.id)?)
+            .get(&self.records, &prefix, |dead| dead.id)?)
     }
 }

@@ -77,6 +77,7 @@ impl Delivery {
         } = &*self.sender;
         while Box::pin(
             self.service
+                .webhooks()
                 .keep_dead(tenant, numbers, &self.letter, &reason),
         )
         .await
@@ -110,9 +111,10 @@ impl Delivery {
         let backoff = backoff.with_min_delay(PAUSES.0).with_max_delay(PAUSES.1);
         let mut pauses = backoff.without_max_times().build();
         let began = Instant::now();
-        let deadline = began + self.service.webhooks.settings.config.give_up_after.0;
+        let webhooks = self.service.webhooks();
+        let deadline = began + webhooks.settings.config.give_up_after.0;
         while let Ok(permits) = timeout_at(deadline, self.turn()).await {
-            let sent = Box::pin(self.service.send(&self.letter)).await;
+            let sent = Box::pin(webhooks.send(&self.service, &self.letter)).await;
             if let Err(error) = &sent {
                 self.note_failure(error);
             }

@@ -3,21 +3,21 @@
 use judging::ids::Timestamp;
 
 use super::records::{TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
-use super::{WebhookView, managed_tenant};
+use super::{WebhookView, Webhooks, managed_tenant};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Scope};
 
-impl Service {
+impl Webhooks {
     /// Lets a webhook receive future events again.
-    pub async fn enable_webhook(&self, caller: &Caller, id: &str) -> Result<WebhookView, Refusal> {
+    pub async fn enable(&self, caller: &Caller, id: &str) -> Result<WebhookView, Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
-        let records = &self.webhooks.records;
+        let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             let one = records.get(&TENANT_WEBHOOKS.key([&tenant, &id]))?;
             let one = one.ok_or(Refusal::NoSuch("webhook"))?;
-            if self.webhook_disabled_at(id)?.is_some() {
+            if self.disabled_at(id)?.is_some() {
                 tx.delete(&WEBHOOK_DISABLED_AT.key([&id]));
                 audit::add(
                     &mut tx,
@@ -29,24 +29,24 @@ impl Service {
             }
             tx.commit().await?;
             Ok(WebhookView {
-                error: self.webhook_error(&one.webhook),
+                error: self.signing_error(&one.webhook),
                 ..one.view(None)
             })
         })
         .await
     }
 
-    pub(super) fn webhook_disabled_at(&self, id: &str) -> Result<Option<Timestamp>, Refusal> {
-        Ok(self.webhooks.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
+    pub(super) fn disabled_at(&self, id: &str) -> Result<Option<Timestamp>, Refusal> {
+        Ok(self.records.get(&WEBHOOK_DISABLED_AT.key([&id]))?)
     }
 
-    pub(super) async fn disable_webhook(&self, tenant: &str, id: &str) -> Result<(), Refusal> {
-        let records = &self.webhooks.records;
+    pub(super) async fn disable(&self, tenant: &str, id: &str) -> Result<(), Refusal> {
+        let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             let exists = records.get(&TENANT_WEBHOOKS.key([&tenant, &id]))?.is_some();
-            if exists && self.webhook_disabled_at(id)?.is_none() {
-                tx.set(&WEBHOOK_DISABLED_AT.key([&id]), &self.now());
+            if exists && self.disabled_at(id)?.is_none() {
+                tx.set(&WEBHOOK_DISABLED_AT.key([&id]), &self.access.now());
                 tx.commit().await?;
                 metrics::counter!("gavel_webhooks_disabled_total").increment(1);
                 tracing::warn!(webhook = id, "disabled a webhook after status 410");

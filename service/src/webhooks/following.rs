@@ -15,6 +15,7 @@ use judging::webhooks::Stage;
 use store::{StoreError, SubmissionView as Stored};
 use tokio::sync::{Semaphore, oneshot};
 
+use super::Webhooks;
 use super::delivering::{Delivery, Sender};
 use super::records::{IN_USE_SINCE, WEBHOOK_CURSOR};
 use super::sending::Letter;
@@ -40,10 +41,10 @@ struct Following {
     consumer: Consumer<(String, u64, SubmissionId)>,
 }
 
-impl Service {
+impl Webhooks {
     /// Delivers webhooks. After an error, the next call resumes from the stored cursor.
-    pub async fn deliver_webhooks(self: &Arc<Self>) -> Result<Infallible, Refusal> {
-        let records = &self.webhooks.records;
+    pub async fn deliver(&self, service: &Arc<Service>) -> Result<Infallible, Refusal> {
+        let records = &self.records;
         let mut changes = records.watch();
         let since = loop {
             match records.get(&IN_USE_SINCE.key([]))? {
@@ -56,7 +57,7 @@ impl Service {
             .get(&WEBHOOK_CURSOR.key([]))?
             .unwrap_or(Cursor::at(since));
         let mut following = Following {
-            service: Arc::clone(self),
+            service: Arc::clone(service),
             receivers: HashMap::new(),
             senders: HashMap::new(),
             consumer: Consumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
@@ -92,7 +93,7 @@ impl Following {
 
     /// Returns the submission of a verdict or an amendment, and the generation that it began.
     fn subject_of(&self, event: &Event) -> Result<Option<(Stored, u32)>, StoreError> {
-        let store = &self.service.webhooks.store;
+        let store = &self.service.webhooks().store;
         let generation = match event {
             Event::Amended(it) => store.amended(it)?.map(|it| it.summary.judgement.generation),
             _ => Some(1),
@@ -113,7 +114,7 @@ impl Following {
             later => (Stage::Rejudged, later),
         };
         let tenant = head.tenant.owner();
-        let registered = self.service.registered(tenant)?;
+        let registered = self.service.webhooks().registered(tenant)?;
         let registered = registered
             .iter()
             .filter(|it| one.seq > it.since.0 || one.at > it.since.1);
@@ -126,7 +127,8 @@ impl Following {
             if let Some(id) = &id
                 && self
                     .service
-                    .webhook_disabled_at(id)?
+                    .webhooks()
+                    .disabled_at(id)?
                     .is_some_and(|at| at < one.at)
             {
                 continue;

@@ -13,9 +13,10 @@ use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Records;
 
+use super::Webhooks;
 use super::records::{IN_USE_SINCE, KEY_HISTORY};
 use super::sealing::Key;
-use crate::{Refusal, Service};
+use crate::Refusal;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -165,16 +166,16 @@ fn with_earlier(mut keys: Vec<Key>, history: &[Generation]) -> Vec<Key> {
     keys
 }
 
-impl Service {
+impl Webhooks {
     /// Seals the earlier keys with the current one, and logs what no key opens. A gateway repeats
     /// this if a snapshot or another gateway has replaced the history.
-    pub async fn reseal_webhook_keys(&self) {
+    pub async fn reseal_keys(&self) {
         loop {
             while let Err(error) = self.try_resealing().await {
                 tracing::debug!(%error, "failed to reseal the webhook keys; retrying");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
-            if !self.webhooks.settings.keys.are_of_cluster() {
+            if !self.settings.keys.are_of_cluster() {
                 return;
             }
             loop {
@@ -188,37 +189,37 @@ impl Service {
 
     /// Returns the keys of this server, with the current one first. It may have none.
     pub(crate) fn sealing_keys(&self) -> Result<Vec<Key>, Refusal> {
-        if !self.webhooks.settings.keys.exist() {
+        if !self.settings.keys.exist() {
             return Ok(Vec::new());
         }
         Ok(self.keyring()?.keys)
     }
 
     pub(super) fn keyring(&self) -> Result<Keyring, Refusal> {
-        let history = self.webhooks.records.get(&KEY_HISTORY.key([]))?;
-        let keys = self.webhooks.settings.keys.all()?;
+        let history = self.records.get(&KEY_HISTORY.key([]))?;
+        let keys = self.settings.keys.all()?;
         let mut keyring = Keyring::new(keys, history.unwrap_or_default());
-        if let Some(key) = self.webhooks.settings.keys.of_single_server() {
+        if let Some(key) = self.settings.keys.of_single_server() {
             // Another gateway may have begun the history. If it has no webhooks of its own, then
             // the cluster still grew from this server.
-            let before = &self.webhooks.at_start;
+            let before = &self.at_start;
             let is_origin = !before.has_history
-                && before.in_use_since == self.webhooks.records.get(&IN_USE_SINCE.key([]))?;
+                && before.in_use_since == self.records.get(&IN_USE_SINCE.key([]))?;
             keyring.inherit(key, is_origin);
         }
-        if self.webhooks.settings.renews_secrets {
+        if self.settings.renews_secrets {
             keyring.renew();
         }
         Ok(keyring)
     }
 
     async fn try_resealing(&self) -> Result<(), Refusal> {
-        self.access().catch_up().await?;
+        self.access.catch_up().await?;
         let mut webhooks = Vec::new();
-        for tenant in self.access().tenant_names()? {
+        for tenant in self.access.tenant_names()? {
             webhooks.extend(self.registered(&tenant)?);
         }
-        if self.webhooks.settings.keys.are_of_cluster() {
+        if self.settings.keys.are_of_cluster() {
             let sealed: Vec<_> = webhooks
                 .iter()
                 .filter_map(|it| it.webhook.sealed.as_deref())
@@ -226,7 +227,7 @@ impl Service {
             self.store_key_history(&sealed).await?;
         }
         for one in &webhooks {
-            if let Some(error) = self.webhook_error(&one.webhook) {
+            if let Some(error) = self.signing_error(&one.webhook) {
                 tracing::error!(webhook = one.id, error, "a webhook cannot be signed");
             }
         }
@@ -234,7 +235,7 @@ impl Service {
     }
 
     async fn store_key_history(&self, sealed: &[&str]) -> Result<(), Refusal> {
-        let records = &self.webhooks.records;
+        let records = &self.records;
         let mut tx = records.begin([Aggregate::new("webhook-keys", "")]).await?;
         let keyring = self.keyring()?;
         if let Some(history) = keyring.resealed(sealed) {

@@ -16,9 +16,9 @@ use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::DefaultConnector;
 use utoipa::PartialSchema;
 
-use super::Webhooks;
 use super::endpoints::requested_pause;
 use super::guard::Guarded;
+use super::{WebhookSettings, Webhooks};
 use crate::runs::views::run_results::RunArtifacts;
 use crate::runs::views::snippets::{Outputs, SnippetView};
 use crate::submissions::views::shapes::SubmissionView;
@@ -61,22 +61,22 @@ pub(super) enum SendError {
     Own(#[from] Refusal),
 }
 
-impl Service {
-    pub(super) async fn send(&self, letter: &Letter) -> Result<(), SendError> {
+impl Webhooks {
+    pub(super) async fn send(&self, service: &Service, letter: &Letter) -> Result<(), SendError> {
         let found = match letter.event {
-            Stage::Accepted => self.webhooks.store.view(letter.submission),
-            Stage::Finished | Stage::Rejudged => self.webhooks.store.view_at(JudgementId {
+            Stage::Accepted => self.store.view(letter.submission),
+            Stage::Finished | Stage::Rejudged => self.store.view_at(JudgementId {
                 submission: letter.submission,
                 generation: letter.generation.unwrap_or(1),
             }),
         };
         let found = found.map_err(Refusal::from)?;
         let mut found = found
-            .filter(|_| !self.is_withdrawn(letter.submission))
+            .filter(|_| !service.is_withdrawn(letter.submission))
             .ok_or(SendError::Gone)?;
         let tenant = &found.submission.tenant.owner().to_owned();
         let webhook = match &letter.webhook {
-            Some(id) if self.webhook_disabled_at(id)?.is_some() => return Err(SendError::Disabled),
+            Some(id) if self.disabled_at(id)?.is_some() => return Err(SendError::Disabled),
             Some(id) => self
                 .registered(tenant)?
                 .into_iter()
@@ -89,19 +89,19 @@ impl Service {
         if letter.event == Stage::Accepted {
             found.state = State::Queued;
         }
-        let body = self.body(found, &webhook).await?.to_string();
+        let body = self.body(service, found, &webhook).await?.to_string();
         let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
-        let agent = self.webhooks.settings.agent().clone();
+        let agent = self.settings.agent().clone();
         let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
         let sent = sent.map_err(|error| Refusal::failed("send a webhook", &error))?;
         if let (Err(SendError::Disabled), Some(id)) = (&sent, &letter.webhook) {
-            self.disable_webhook(tenant, id).await?;
+            self.disable(tenant, id).await?;
         }
         sent
     }
 
     /// Returns why this server cannot sign the events of a tenant's webhook.
-    pub(super) fn webhook_error(&self, webhook: &Webhook) -> Option<String> {
+    pub(super) fn signing_error(&self, webhook: &Webhook) -> Option<String> {
         let error = self.unseal(webhook.sealed.as_ref()?).err()?;
         Some(error.to_string())
     }
@@ -116,7 +116,7 @@ impl Service {
         tenant: &str,
         webhook: &Webhook,
     ) -> Result<Option<Vec<u8>>, SendError> {
-        let has_key = || self.webhooks.settings.keys.current().is_ok();
+        let has_key = || self.settings.keys.current().is_ok();
         Ok(match (&webhook.sealed, webhook.form) {
             (Some(sealed), _) => Some(self.unseal(sealed)?),
             (None, Form::Judge0) if !has_key() => None,
@@ -124,26 +124,35 @@ impl Service {
         })
     }
 
-    async fn body(&self, found: Stored, webhook: &Webhook) -> Result<Value, Refusal> {
-        let Webhooks {
+    async fn body(
+        &self,
+        service: &Service,
+        found: Stored,
+        webhook: &Webhook,
+    ) -> Result<Value, Refusal> {
+        let WebhookSettings {
             callback,
             public_url,
             ..
-        } = &*self.webhooks.settings;
+        } = &*self.settings;
         let audience = match webhook.form {
-            Form::Judge0 => return Ok(callback(&self.with_report(found, Audience::Owner).await?)),
+            Form::Judge0 => {
+                return Ok(callback(
+                    &service.with_report(found, Audience::Owner).await?,
+                ));
+            }
             Form::Owner => Audience::Owner,
             Form::Staff => {
                 let head = &found.submission;
-                let service =
+                let staff =
                     Caller::new(head.tenant.clone(), head.user.clone(), Role::Service.into());
-                self.staff_audience(&service, head)
+                service.staff_audience(&staff, head)
             }
         };
         let id = found.submission.id;
         let (event, at) = match &found.state {
             State::Judged(summary) if summary.judgement.generation > 1 => {
-                let amendments = self.webhooks.store.amendments(id)?;
+                let amendments = self.store.amendments(id)?;
                 let own = amendments.get(summary.judgement.generation as usize - 2);
                 ("rejudged", own.map_or(summary.ended_at, |it| it.at))
             }
@@ -153,11 +162,13 @@ impl Service {
         let (kind, mut data) = match found.submission.is_snippet() {
             true => (
                 "run",
-                json!(SnippetView::from(&self.with_report(found, audience).await?)),
+                json!(SnippetView::from(
+                    &service.with_report(found, audience).await?
+                )),
             ),
             false => (
                 "submission",
-                json!(Seen::by(audience, self.shown(found, audience).await?)),
+                json!(Seen::by(audience, service.shown(found, audience).await?)),
             ),
         };
         if let Some(all) = data.as_object_mut().filter(|_| !webhook.fields.is_empty()) {
@@ -246,7 +257,7 @@ fn request(
     request.body(body)
 }
 
-impl Webhooks {
+impl WebhookSettings {
     /// Returns the HTTP client. It follows no redirects and uses no proxy, because either would
     /// bypass the guard.
     fn agent(&self) -> &ureq::Agent {
