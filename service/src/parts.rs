@@ -20,7 +20,7 @@ use crate::identities::parts::IdentityParts;
 use crate::jury::parts::JuryParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
-use crate::requests::parts::RequestParts;
+use crate::requests::Requests;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::{WebhookSettings, Webhooks};
@@ -69,7 +69,7 @@ pub struct Service {
     pub(crate) jury: JuryParts,
     pub(crate) operations: OperationsParts,
     pub(crate) problems: ProblemParts,
-    pub(crate) requests: RequestParts,
+    requests: Arc<Requests>,
     pub(crate) runs: RunParts,
     pub(crate) submissions: SubmissionParts,
     webhooks: Arc<Webhooks>,
@@ -87,7 +87,7 @@ impl Service {
             jury: JuryParts::new(&parts),
             operations: OperationsParts::new(&parts),
             problems: ProblemParts::new(&parts, service),
-            requests: RequestParts::new(&parts),
+            requests: Requests::new(parts.records.clone()),
             runs: RunParts::new(&parts),
             submissions: SubmissionParts::new(&parts),
             webhooks: Webhooks::new(&parts),
@@ -113,6 +113,11 @@ impl Service {
     /// Returns the time of the server's clock.
     pub fn now(&self) -> Timestamp {
         self.access.now()
+    }
+
+    /// Returns the store of idempotency keys.
+    pub(crate) fn requests(&self) -> &Arc<Requests> {
+        &self.requests
     }
 
     /// Whether this process is a gateway in a cluster.

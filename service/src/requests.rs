@@ -5,15 +5,39 @@
 
 mod guard;
 mod keys;
-pub(crate) mod parts;
 mod quota;
 mod resources;
 mod responses;
 mod steps;
 
+use std::sync::Arc;
+
+use judging::ids::Timestamp;
+use store::records::Records;
+
 pub use self::guard::WriteGuard;
 pub(crate) use self::guard::claim_key;
 pub use self::keys::{Claim, Fingerprint, IdempotencyKey};
+use self::quota::Quota;
 pub use self::resources::Resource;
 pub use self::responses::{Replay, StoredResponse};
 pub(crate) use self::steps::RequestStep;
+
+/// Stores idempotency keys and their responses. It calls no other feature of the service.
+pub(crate) struct Requests {
+    records: Records,
+    quota: Quota,
+}
+
+impl Requests {
+    pub(crate) fn new(records: Records) -> Arc<Self> {
+        Arc::new(Self {
+            records,
+            quota: Quota::default(),
+        })
+    }
+
+    fn now(&self) -> Timestamp {
+        self.records.store().clock().now()
+    }
+}

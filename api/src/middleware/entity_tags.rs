@@ -67,9 +67,8 @@ pub(crate) async fn tag_read(
 ) -> Result<ServiceResponse, Error> {
     let head = request.request().clone();
     let tag = match identify_early(&head).await {
-        Ok((system, caller, _)) => system
-            .service()
-            .entity_tag(&caller, &resource_of(&head, pattern))
+        Ok((system, caller, _)) => resource_of(&head, pattern)
+            .entity_tag(system.service(), &caller)
             .ok(),
         Err(error) => return Ok(request.error_response(error)),
     };

@@ -50,6 +50,11 @@ struct VersionView {
 }
 
 impl Service {
+    /// Returns the hash of the version in use, without checking who may know it.
+    pub(crate) fn hash_in_use(&self, id: &ProblemId) -> Option<ContentHash> {
+        self.problems.library.in_use(id)
+    }
+
     /// Lists the versions of a problem, newest first.
     pub async fn versions(
         &self,

@@ -75,7 +75,7 @@ impl WriteGuard {
     /// Claims the key of a request that succeeded without a commit, so that a late retry does not
     /// act on a newer state.
     pub async fn claim_key(self: &Arc<Self>) {
-        let claim = claim_key(&self.service.requests.records);
+        let claim = claim_key(&self.service.requests().records);
         if let Err(error) = with_hook(Arc::<Self>::clone(self), claim).await {
             tracing::debug!(%error, "an idempotency key was not claimed");
         }
@@ -85,15 +85,15 @@ impl WriteGuard {
         if self.expected.is_empty() {
             return Some(true);
         }
-        self.service
-            .has_tag(&self.caller, &self.resource, &self.expected, tx)
+        self.resource
+            .has_tag(&self.service, &self.caller, &self.expected, tx)
     }
 
     /// The change of a contest responds with its view, which gives the tag.
     fn current_tag(&self) -> Option<String> {
         match self.resource {
             Resource::Contest(_) => None,
-            _ => self.service.entity_tag(&self.caller, &self.resource).ok(),
+            _ => self.resource.entity_tag(&self.service, &self.caller).ok(),
         }
     }
 }
@@ -108,7 +108,7 @@ impl CommitHook for WriteGuard {
             return Ok(());
         }
         if !self.expected.is_empty() {
-            for aggregate in self.service.aggregates_of(&self.caller, &self.resource) {
+            for aggregate in self.resource.aggregates(&self.service, &self.caller) {
                 tx.rely_on(aggregate)?;
             }
             let matches = self.matches(Some(&*tx));
@@ -131,10 +131,10 @@ impl CommitHook for WriteGuard {
     }
 
     fn committed(&self, id: CommitId) {
-        let records = &self.service.requests.records;
+        let records = &self.service.requests().records;
         // The tag of a later commit would let the caller overwrite a change that it has not seen.
         let is_latest = || {
-            let all = self.service.aggregates_of(&self.caller, &self.resource);
+            let all = self.resource.aggregates(&self.service, &self.caller);
             all.iter().all(|it| {
                 records
                     .get(&REVISIONS.key([it]))

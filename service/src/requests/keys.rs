@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use store::records::{RecordError, Transaction};
 
+use super::Requests;
 use super::quota::DAY_MS;
 use crate::access::{Credentials, Grant, random};
 use crate::webhooks::SealingKey;
@@ -45,7 +46,7 @@ pub struct Fingerprint {
 
 /// The key of one request.
 pub struct IdempotencyKey {
-    pub(super) service: Arc<Service>,
+    pub(super) requests: Arc<Requests>,
     pub(super) caller: Caller,
     pub(super) id: String,
     pub(super) attempt: String,
@@ -57,7 +58,7 @@ pub struct IdempotencyKey {
 impl IdempotencyKey {
     /// Scopes a key to its caller. `fingerprint` describes the request as it was read so far.
     pub fn new(
-        service: &Arc<Service>,
+        service: &Service,
         (caller, grant, credentials): (&Caller, &Grant, &Credentials<'_>),
         key: &str,
         fingerprint: impl Fn() -> Fingerprint + Send + Sync + 'static,
@@ -80,7 +81,7 @@ impl IdempotencyKey {
         let mut roots = service.webhooks().sealing_keys()?;
         roots.extend(secret.map(|_| SealingKey::PUBLIC));
         Ok(Self {
-            service: Arc::clone(service),
+            requests: Arc::clone(service.requests()),
             caller: caller.clone(),
             id: blake3::hash(scoped.to_string().as_bytes()).to_hex()[..32].to_owned(),
             attempt: random(20),
@@ -91,8 +92,8 @@ impl IdempotencyKey {
 
     /// Returns the claim of an earlier request with this key, for 24 hours.
     pub fn earlier(&self) -> Result<Option<Claim>, RecordError> {
-        let claim = self.service.requests.records.get(&CLAIMS.key([&self.id]))?;
-        Ok(claim.filter(|it| self.service.now().0 - it.at.0 < DAY_MS))
+        let claim = self.requests.records.get(&CLAIMS.key([&self.id]))?;
+        Ok(claim.filter(|it| self.requests.now().0 - it.at.0 < DAY_MS))
     }
 
     /// Returns what a retry must match.
@@ -107,10 +108,9 @@ impl IdempotencyKey {
 
     pub(super) fn charge(&self) -> Result<(), Refusal> {
         let taken = self
-            .service
             .requests
             .quota
-            .take_key(&self.caller, self.service.now());
+            .take_key(&self.caller, self.requests.now());
         taken.map_err(|wait| {
             refusal(
                 Code::QuotaDay,
@@ -129,7 +129,7 @@ impl IdempotencyKey {
         let fingerprint =
             serde_json::to_string(&(self.fingerprint)()).map_err(RecordError::Value)?;
         let claim = Claim {
-            at: self.service.now(),
+            at: self.requests.now(),
             attempt: self.attempt.clone(),
             fingerprint: self.seal(&fingerprint),
         };

@@ -40,81 +40,75 @@ impl Resource {
             _ => Refusal::PreconditionFailed,
         }
     }
-}
 
-impl Service {
-    /// Returns the entity tag of a resource without quotes, if the caller may know it.
-    pub fn entity_tag(&self, caller: &Caller, resource: &Resource) -> Result<String, Refusal> {
-        let state: Value = match resource {
-            Resource::Contest(id) => return self.contest_tag(caller, id, ContestForm::WHOLE),
-            Resource::Problem(name) => {
-                let managed = self.managed_id(caller, name, Scope::Upload);
-                let id = managed.or_else(|_| self.managed_id(caller, name, Scope::Read))?;
-                let hash = self
-                    .requests
-                    .library
-                    .in_use(&id)
-                    .ok_or(Refusal::NoProblem)?;
+    /// Returns the entity tag of this resource without quotes, if the caller may know it.
+    pub fn entity_tag(&self, service: &Service, caller: &Caller) -> Result<String, Refusal> {
+        let state: Value = match self {
+            Self::Contest(id) => return contest_tag(service, caller, id, ContestForm::WHOLE),
+            Self::Problem(name) => {
+                let managed = service.managed_id(caller, name, Scope::Upload);
+                let id = managed.or_else(|_| service.managed_id(caller, name, Scope::Read))?;
+                let hash = service.hash_in_use(&id).ok_or(Refusal::NoProblem)?;
                 return Ok(hash.to_string());
             }
-            Resource::Team(id, team) => json!(self.read_team(caller, id, team)?),
-            Resource::Tenant(name) => json!(self.access().read_tenant(caller, name)?),
-            Resource::Retention(name) => json!(self.access().read_periods(caller, name)?),
-            Resource::Account { tenant, name } => self
+            Self::Team(id, team) => json!(service.read_team(caller, id, team)?),
+            Self::Tenant(name) => json!(service.access().read_tenant(caller, name)?),
+            Self::Retention(name) => json!(service.access().read_periods(caller, name)?),
+            Self::Account { tenant, name } => service
                 .access()
                 .editable_state(caller, &format!("{tenant}/{name}"))?,
-            Resource::Other => return Err(Refusal::PreconditionFailed),
+            Self::Other => return Err(Refusal::PreconditionFailed),
         };
         Ok(blake3::hash(state.to_string().as_bytes()).to_hex()[..TAG_DIGITS].to_owned())
     }
 
-    fn contest_tag(
-        &self,
-        caller: &Caller,
-        id: &ContestId,
-        form: ContestForm,
-    ) -> Result<String, Refusal> {
-        let view = self.contest_view(caller, &*self.visible_contest(caller, id)?, form);
-        Ok(version(&view).to_hex()[..TAG_DIGITS].to_owned())
-    }
-
-    /// Whether a resource has one of these tags. `None` if the caller may not know its tag.
+    /// Whether this resource has one of these tags. `None` if the caller may not know its tag.
     pub(super) fn has_tag(
         &self,
+        service: &Service,
         caller: &Caller,
-        resource: &Resource,
         tags: &[String],
         tx: Option<&Transaction>,
     ) -> Option<bool> {
-        let has = |it: &Resource| Some(tags.contains(&self.entity_tag(caller, it).ok()?));
-        match resource {
-            Resource::Other => Some(false),
+        let has =
+            |resource: &Self| Some(tags.contains(&resource.entity_tag(service, caller).ok()?));
+        match self {
+            Self::Other => Some(false),
             // The tag of a summary cannot protect a change of the teams.
-            Resource::Contest(id) if !tx.is_some_and(|tx| edits_teams(tx, id)) => {
-                let summary = self
-                    .contest_tag(caller, id, ContestForm { summary: true })
-                    .ok()?;
-                Some(tags.contains(&summary) || has(resource)?)
+            Self::Contest(id) if !tx.is_some_and(|tx| edits_teams(tx, id)) => {
+                let summary =
+                    contest_tag(service, caller, id, ContestForm { summary: true }).ok()?;
+                Some(tags.contains(&summary) || has(self)?)
             }
-            Resource::Team(id, _) => has(resource)
+            Self::Team(id, _) => has(self)
                 .filter(|it| *it)
-                .or_else(|| has(&Resource::Contest(id.clone()))),
-            _ => has(resource),
+                .or_else(|| has(&Self::Contest(id.clone()))),
+            _ => has(self),
         }
     }
 
-    /// Returns the aggregates whose records make up an entity tag.
-    pub(super) fn aggregates_of(&self, caller: &Caller, resource: &Resource) -> Vec<Aggregate> {
-        match resource {
-            Resource::Contest(id) | Resource::Team(id, _) => {
+    /// Returns the aggregates whose records make up the entity tag.
+    pub(super) fn aggregates(&self, service: &Service, caller: &Caller) -> Vec<Aggregate> {
+        match self {
+            Self::Contest(id) | Self::Team(id, _) => {
                 vec![Aggregate::contest(id), Part::Teams.of(id)]
             }
-            Resource::Problem(name) => vec![Aggregate::problem(self.resolve(caller, name))],
-            Resource::Tenant(_) | Resource::Retention(_) => vec![Aggregate::site()],
-            Resource::Account { tenant, .. } => vec![Aggregate::accounts_of(tenant)],
-            Resource::Other => Vec::new(),
+            Self::Problem(name) => vec![Aggregate::problem(service.resolve(caller, name))],
+            Self::Tenant(_) | Self::Retention(_) => vec![Aggregate::site()],
+            Self::Account { tenant, .. } => vec![Aggregate::accounts_of(tenant)],
+            Self::Other => Vec::new(),
         }
     }
+}
+
+fn contest_tag(
+    service: &Service,
+    caller: &Caller,
+    id: &ContestId,
+    form: ContestForm,
+) -> Result<String, Refusal> {
+    let view = service.contest_view(caller, &*service.visible_contest(caller, id)?, form);
+    Ok(version(&view).to_hex()[..TAG_DIGITS].to_owned())
 }
 
 /// The deletion of a contest changes its other parts too.

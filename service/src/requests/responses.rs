@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 use store::records::{RecordError, ScanOrder, Transaction};
 use tokio::time::Instant;
 
+use super::Requests;
 use super::keys::{Claim, IdempotencyKey, already_executed, refusal};
-use crate::{Refusal, Service};
+use crate::Refusal;
 
 /// The parts of an encrypted response, numbered from 0, and its provisional body. A deleted part 0
 /// says that the response is not kept.
@@ -50,12 +51,9 @@ pub enum Replay {
 impl IdempotencyKey {
     /// Returns the response to an earlier request. `has_body` says whether its route sends one.
     pub async fn replay(&self, claim: &Claim, has_body: bool) -> Result<Replay, Refusal> {
-        let (records, first) = (
-            &self.service.requests.records,
-            self.part(&claim.attempt, "0"),
-        );
+        let (records, first) = (&self.requests.records, self.part(&claim.attempt, "0"));
         let is_running = || -> Result<bool, Refusal> {
-            Ok(self.service.now().0 - claim.at.0 < RUNNING_MS
+            Ok(self.requests.now().0 - claim.at.0 < RUNNING_MS
                 && records.store().record(REQUEST, &first.text)?.is_none())
         };
         let (deadline, mut runs) = (Instant::now() + WAIT, is_running()?);
@@ -106,7 +104,7 @@ impl IdempotencyKey {
             .unwrap_or_else(|| self.part(&self.attempt, "0").deletion());
         // A retry waits for the first part.
         for writes in [parts.collect(), vec![first]] {
-            if let Err(error) = self.service.requests.records.write_all(writes).await {
+            if let Err(error) = self.requests.records.write_all(writes).await {
                 tracing::warn!(%error, "a response was not stored for its idempotency key");
             }
         }
@@ -119,10 +117,10 @@ impl IdempotencyKey {
     }
 
     fn seal_within(&self, text: &str, max_bytes: usize) -> Option<String> {
-        let quota = &self.service.requests.quota;
+        let quota = &self.requests.quota;
         let fits = text.len() <= max_bytes
-            && self.service.has_room()
-            && quota.take_bytes(&self.caller, self.service.now(), text.len());
+            && self.requests.records.store().has_room()
+            && quota.take_bytes(&self.caller, self.requests.now(), text.len());
         fits.then(|| self.seal(text))?
     }
 
@@ -131,11 +129,11 @@ impl IdempotencyKey {
     }
 }
 
-impl Service {
+impl Requests {
     /// Deletes the responses that may have data of a tenant's users. The server cannot decrypt
     /// them, so these are all of the tenant's and the operators'. Their keys stay claimed.
     pub(crate) async fn erase_responses(&self, tenant: &str) -> Result<(), Refusal> {
-        let records = &self.requests.records;
+        let records = &self.records;
         for owner in [tenant, OPERATOR] {
             let mut after: Option<String> = None;
             loop {

@@ -133,7 +133,7 @@ impl Service {
         let (records, mark) = (&self.users.records, FOLLOW_UPS.key([&key]));
         let (tenant, user) = key.split_once('/').unwrap_or_default();
         if records.get(&mark)?.is_some() {
-            self.erase_responses(tenant).await?;
+            self.requests().erase_responses(tenant).await?;
         }
         let all = [Aggregate::accounts_of(tenant), credentials(), erasures()];
         let mut tx = records.begin(all).await?;

@@ -83,7 +83,7 @@ impl Service {
         let server = &Caller::command("server");
         self.discard_rejudgings_of(server, name).await?;
         self.webhooks().delete_all_of(name).await?;
-        self.erase_responses(name).await?;
+        self.requests().erase_responses(name).await?;
         self.delete_contests_of(server, name).await?;
         self.erase_users_of(&self.data_owner(server, Some(name))?)
             .await?;
