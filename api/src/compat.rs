@@ -198,10 +198,8 @@ impl Foreign {
         reservation: impl Sized,
         deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
-        let run = |draft| {
-            self.service()
-                .run_held(caller, draft, reservation, deadline)
-        };
+        let runs = self.service().runs();
+        let run = |draft| runs.run_held(caller, draft, reservation, deadline);
         crate::abandoned::watch(request, caller, draft, run).await
     }
 

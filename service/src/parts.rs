@@ -21,6 +21,7 @@ use crate::jury::parts::JuryParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
 use crate::requests::Requests;
+use crate::runs::Runs;
 use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::{WebhookSettings, Webhooks};
@@ -70,7 +71,7 @@ pub struct Service {
     pub(crate) operations: OperationsParts,
     pub(crate) problems: ProblemParts,
     requests: Arc<Requests>,
-    pub(crate) runs: RunParts,
+    runs: RunParts,
     pub(crate) submissions: SubmissionParts,
     webhooks: Arc<Webhooks>,
     workspaces: Arc<Workspaces>,
@@ -108,6 +109,11 @@ impl Service {
     /// Returns the service for workspaces, races and apps.
     pub fn workspaces(&self) -> &Arc<Workspaces> {
         &self.workspaces
+    }
+
+    /// Returns the service for runs without a problem.
+    pub fn runs(&self) -> Runs<'_> {
+        Runs::new(self, &self.runs)
     }
 
     /// Returns the time of the server's clock.

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 pub use self::files::RunFile;
+use self::parts::RunParts;
 pub use self::reading::RunState;
 use super::webhooks::WebhookRequest;
 use super::{Caller, Refusal, Scope, Service};
@@ -25,6 +26,13 @@ use crate::submissions::views::shapes::Status;
 
 /// The retry interval for a request that is waiting for admission.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Accepts and reads runs. A run is admitted, shown and cancelled as a submission, so this borrows
+/// the service.
+pub struct Runs<'a> {
+    service: &'a Service,
+    parts: &'a RunParts,
+}
 
 /// A run that has not been validated yet.
 #[derive(Clone)]
@@ -66,20 +74,25 @@ fn is_rate_limit(refusal: &Refusal) -> bool {
     matches!(refusal, Refusal::NotNow(error) if limits.contains(&error.code))
 }
 
-impl Service {
+impl<'a> Runs<'a> {
+    pub(crate) fn new(service: &'a Service, parts: &'a RunParts) -> Self {
+        Self { service, parts }
+    }
+
     /// Returns the maximum limits that a run may request.
     pub fn ceilings(&self) -> MaxLimits {
-        self.runs.ceilings
+        self.parts.ceilings
     }
 
     /// Returns the number of unfinished submissions and runs of the caller's tenant.
     pub fn outstanding(&self, caller: &Caller) -> usize {
-        self.runs.reception.gate().outstanding_of(&caller.tenant)
+        self.parts.reception.gate().outstanding_of(&caller.tenant)
     }
 
     /// Accepts a run. When this returns, the run is on disk and will be executed.
     pub async fn run(&self, caller: &Caller, draft: SnippetDraft) -> Result<Receipt, Refusal> {
-        self.take(caller, Box::new(self.submission_of_run(caller, draft)?))
+        self.service
+            .take(caller, Box::new(self.submission_of_run(caller, draft)?))
             .await
     }
 
@@ -90,7 +103,7 @@ impl Service {
         draft: SnippetDraft,
     ) -> Result<Receipt, Refusal> {
         let run = Box::new(self.submission_of_run(caller, draft)?);
-        self.take_by_id(caller, run, |_| Ok(())).await
+        self.service.take_by_id(caller, run, |_| Ok(())).await
     }
 
     /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
@@ -104,7 +117,11 @@ impl Service {
         let reports_limit = draft.reports_rate_limit;
         let mut submission = self.submission_of_run(caller, draft)?;
         loop {
-            let refusal = match self.take(caller, Box::new(submission.clone())).await {
+            let refusal = match self
+                .service
+                .take(caller, Box::new(submission.clone()))
+                .await
+            {
                 Err(refusal) if refusal.retry_after().is_some() => refusal,
                 taken => return taken,
             };
@@ -167,7 +184,7 @@ impl Service {
             let unfinished = self.outstanding(caller).max(unfinished_at_start);
             capacity::warn_of_missed_deadline(unfinished, time_limit, max_wait);
         }
-        match self.cancel(caller, id).await {
+        match self.service.cancel(caller, id).await {
             Err(Refusal::AlreadyJudged) => self.ran(caller, id, Duration::ZERO).await.map(Some),
             _ => Ok(None),
         }
@@ -187,9 +204,9 @@ impl Service {
             unbuffered,
             mut snippet,
         } = draft.body;
-        let language = self.named(&language, true)?;
-        self.check_available(&language.id)?;
-        let definition = self.runs.catalogue.get(language.id.as_str());
+        let language = self.service.named(&language, true)?;
+        self.service.check_available(&language.id)?;
+        let definition = self.parts.catalogue.get(language.id.as_str());
         let takes_options = definition.is_some_and(|it| it.takes_options());
         if !snippet.compiler_options.is_empty() && !takes_options {
             return Err(
@@ -220,7 +237,7 @@ impl Service {
             entry_point: entry_point.filter(|name| !name.is_empty()),
             extras: Extras {
                 snippet: Some(snippet.head(draft.awaited && priority != Priority::Low)),
-                webhook: self.webhooks().of_request(caller, draft.webhook)?,
+                webhook: self.service.webhooks().of_request(caller, draft.webhook)?,
                 dialect: language.dialect,
                 ..Extras::default()
             },
@@ -230,10 +247,10 @@ impl Service {
             contest: None,
             team: None,
             priority,
-            received_at: self.now(),
+            received_at: self.service.now(),
             idempotency_key: draft.idempotency_key,
         };
-        self.place(caller, &mut submission)?;
+        self.service.place(caller, &mut submission)?;
         Ok(submission)
     }
 }

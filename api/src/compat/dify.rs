@@ -69,7 +69,7 @@ async fn run(
         },
         ..Snippet::default()
     };
-    snippet.lower_to(foreign.service().ceilings());
+    snippet.lower_to(foreign.service().runs().ceilings());
     let mut body = SnippetBody {
         language: language.to_owned(),
         source: Some(source.into()),

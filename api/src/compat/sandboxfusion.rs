@@ -69,7 +69,7 @@ async fn run_code(
     let is_one_stage = ONE_STAGE.contains(&body.language.as_str());
     body.language = environment.unwrap_or(body.language);
     body.snippet.fetch = fetch.iter().map(|it| plain_path(it)).collect();
-    body.snippet.lower_to(foreign.service().ceilings());
+    body.snippet.lower_to(foreign.service().runs().ceilings());
     let max_wait = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
     if is_one_stage {
         body.snippet.limits.compile = Limits::default().compile;

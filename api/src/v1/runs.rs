@@ -131,7 +131,7 @@ pub(crate) async fn create(
         ..draft
     };
     let run = async |draft| {
-        let receipt = service.run(&caller, draft).await;
+        let receipt = service.runs().run(&caller, draft).await;
         drop(reservation);
         rate_limits::note(&request, service.allowances(&caller));
         let receipt = receipt?;
@@ -182,7 +182,7 @@ pub(crate) fn draft(
     json: Value,
 ) -> Result<(SnippetDraft, Vec<String>), ApiError> {
     let mut fields = Fields::of(json, Names::AsGiven)?;
-    let draft = SnippetDraft::new(fields.snippet(service.ceilings())?);
+    let draft = SnippetDraft::new(fields.snippet(service.runs().ceilings())?);
     Ok((
         SnippetDraft {
             webhook: WebhookRequest::read(&mut fields)?,
@@ -199,9 +199,10 @@ pub(crate) async fn waited(
     id: SubmissionId,
     wait: Duration,
 ) -> Result<RunState, Refusal> {
+    let runs = system.service().runs();
     tokio::select! {
         biased;
-        ran = system.service().ran(caller, id, wait) => ran,
-        () = system.stopping() => system.service().ran(caller, id, Duration::ZERO).await,
+        ran = runs.ran(caller, id, wait) => ran,
+        () = system.stopping() => runs.ran(caller, id, Duration::ZERO).await,
     }
 }

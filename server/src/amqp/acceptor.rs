@@ -147,7 +147,7 @@ impl Orders {
                     webhook,
                     ..SnippetDraft::new(SnippetBody { priority, ..*body })
                 };
-                self.service.run_by_id(caller, draft).await
+                self.service.runs().run_by_id(caller, draft).await
             }
         }
     }

@@ -207,7 +207,7 @@ impl Gateway {
             link.topology.clone(),
             sender,
             Arc::new(orders),
-            bounds(config, service.ceilings()),
+            bounds(config, service.runs().ceilings()),
             link.name.clone(),
         )
     }

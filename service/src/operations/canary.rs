@@ -60,9 +60,10 @@ impl Service {
             Role::Service.into(),
         );
         let mut body = program(&offered.language);
-        body.snippet.lower_to(self.ceilings());
+        body.snippet.lower_to(self.runs().ceilings());
         let deadline = Deadline::Start(config.timeout.0);
         let ran = self
+            .runs()
             .run_held(&caller, SnippetDraft::new(body), (), deadline)
             .await;
         let ran = ran.map_err(|refusal| refusal.in_a_line())?;

@@ -16,8 +16,9 @@ use judging::records::{Aggregate, RUN_FILE, RecordType, TypedKey};
 use judging::snippets::MOST_FILE_BYTES;
 use serde::{Deserialize, Serialize};
 
+use super::Runs;
 use crate::commands::retrying;
-use crate::{Caller, Refusal, Role, Scope, Service};
+use crate::{Caller, Refusal, Role, Scope};
 
 /// The uploaded files.
 const RUN_FILES: RecordType<RunFile, 1> = RecordType::new(RUN_FILE, "file/{id hash}");
@@ -49,7 +50,7 @@ impl RunFile {
     }
 }
 
-impl Service {
+impl Runs<'_> {
     /// Stores or replaces a file. A tenant's services may upload `daily_bytes` a day together, and
     /// so may its users.
     pub async fn put_run_file(
@@ -65,11 +66,11 @@ impl Service {
                 "a file can have at most {MOST_FILE_BYTES} bytes"
             )));
         }
-        let (records, key) = (&self.runs.records, key_of(caller, id));
+        let (records, key) = (&self.parts.records, key_of(caller, id));
         let file = RunFile {
             bytes: content.len(),
             hash: hash_for(caller, content),
-            day: self.now().0 / DAY_MS,
+            day: self.service.now().0 / DAY_MS,
         };
         // Clients upload all files of a run if one of them is missing.
         if records.get(&key)?.as_ref() == Some(&file) && self.read_run_file(&file).await?.is_some()
@@ -86,14 +87,14 @@ impl Service {
     /// Looks up a file of the caller.
     pub fn run_file(&self, caller: &Caller, id: &str) -> Result<Option<RunFile>, Refusal> {
         caller.needs(Scope::Submit)?;
-        Ok(self.runs.records.get(&key_of(caller, id))?)
+        Ok(self.parts.records.get(&key_of(caller, id))?)
     }
 
     /// Returns the content of a file, or `None` if it has expired.
     pub async fn read_run_file(&self, file: &RunFile) -> Result<Option<Vec<u8>>, Refusal> {
         let mut content = Vec::with_capacity(file.bytes);
         for index in 0..file.bytes.div_ceil(PART_BYTES) {
-            let part: Option<String> = self.runs.records.get(&file.part_key(index))?;
+            let part: Option<String> = self.parts.records.get(&file.part_key(index))?;
             match part.and_then(|text| STANDARD.decode(text).ok()) {
                 Some(part) => content.extend(part),
                 None => return Ok(None),
@@ -110,11 +111,11 @@ impl Service {
         // Aggregates are permanent, and a tenant may be a user. Tenants therefore share 256.
         let shard = blake3::hash(caller.tenant.as_str().as_bytes()).as_bytes()[0].to_string();
         let totals = Aggregate::new("run-files", &shard);
-        let mut tx = self.runs.records.begin([totals]).await?;
-        let before: u64 = self.runs.records.get(&key)?.unwrap_or(0);
+        let mut tx = self.parts.records.begin([totals]).await?;
+        let before: u64 = self.parts.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
         if used > most {
-            let until_midnight = (DAY_MS - self.now().0 % DAY_MS).unsigned_abs();
+            let until_midnight = (DAY_MS - self.service.now().0 % DAY_MS).unsigned_abs();
             return Err(Refusal::NotNow(admission::AdmissionError {
                 code: Code::QuotaDay,
                 message: format!("at most {most} bytes of files can be uploaded in a day"),

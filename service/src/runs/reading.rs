@@ -13,8 +13,9 @@ use judging::snippets::{Head, Snippet};
 use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
 
+use super::Runs;
 use crate::submissions::views::shapes::Status;
-use crate::{Caller, Refusal, Scope, Service};
+use crate::{Caller, Refusal, Scope};
 
 /// The runs that are no longer visible.
 const WITHDRAWN_RUNS: RecordType<bool, 1> = RecordType::new(WITHDRAWN, "{id}");
@@ -68,7 +69,7 @@ impl RunState {
     }
 }
 
-impl Service {
+impl Runs<'_> {
     /// Returns a run as soon as it finishes, or its current state after `wait`.
     pub async fn ran(
         &self,
@@ -88,7 +89,7 @@ impl Service {
     /// Returns the submitted content of a run.
     pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<Snippet, Refusal> {
         self.find_run(caller, id)?;
-        let read = self.blocking(move |store| {
+        let read = self.service.blocking(move |store| {
             Ok(store
                 .submission(id)?
                 .and_then(|it| Snippet::unpack(&it.files)))
@@ -114,12 +115,13 @@ impl Service {
         loop {
             let asked = filter.clone();
             let page = self
+                .service
                 .blocking(move |store| store.list(&asked, before, PAGE))
                 .await?;
             let seen = page
                 .items
                 .into_iter()
-                .filter_map(|one| self.seen(caller, one));
+                .filter_map(|one| self.service.seen(caller, one));
             before = page.next;
             seen.for_each(|(found, _)| look(found));
             if before.is_none() {
@@ -133,7 +135,7 @@ impl Service {
         caller.needs(Scope::Admin)?;
         self.find_run(caller, id)?;
         Ok(self
-            .runs
+            .parts
             .records
             .set(&WITHDRAWN_RUNS.key([&id]), &true)
             .await?)
@@ -141,7 +143,7 @@ impl Service {
 
     pub(crate) fn is_withdrawn(&self, id: SubmissionId) -> bool {
         matches!(
-            self.runs.records.get(&WITHDRAWN_RUNS.key([&id])),
+            self.parts.records.get(&WITHDRAWN_RUNS.key([&id])),
             Ok(Some(true))
         )
     }
@@ -156,13 +158,14 @@ impl Service {
         };
         let judgement = summary.judgement;
         let report = self
+            .service
             .blocking(move |store| store.judgement(judgement))
             .await?;
         Ok(RunState::of(found, report, audience))
     }
 
     async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {
-        let (mut session, mut inbox) = self.runs.hub.open();
+        let (mut session, mut inbox) = self.parts.hub.open();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
         loop {
@@ -183,11 +186,13 @@ impl Service {
     fn find_run(&self, caller: &Caller, id: SubmissionId) -> Result<(Stored, Audience), Refusal> {
         caller.needs(Scope::Read)?;
         let found = self
-            .runs
+            .parts
             .store
             .view(id)?
             .filter(|it| it.submission.is_snippet());
-        let (found, visibility) = found.and_then(|it| self.seen(caller, it)).ok_or(NO_RUN)?;
+        let (found, visibility) = found
+            .and_then(|it| self.service.seen(caller, it))
+            .ok_or(NO_RUN)?;
         Ok((found, visibility.audience))
     }
 }

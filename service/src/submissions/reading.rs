@@ -304,7 +304,7 @@ impl Service {
 
     pub(crate) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
         let visibility = self.visibility(caller, &found.submission)?;
-        if found.submission.is_snippet() && self.is_withdrawn(found.submission.id) {
+        if found.submission.is_snippet() && self.runs().is_withdrawn(found.submission.id) {
             return None;
         }
         if visibility.frozen {

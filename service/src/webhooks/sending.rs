@@ -72,7 +72,7 @@ impl Webhooks {
         };
         let found = found.map_err(Refusal::from)?;
         let mut found = found
-            .filter(|_| !service.is_withdrawn(letter.submission))
+            .filter(|_| !service.runs().is_withdrawn(letter.submission))
             .ok_or(SendError::Gone)?;
         let tenant = &found.submission.tenant.owner().to_owned();
         let webhook = match &letter.webhook {
@@ -138,7 +138,7 @@ impl Webhooks {
         let audience = match webhook.form {
             Form::Judge0 => {
                 return Ok(callback(
-                    &service.with_report(found, Audience::Owner).await?,
+                    &service.runs().with_report(found, Audience::Owner).await?,
                 ));
             }
             Form::Owner => Audience::Owner,
@@ -163,7 +163,7 @@ impl Webhooks {
             true => (
                 "run",
                 json!(SnippetView::from(
-                    &service.with_report(found, audience).await?
+                    &service.runs().with_report(found, audience).await?
                 )),
             ),
             false => (

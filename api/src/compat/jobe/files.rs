@@ -34,7 +34,8 @@ pub(super) async fn put(
         .map_err(|_| invalid(format!("put: contents of file {id} are not valid base-64")))?;
     drop(json);
     let most = foreign.config.jobe.daily_uploads.0;
-    let stored = foreign.service().put_run_file(&caller, &id, &content, most);
+    let runs = foreign.service().runs();
+    let stored = runs.put_run_file(&caller, &id, &content, most);
     stored.await.map_err(|it| API.failure(it))?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -45,7 +46,7 @@ pub(super) async fn check(
     id: web::Path<String>,
 ) -> CompatResult {
     let caller = foreign.caller(API, &request).await?;
-    found(foreign.service().run_file(&caller, &id))?;
+    found(foreign.service().runs().run_file(&caller, &id))?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -59,7 +60,7 @@ pub(super) async fn add(
 ) -> Result<(), Failure> {
     let mut total = 0;
     for (name, id) in listed {
-        let file = found(service.run_file(caller, &id))?;
+        let file = found(service.runs().run_file(caller, &id))?;
         total += file.bytes as u64;
         if total > MOST_FILE_BYTES {
             return Err(invalid(format!(
@@ -67,7 +68,7 @@ pub(super) async fn add(
             )));
         }
         reservation.grow(file.bytes).map_err(|it| API.failure(it))?;
-        let content = found(service.read_run_file(&file).await)?;
+        let content = found(service.runs().read_run_file(&file).await)?;
         match snippet.files.first_mut().filter(|it| it.path == name) {
             Some(source) => source.content = content,
             None => snippet.files.push(File::beside(&name, content)),

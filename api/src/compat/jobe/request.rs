@@ -52,7 +52,7 @@ impl RunSpec {
             ..Snippet::default()
         };
         language.set_commands(&mut snippet, &name, &parameters)?;
-        snippet.lower_to(service.ceilings());
+        snippet.lower_to(service.runs().ceilings());
         Ok(Self {
             language,
             body: SnippetBody {

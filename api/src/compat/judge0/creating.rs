@@ -38,6 +38,7 @@ pub(super) async fn one(mut call: Call) -> CompatResult {
     let (caller, reservation) = (&call.caller, call.reservation.take());
     let accept = async |draft| {
         let receipt = service
+            .runs()
             .run_with_retries(caller, draft, Instant::now())
             .await;
         drop(reservation);
@@ -71,6 +72,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
         let taken = call
             .foreign
             .service()
+            .runs()
             .run_with_retries(
                 &call.caller,
                 draft(&call.foreign, params, is_base64)?,
@@ -98,7 +100,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
 
 /// Enforces `max_queue_size` per tenant.
 fn check_room(call: &Call, more: usize) -> Result<(), Failure> {
-    let fits = call.foreign.service().outstanding(&call.caller) + more
+    let fits = call.foreign.service().runs().outstanding(&call.caller) + more
         <= call.foreign.settings.number("max_queue_size") as usize;
     fits.then_some(())
         .ok_or_else(|| error(503, "queue is full"))

@@ -71,6 +71,7 @@ impl Wanted {
         let (service, mut shown) = (call.foreign.service(), Shown::new(ran, self.is_base64));
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {
             shown.snippet = service
+                .runs()
                 .snippet(&call.caller, ran.id)
                 .await
                 .map_err(refused)?;

@@ -53,7 +53,8 @@ pub(super) async fn list(call: Call) -> CompatResult {
     };
     let (page, per_page) = (number("page", 1, 1)?, number("per_page", 20, 0)?.min(PAGE));
     let (mut count, mut ids) = (0_usize, Vec::new());
-    let counted = call.foreign.service().each_run(&call.caller, |found| {
+    let runs = call.foreign.service().runs();
+    let counted = runs.each_run(&call.caller, |found| {
         if count.checked_div(per_page) == Some(page - 1) {
             ids.push(Some(found.submission.id));
         }
@@ -91,6 +92,7 @@ pub(super) async fn delete(call: Call, token: web::Path<String>) -> CompatResult
     let shown = wanted.of(&call, &ran).await?;
     call.foreign
         .service()
+        .runs()
         .withdraw(&call.caller, ran.id)
         .await
         .map_err(refused)?;
@@ -101,7 +103,7 @@ async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<RunState>,
     let Some(id) = id else { return Ok(None) };
     let service = call.foreign.service();
 
-    match service.ran(&call.caller, id, Duration::ZERO).await {
+    match service.runs().ran(&call.caller, id, Duration::ZERO).await {
         Err(Refusal::NoSuch(_)) => Ok(None),
         found => found.map(Some).map_err(refused),
     }

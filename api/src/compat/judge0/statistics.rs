@@ -43,7 +43,8 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
     let service = call.foreign.service();
     let (mut days, mut languages, mut statuses) =
         (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-    let all = service.each_run(&call.caller, |found| {
+    let runs = service.runs();
+    let all = runs.each_run(&call.caller, |found| {
         let status = match found.state {
             State::Queued => Status(1),
             State::Judging { .. } => Status(2),

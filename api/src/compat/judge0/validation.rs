@@ -55,7 +55,7 @@ pub(super) fn draft(
     }
     launching::adapt(Api::Judge0, foreign.service(), &mut body);
     body.snippet.notes = reading.notes;
-    body.snippet.lower_to(foreign.service().ceilings());
+    body.snippet.lower_to(foreign.service().runs().ceilings());
     // Clients check that the token is a version 4 UUID.
     let id = SubmissionId(uuid::Builder::from_random_bytes(random_bytes()).into_uuid());
     Ok(SnippetDraft {

@@ -51,7 +51,7 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetB
         limits: limits(json, &foreign.config.piston)?,
         ..Snippet::default()
     };
-    snippet.lower_to(foreign.service().ceilings());
+    snippet.lower_to(foreign.service().runs().ceilings());
     let language = runtime.ours.language.id.clone();
     Ok((
         runtime,

@@ -170,6 +170,7 @@ pub(crate) async fn create_runs(
     let take = async |caller: &Caller, draft, idempotency_key| {
         system
             .service()
+            .runs()
             .run(
                 caller,
                 SnippetDraft {
@@ -212,7 +213,7 @@ pub(crate) async fn read_runs(
 ) -> Result<HttpResponse, ApiError> {
     read_all(service, caller, &query, async |service, caller, id| {
         Ok(SnippetView::from(
-            &service.ran(caller, id, Duration::ZERO).await?,
+            &service.runs().ran(caller, id, Duration::ZERO).await?,
         ))
     })
     .await

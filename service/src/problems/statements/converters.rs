@@ -158,7 +158,10 @@ impl Service {
         let mut submission = submission_of(&caller, job, self.now());
         loop {
             let receipt = self.take(&caller, Box::new(submission.clone())).await?;
-            let ran = self.ran(&caller, receipt.submission, QUEUE_TIMEOUT).await?;
+            let ran = self
+                .runs()
+                .ran(&caller, receipt.submission, QUEUE_TIMEOUT)
+                .await?;
             let is_useless = |report: &VerdictReport| result_of(report).is_none();
             if !receipt.repeated || !ran.report.as_ref().is_some_and(is_useless) {
                 return Ok(ran.report);
