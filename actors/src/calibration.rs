@@ -1,62 +1,30 @@
 //! Times a fixed program in a sandbox, to notice a judgehost that has become slower or that differs
 //! from the others. Time limits mean the same only on equally fast machines.
 //!
-//! **Invariant**: a submission waits for at most one run of the program, about 30 ms.
+//! **Invariant**: a submission waits for at most one run of the program, about 40 ms.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
 use parking_lot::Mutex;
+use sandboxes::calibration::CalibrationProgram;
+use sandboxes::outcome::Exit;
 use sandboxes::sandbox::BackendError;
 use serde::{Deserialize, Serialize};
 use supervision::Supervision;
 
-use crate::pool::{PoolHandle, SlotLease, Urgency, run_code};
+use crate::pool::{PoolHandle, SlotLease, Urgency};
 
 /// The mailbox capacity. The actor gets only the messages of its supervisor.
 const MAILBOX: usize = 4;
 /// The fastest of this many runs counts, because disturbances only ever add time.
 const RUNS: usize = 3;
 /// The CPU limit of a run, which is enough for an emulated processor.
-const CPU_LIMIT: Duration = Duration::from_secs(4);
+const CPU_LIMIT: Duration = Duration::from_secs(10);
 /// How often a calibration that is due checks whether the pool is idle.
 const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// 25 million steps of a linear congruential generator, each of which updates a table of 256 KiB.
-#[cfg(target_arch = "x86_64")]
-#[rustfmt::skip]
-const WORK: [u8; 40] = [
-    0x48, 0x81, 0xec, 0, 0, 4, 0,       // sub rsp, 0x40000
-    0xb9, 0x40, 0x78, 0x7d, 0x01,       // mov ecx, 25000000
-    0xb8, 1, 0, 0, 0,                   // mov eax, 1
-    0x69, 0xc0, 0x0d, 0x66, 0x19, 0,    // step: imul eax, eax, 1664525
-    0x05, 0x5f, 0xf3, 0x6e, 0x3c,       // add eax, 1013904223
-    0x89, 0xc2,                         // mov edx, eax
-    0xc1, 0xea, 16,                     // shr edx, 16
-    0x01, 0x04, 0x94,                   // add [rsp + 4 * rdx], eax
-    0xff, 0xc9,                         // dec ecx
-    0x75, 0xe9,                         // jnz step
-];
-#[cfg(target_arch = "aarch64")]
-#[rustfmt::skip]
-const WORK: [u8; 60] = [
-    0xff, 0x03, 0x41, 0xd1, // sub sp, sp, 0x40000
-    0x01, 0x08, 0x8f, 0x52, // mov w1, 0x7840
-    0xa1, 0x2f, 0xa0, 0x72, // movk w1, 0x17d, lsl 16
-    0xa3, 0xc1, 0x8c, 0x52, // mov w3, 0x660d
-    0x23, 0x03, 0xa0, 0x72, // movk w3, 0x19, lsl 16
-    0xe4, 0x6b, 0x9e, 0x52, // mov w4, 0xf35f
-    0xc4, 0x8d, 0xa7, 0x72, // movk w4, 0x3c6e, lsl 16
-    0x20, 0x00, 0x80, 0x52, // mov w0, 1
-    0x00, 0x10, 0x03, 0x1b, // step: madd w0, w0, w3, w4
-    0x02, 0x7c, 0x10, 0x53, // lsr w2, w0, 16
-    0xe5, 0x7b, 0x62, 0xb8, // ldr w5, [sp, x2, lsl 2]
-    0xa5, 0x00, 0x00, 0x0b, // add w5, w5, w0
-    0xe5, 0x7b, 0x22, 0xb8, // str w5, [sp, x2, lsl 2]
-    0x21, 0x04, 0x00, 0x71, // subs w1, w1, 1
-    0x41, 0xff, 0xff, 0x54, // b.ne step
-];
 
 /// The times of the calibration program on one judgehost, divided by its time factors.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -68,6 +36,9 @@ pub struct Calibration {
     pub fastest_ms: f64,
     /// The fraction by which two times may differ.
     pub tolerance: f64,
+    /// The version of the calibration program. Older judgehosts do not announce theirs.
+    #[serde(default)]
+    pub program: u32,
 }
 
 impl Calibration {
@@ -77,6 +48,7 @@ impl Calibration {
             cpu_ms,
             fastest_ms,
             tolerance,
+            program: CalibrationProgram::VERSION,
         }
     }
 
@@ -103,16 +75,28 @@ pub struct CalibrationReport {
     pub differs: bool,
 }
 
-/// Compares judgehosts. Of two that differ, the slower one is reported.
+/// Compares the judgehosts that have the same program. Of two that differ, the slower one is
+/// reported.
 #[must_use]
 pub fn compare(hosts: Vec<(String, Calibration)>) -> Vec<CalibrationReport> {
-    let mut times = Vec::from_iter(hosts.iter().map(|(_, it)| it.cpu_ms));
-    times.sort_by(f64::total_cmp);
-    let median = times.get(times.len().saturating_sub(1) / 2).copied();
+    let mut times_by_program: BTreeMap<u32, Vec<f64>> = BTreeMap::new();
+    for (_, host) in &hosts {
+        times_by_program
+            .entry(host.program)
+            .or_default()
+            .push(host.cpu_ms);
+    }
+    for times in times_by_program.values_mut() {
+        times.sort_by(f64::total_cmp);
+    }
     let report = |(judgehost, own): (String, Calibration)| {
-        let ratio = median
-            .filter(|it| *it > 0.0)
-            .map_or(1.0, |it| own.cpu_ms / it);
+        let times = &times_by_program[&own.program];
+        let median = times[(times.len() - 1) / 2];
+        let ratio = if median > 0.0 {
+            own.cpu_ms / median
+        } else {
+            1.0
+        };
         CalibrationReport {
             judgehost,
             cpu_ms: own.cpu_ms,
@@ -199,10 +183,18 @@ impl Calibrator {
 }
 
 async fn fastest_run(lease: SlotLease) -> Result<Duration, BackendError> {
+    let program = CalibrationProgram::new()?;
     let mut sandbox = lease.sandbox().await?;
     let mut fastest = Duration::MAX;
     for _ in 0..RUNS {
-        fastest = fastest.min(run_code(&mut sandbox, &WORK, CPU_LIMIT).await?.cpu);
+        let outcome = sandbox.run(program.run(CPU_LIMIT)).await?;
+        if outcome.exit != Exit::Code(0) || outcome.stop.is_some() {
+            return Err(BackendError::Lost(format!(
+                "the calibration program ended with {:?}, {:?}",
+                outcome.exit, outcome.stop
+            )));
+        }
+        fastest = fastest.min(outcome.cpu);
         if lease.pool().has_waiters() {
             break;
         }
@@ -224,6 +216,8 @@ supervision::impl_supervision_handlers!(Calibrator);
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     /// Each host has measured its times in order. Expects the indexes of those that are reported.
@@ -254,5 +248,18 @@ mod tests {
         check(&[], &[], &[]);
         check(&[&[45.0], &[30.0]], &[], &[0]);
         check(&[&[30.0], &[20.0], &[31.0], &[33.0], &[50.0]], &[], &[1, 4]);
+    }
+
+    #[test]
+    fn judgehosts_of_an_older_version_are_compared_only_with_each_other() {
+        let older = |cpu_ms: f64| {
+            let announced = json!({"cpuMs": cpu_ms, "fastestMs": cpu_ms, "tolerance": 0.2});
+            serde_json::from_value(announced).unwrap()
+        };
+        let current = Calibration::after(None, 60.0, 0.2);
+        let hosts = [older(30.0), older(31.0), older(60.0), current];
+        let reports = compare(hosts.map(|host| (String::new(), host)).into());
+        let differing = Vec::from_iter(reports.iter().map(|report| report.differs));
+        assert_eq!(differing, [false, false, true, false]);
     }
 }

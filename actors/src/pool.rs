@@ -44,7 +44,6 @@ pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;
 pub(crate) use self::memory::processes_of;
 pub use self::memory::{MemoryOffer, memory_warning};
-pub(crate) use self::ping::run_code;
 pub use self::router::{Pools, Routing};
 pub use self::selection::{Fallbacks, Needs, PoolKind, Step, select};
 pub use self::slots::Urgency;

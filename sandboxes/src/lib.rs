@@ -6,6 +6,7 @@
 
 pub mod bench;
 mod cache_file;
+pub mod calibration;
 pub mod crowding;
 pub mod dialogue;
 pub mod docker;

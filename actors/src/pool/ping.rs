@@ -1,12 +1,12 @@
 //! A minimal program that checks whether a sandbox works. It exits with code 0 and does nothing
-//! else. The calibration program is built and run in the same way.
+//! else.
 
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use sandboxes::outcome::{Exit, Outcome};
+use sandboxes::outcome::Exit;
 use sandboxes::sandbox::{BackendError, Executable, Limits, Run};
 use tokio::time::timeout;
 
@@ -34,13 +34,13 @@ const MACHINE: u8 = if cfg!(target_arch = "x86_64") {
     183
 };
 
-/// Builds a static executable (elf(5)) that runs `work` and then exits.
-fn program(work: &[u8]) -> Vec<u8> {
-    let mut elf = Vec::with_capacity(HEADER_BYTES + work.len() + CODE.len());
+/// Builds a static executable (elf(5)) that only exits.
+fn program() -> Vec<u8> {
+    let mut elf = Vec::with_capacity(HEADER_BYTES + CODE.len());
     // Magic, 64 bits, little endian, version 1; executable.
     elf.extend([0x7f, b'E', b'L', b'F', 2, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
     elf.extend([2, 0, MACHINE, 0, 1, 0, 0, 0]);
-    let size = (HEADER_BYTES + work.len() + CODE.len()) as u64;
+    let size = (HEADER_BYTES + CODE.len()) as u64;
     let entry = BASE + HEADER_BYTES as u64;
     // Entry, program headers after this one, no sections.
     for word in [entry, 64, 0] {
@@ -52,16 +52,15 @@ fn program(work: &[u8]) -> Vec<u8> {
     for word in [0, BASE, BASE, size, size, 0x1000] {
         elf.extend(word.to_le_bytes());
     }
-    elf.extend(work);
     elf.extend(CODE);
     elf
 }
 
 /// Writes the program to an anonymous memory file.
-fn file(work: &[u8]) -> io::Result<File> {
+fn file() -> io::Result<File> {
     let flags = rustix::fs::MemfdFlags::CLOEXEC;
     let mut file = File::from(rustix::fs::memfd_create("gavel-ping", flags)?);
-    file.write_all(&program(work))?;
+    file.write_all(&program())?;
     rustix::fs::fchmod(&file, rustix::fs::Mode::from_raw_mode(0o555))?;
     Ok(file)
 }
@@ -71,18 +70,7 @@ fn file(work: &[u8]) -> io::Result<File> {
 /// # Errors
 /// [`BackendError`] if the sandbox fails, times out or reports an unexpected outcome.
 pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), BackendError> {
-    run_code(sandbox, &[], Duration::from_secs(1))
-        .await
-        .map(drop)
-}
-
-/// Runs machine code, which must end within `cpu`.
-pub(crate) async fn run_code(
-    sandbox: &mut SandboxHandle,
-    work: &[u8],
-    cpu: Duration,
-) -> Result<Outcome, BackendError> {
-    let program = file(work).map_err(|source| BackendError::Step {
+    let program = file().map_err(|source| BackendError::Step {
         step: "create the program of a health check",
         source,
     })?;
@@ -93,7 +81,7 @@ pub(crate) async fn run_code(
         stdin: None,
         dialogue: None,
         limits: Limits {
-            cpu,
+            cpu: Duration::from_secs(1),
             wall: Duration::from_secs(5),
             memory_bytes: 16 << 20,
             output_bytes: 1,
@@ -110,7 +98,7 @@ pub(crate) async fn run_code(
     let outcome = timeout(PING_TIMEOUT, sandbox.run(run)).await;
     let outcome = outcome.map_err(|_| lost("timed out".to_owned()))??;
     if outcome.exit == Exit::Code(0) && outcome.stop.is_none() {
-        Ok(outcome)
+        Ok(())
     } else {
         Err(lost(format!(
             "ended with {:?}, {:?}",
@@ -127,7 +115,7 @@ mod tests {
     fn this_machine_runs_it() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("ping");
-        std::fs::write(&path, program(&[])).unwrap();
+        std::fs::write(&path, program()).unwrap();
         let all = std::os::unix::fs::PermissionsExt::from_mode(0o755);
         std::fs::set_permissions(&path, all).unwrap();
         assert!(
@@ -137,8 +125,8 @@ mod tests {
                 .success()
         );
         assert_eq!(
-            file(&[]).unwrap().metadata().unwrap().len(),
-            program(&[]).len() as u64
+            file().unwrap().metadata().unwrap().len(),
+            program().len() as u64
         );
     }
 }

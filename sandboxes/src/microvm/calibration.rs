@@ -1,19 +1,22 @@
 //! Measures the time factor of emulated VMs, by running a fixed program on the host and in a VM.
 
-use std::sync::Arc;
 use std::time::Duration;
 
+use crate::calibration::CalibrationProgram;
 use crate::homes::boot_id;
 use crate::link::embedded;
 use crate::link::faults::step;
 use crate::microvm::machine::cpu_of;
 use crate::microvm::state::State;
 use crate::outcome::{Exit, Outcome};
-use crate::sandbox::{BackendError, Executable, Limits, Run, Sandbox};
+use crate::sandbox::{BackendError, Sandbox};
 
 /// The number of measurements. The fastest counts, because other load on the host can only slow a
 /// run down.
 const TIMES: usize = 3;
+
+/// Measured by the guest's clock, which keeps running while a busy host does other work.
+const CPU_LIMIT: Duration = Duration::from_secs(300);
 
 /// The plausible range of the factor. Time limits are multiplied by it, so a bad measurement must
 /// not make them huge.
@@ -43,13 +46,13 @@ pub(crate) fn remember(state: &State, key: &str, factor: f64) {
 /// Measures the factor in a fresh sandbox. It uses the QEMU process's CPU time on the host, because
 /// the guest's clock keeps running while the VM waits for a busy host.
 pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f64, BackendError> {
-    let program = Arc::new(embedded::executable().map_err(step("copy the runner"))?);
+    let program = CalibrationProgram::new()?;
     let mut here = None;
     let mut there = None;
     for _ in 0..TIMES {
         keep_quickest(&mut here, natively().await?);
         let before = cpu_of(process).map_err(step("read the CPU time of a machine"))?;
-        sandbox.start(run(&program)).await?;
+        sandbox.start(program.run(CPU_LIMIT)).await?;
         let outcome = sandbox.finish().await?;
         let after = cpu_of(process).map_err(step("read the CPU time of a machine"))?;
         if outcome.exit != Exit::Code(0) {
@@ -124,30 +127,6 @@ async fn natively() -> Result<Measured, BackendError> {
         .unwrap_or_else(|error| Err(std::io::Error::other(error)))
         .map_err(step("run a program on this host"))?;
     parse(&String::from_utf8_lossy(&output))
-}
-
-fn run(program: &Arc<std::fs::File>) -> Run {
-    Run {
-        executable: Executable::File(Arc::clone(program)),
-        args: vec!["gavel-runner".to_owned(), "calibrate".to_owned()],
-        env: Vec::new(),
-        stdin: None,
-        dialogue: None,
-        limits: Limits {
-            // Measured by the guest's clock, which keeps running while a busy host does other work.
-            cpu: Duration::from_secs(300),
-            wall: Duration::from_secs(600),
-            memory_bytes: 256 << 20,
-            output_bytes: 1 << 10,
-            stderr_bytes: 1 << 10,
-            processes: 4,
-            open_files: 16,
-            file_bytes: 1 << 10,
-        },
-        keep_work: false,
-        starts_in_box: false,
-        manner: Default::default(),
-    }
 }
 
 #[cfg(test)]

@@ -96,7 +96,7 @@ fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
     within("j1 is calibrated", WAIT_TIMEOUT, || {
         system(&first)["calibration"][0]["judgehost"] == "j1"
     });
-    let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2});
+    let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2, "program": 1});
     let old =
         json!({"role": "judgehost", "name": "old", "version": "0", "calibration": calibration});
     let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
