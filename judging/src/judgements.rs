@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;
+use crate::grading::PARTIALLY_CORRECT;
 use crate::ids::{ContentHash, JudgementId, Timestamp, UserId};
 use crate::verdicts::Verdict;
 
@@ -47,6 +48,16 @@ pub struct RunReport {
     /// and images.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
+}
+
+impl RunReport {
+    /// Returns whether the run was accepted with only a part of its testcase's score.
+    ///
+    /// Stored rows and members of 0.4.0 have no field for this. No other code reads the message.
+    #[must_use]
+    pub fn is_partial(&self) -> bool {
+        self.message.starts_with(PARTIALLY_CORRECT)
+    }
 }
 
 /// A size-limited file attached to a run.
@@ -129,9 +140,8 @@ pub struct Basis {
 
 /// The user who cancelled a judgement before it had a verdict, and the time.
 ///
-/// It is encoded in the messages of a judge error instead of a separate field. Gateways of the
-/// first release would drop such a field when they store a verdict, repair the stream or send a
-/// snapshot.
+/// Stored rows and members of 0.4.0 have no field for it, so it is encoded in the messages of a
+/// judge error. Only this type knows that encoding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cancellation {
     /// The user who cancelled the judgement.
@@ -154,17 +164,19 @@ impl Cancellation {
         }
     }
 
-    /// Parses a cancellation from the staff message of a judge error that ended at `at`.
+    /// Reads the cancellation from a verdict that ended at `at`, if it is one.
     #[must_use]
-    pub fn read(staff_message: &str, at: Timestamp) -> Option<Self> {
+    pub fn decode(
+        verdict: Verdict,
+        message: &str,
+        staff_message: &str,
+        at: Timestamp,
+    ) -> Option<Self> {
+        if verdict != Verdict::Je || message != Self::MESSAGE {
+            return None;
+        }
         let by = staff_message.strip_prefix(Self::BY)?.into();
         Some(Self { by, at })
-    }
-
-    /// Returns whether a verdict with this contestant message is a cancellation.
-    #[must_use]
-    pub fn is(verdict: Verdict, message: &[u8]) -> bool {
-        verdict == Verdict::Je && message == Self::MESSAGE.as_bytes()
     }
 }
 
@@ -179,9 +191,8 @@ impl VerdictReport {
     /// Returns the cancellation, if the judgement was cancelled.
     #[must_use]
     pub fn cancellation(&self) -> Option<Cancellation> {
-        let reason = self.staff_message.as_deref();
-        let reason = reason.filter(|_| Cancellation::is(self.verdict, self.message.as_bytes()));
-        Cancellation::read(reason?, self.ended_at)
+        let staff_message = self.staff_message.as_deref()?;
+        Cancellation::decode(self.verdict, &self.message, staff_message, self.ended_at)
     }
 
     /// Creates a judge error for a judgement that no attempt finished. `reason` is for staff.

@@ -25,9 +25,9 @@ pub const FOR_JURY: &str = "jury/";
 /// The prefix of what a validator wrote, after [`FOR_JURY`].
 pub const OF_VALIDATOR: &str = "validator/";
 /// The attachment with the measurements of a run that was then repeated.
-pub const FIRST_MEASUREMENT: &str = "first-measurement.json";
+const FIRST_MEASUREMENT: &str = "first-measurement.json";
 /// The attachment with the time that the host withheld from a run, in milliseconds.
-pub const WITHHELD: &str = "withheld-ms.json";
+const WITHHELD: &str = "withheld-ms.json";
 /// Less withheld time than this is normal, and is not recorded.
 const MIN_WITHHELD: Duration = Duration::from_millis(100);
 
@@ -148,6 +148,24 @@ impl RunReport {
                     kept,
                 },
             ))
+        })
+    }
+
+    /// The size of all outputs together.
+    #[must_use]
+    pub fn kept_output_bytes(&self) -> u64 {
+        let sizes = self
+            .outputs()
+            .map(|(_, output)| output.content.len() as u64);
+        sizes.sum()
+    }
+
+    /// The attachments that staff see as files, such as transcripts and images. Outputs and
+    /// measurements have their own methods.
+    pub fn staff_files(&self) -> impl Iterator<Item = &Attachment> {
+        self.attachments.iter().filter(|attachment| {
+            let name = attachment.name.as_str();
+            Kept::of(name).is_none() && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
         })
     }
 

@@ -8,7 +8,6 @@ use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Attribute, Cell, CellAlignment, Color, ContentArrangement, Table};
 use gavel_service::submissions::views::shapes::{CompileView, RunView};
 use indicatif::{ProgressBar, ProgressStyle};
-use judging::grading::PARTIALLY_CORRECT;
 
 /// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
 /// replacing control characters with visible symbols.
@@ -46,7 +45,7 @@ pub(crate) fn runs(runs: &[RunView]) -> Table {
         let message = run.judge_message.as_deref().unwrap_or(&run.message);
         table.add_row([
             Cell::new(plain(&run.testcase)),
-            match run.message.starts_with(PARTIALLY_CORRECT) {
+            match run.partial {
                 true => Cell::new("partial").fg(Color::Yellow),
                 false => verdict(&run.verdict),
             },

@@ -701,6 +701,7 @@ class RunView(TypedDict):
     memoryBytes: int
     message: str
     ordinal: int
+    partial: NotRequired[bool]
     score: NotRequired[float | None]
     testcase: str
     verdict: str

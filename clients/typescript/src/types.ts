@@ -678,6 +678,7 @@ export type RunView = {
   memoryBytes: number;
   message: string;
   ordinal: number;
+  partial?: boolean;
   score?: number | null;
   testcase: string;
   verdict: string;

@@ -65,6 +65,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("runs.ordinal", Owner),
     ("runs.testcase", Owner),
     ("runs.verdict", Owner),
+    ("runs.partial", Owner),
     ("runs.cpuMs", Owner),
     ("runs.wallMs", Owner),
     ("runs.withheldMs", Owner),

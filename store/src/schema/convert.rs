@@ -347,9 +347,12 @@ pub(crate) fn cancellation(record: &JudgementBody) -> Option<Cancellation> {
     else {
         return None;
     };
-    let is_one = Cancellation::is(verdict_from(record.verdict).ok()?, message);
-    let reason = str::from_utf8(reason).ok().filter(|_| is_one)?;
-    Cancellation::read(reason, Timestamp(record.ended_at))
+    Cancellation::decode(
+        verdict_from(record.verdict).ok()?,
+        str::from_utf8(message).ok()?,
+        str::from_utf8(reason).ok()?,
+        Timestamp(record.ended_at),
+    )
 }
 
 /// Builds the verdict report from a record and its runs.

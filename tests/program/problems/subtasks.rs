@@ -98,6 +98,8 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
         "a subtask that it requires did not pass"
     );
     assert_eq!(staff["runs"][2]["message"], "partially correct");
+    let partial = column(&staff["runs"], "partial");
+    assert_eq!(partial, json!([null, null, true, true]));
     assert_eq!(own["message"], "partial score: 26 / 100");
     assert!(!own["subtasks"].to_string().contains("message"));
     let order = json!(["secret/1", "sample/0", "secret/2", "secret/3"]);

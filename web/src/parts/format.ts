@@ -67,6 +67,7 @@ export interface Judged {
   score?: number | null;
   maxScore?: number | null;
   solved?: boolean | null;
+  partial?: boolean;
   samplesOnly?: boolean;
   message?: string | null;
   cancelled?: object | null;
@@ -108,8 +109,8 @@ export function verdictOf(judged: Judged) {
   if (!verdict) return { text: status === "judging" ? "Judging…" : "Waiting…", tone: "wait" };
   if (verdict === "OK") return { text: "✓ Finished", tone: "good" };
   if (verdict === "AC" && judged.samplesOnly) return { text: "✓ Samples passed", tone: "good" };
-  // A single testcase has no `solved`.
-  const isPartial = verdict === "AC" && (solved === false || judged.message?.startsWith("partially correct"));
+  // A submission has `solved`, and a single testcase has `partial`.
+  const isPartial = verdict === "AC" && (solved === false || judged.partial);
   const isRejected = isRejectedTry(judged);
   const partialWord = isRejected ? "Rejected" : score === 0 ? "No points" : "Partly correct";
   const word = isPartial ? partialWord : (VERDICTS[verdict] ?? verdict);

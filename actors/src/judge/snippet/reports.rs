@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use judging::judgements::{Attachment, RunReport};
+use judging::judgements::RunReport;
 use judging::snippets::MOST_OUTPUT_BYTES;
 use tokio::sync::Notify;
 
@@ -72,7 +72,7 @@ impl Reports {
         state.early.insert(index, (run, room));
         while let Some((index, (run, given))) = state.early.remove_entry(&state.settled.len()) {
             let (kept, room) = (
-                bytes(&run.attachments),
+                run.kept_output_bytes(),
                 self.room_after(state.settled_bytes, index),
             );
             if kept > room && given != room {
@@ -87,7 +87,7 @@ impl Reports {
                 ..run
             });
         }
-        let early = state.early.values().map(|(run, _)| bytes(&run.attachments));
+        let early = state.early.values().map(|(run, _)| run.kept_output_bytes());
         if early.sum::<u64>() > MOST_OUTPUT_BYTES {
             state.is_tight = true;
             state.early.remove(&index);
@@ -121,16 +121,9 @@ impl SharedRuns for Reports {
     }
 }
 
-/// The size of the attachments that count as output.
-pub(super) fn bytes(attachments: &[Attachment]) -> u64 {
-    let outputs = attachments
-        .iter()
-        .filter(|it| it.name != judging::outputs::WITHHELD);
-    outputs.map(|it| it.content.len() as u64).sum()
-}
-
 #[cfg(test)]
 mod tests {
+    use judging::outputs::{STDOUT, attach};
     use judging::verdicts::Verdict;
     use proptest::prelude::*;
 
@@ -153,15 +146,12 @@ mod tests {
             if !is_interrupted {
                 let mut run = report(Verdict::Ac, "", never_executed("").0);
                 let content = vec![0; written[taken.index].min(room) as usize];
-                run.attachments.push(Attachment {
-                    name: String::new(),
-                    content,
-                });
+                run.attachments.push(attach(STDOUT, content, false));
                 reports.record(taken.index, run, room);
             }
         }
         drop(running);
-        Vec::from_iter(reports.finish().iter().map(|it| bytes(&it.attachments)))
+        Vec::from_iter(reports.finish().iter().map(RunReport::kept_output_bytes))
     }
 
     proptest! {

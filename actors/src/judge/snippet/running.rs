@@ -16,7 +16,7 @@ use sandboxes::sandbox::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::reports::{Reports, bytes};
+use super::reports::Reports;
 use super::{returned, unit_tests};
 use crate::job_source::Job;
 use crate::judge::Environment;
@@ -227,11 +227,11 @@ impl Running<'_> {
         run.attachments = kept(&outcome, room).map_err(AttemptError::Output)?;
         super::launch::report_signal(&mut run, self.snippet, room);
         if let Some(rule) = self.test_report {
-            let room = room - bytes(&run.attachments);
+            let room = room - run.kept_output_bytes();
             unit_tests::apply(rule, sandbox, &outcome, &mut run, room).await?;
         }
         if !self.snippet.fetch.is_empty() {
-            let room = room - bytes(&run.attachments);
+            let room = room - run.kept_output_bytes();
             let files = returned::files(sandbox, self.snippet, &self.supplied(), room).await?;
             run.attachments.extend(files);
         }

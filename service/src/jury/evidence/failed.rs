@@ -3,7 +3,6 @@
 //! **Invariant**: the response does not say why there is none. The reason may be a secret contest.
 
 use judging::audiences::Audience;
-use judging::grading::PARTIALLY_CORRECT;
 use judging::ids::SubmissionId;
 use judging::judgements::RunReport;
 use judging::outputs::{Kept, Output, attach};
@@ -64,7 +63,7 @@ impl Service {
 
 fn has_failed(run: &RunReport) -> bool {
     match run.verdict {
-        Verdict::Ac => run.message.starts_with(PARTIALLY_CORRECT),
+        Verdict::Ac => run.is_partial(),
         Verdict::Je => false,
         _ => true,
     }

@@ -9,7 +9,6 @@ use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
 use judging::metadata::Metadata;
-use judging::outputs::{FIRST_MEASUREMENT, Kept, WITHHELD};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -191,6 +190,9 @@ pub struct RunView {
     /// The testcase name, such as `secret/group1/03`.
     pub testcase: String,
     pub verdict: String,
+    /// True if the verdict is `AC` with only a part of the testcase's score.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub partial: bool,
     pub cpu_ms: f64,
     pub wall_ms: f64,
     /// The part of `wallMs` in which the host gave the program no CPU. No limit counts it. Absent
@@ -387,6 +389,7 @@ impl From<&RunReport> for RunView {
             ordinal: report.ordinal,
             testcase: report.testcase.clone(),
             verdict: report.verdict.to_string(),
+            partial: report.is_partial(),
             cpu_ms: times::millis(report.evidence.cpu),
             wall_ms: times::millis(report.evidence.wall),
             withheld_ms: report.withheld().map(times::millis),
@@ -401,13 +404,7 @@ impl From<&RunReport> for RunView {
             }),
             outputs: Outputs::from(report),
             returned: ReturnValue::from(report),
-            attachments: report
-                .attachments
-                .iter()
-                .filter(|it| Kept::of(&it.name).is_none())
-                .filter(|it| ![FIRST_MEASUREMENT, WITHHELD].contains(&it.name.as_str()))
-                .map(AttachmentView::from)
-                .collect(),
+            attachments: report.staff_files().map(AttachmentView::from).collect(),
         }
     }
 }
