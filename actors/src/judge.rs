@@ -35,16 +35,22 @@ pub mod preflight;
 mod prepared;
 mod program;
 mod progress;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_checkers;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_kinds;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_memory;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_sources;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_tests;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod real_validators;
 mod refused;

@@ -21,6 +21,10 @@ pub mod sandbox;
 pub mod scheduler;
 pub mod scoreboard;
 pub mod sessions;
+#[cfg_attr(
+    not(feature = "system-tests"),
+    expect(dead_code, reason = "some helpers serve only the tests that need root")
+)]
 #[cfg(test)]
 mod testing;
 pub mod toolchains;

@@ -153,6 +153,7 @@ impl ProblemLibrary {
     }
 
     /// Replaces the configured packages, for a test that writes them after it has started.
+    #[cfg(feature = "system-tests")]
     #[cfg(test)]
     pub(crate) fn read_again(&self, directory: PathBuf) {
         let contents = read_all(&self.shared.cache, &[directory], &Leniency::default());

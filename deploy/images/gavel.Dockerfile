@@ -4,7 +4,7 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN deploy/page && deploy/testlib && cargo build --profile dist --locked && testdata/generate
+RUN deploy/page && deploy/testlib && cargo build --package gavel --profile dist --locked && testdata/generate
 RUN deploy/check-build target/dist/gavel && deploy/images/licences /licences
 
 FROM debian:bookworm-slim

@@ -20,7 +20,7 @@ check_scripts() {
   deploy/kubernetes/check
 }
 
-check_lints() { cargo clippy --workspace --all-targets --locked -- -D warnings; }
+check_lints() { cargo clippy --workspace --all-targets --locked --features gavel/system-tests -- -D warnings; }
 
 check_documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked; }
 
@@ -58,7 +58,7 @@ tests_tidy() { run_plain_tests; }
 tests_unit() { run_plain_tests; }
 
 tests_simulation() {
-  is_full || export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-20}
+  if is_full; then export GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-1000}; fi
   run_plain_tests
 }
 
@@ -77,7 +77,7 @@ tests_model() {
 # Both simulations with all their seeds, and one with broken rules that it must notice.
 tests_sensitivity() {
   run_tests
-  stage=simulation run_plain_tests
+  GAVEL_SIMULATION_SEEDS=${GAVEL_SIMULATION_SEEDS:-1000} stage=simulation run_plain_tests
   TEST_FORM=full stage=handovers tests_handovers
 }
 

@@ -267,6 +267,7 @@ fn links_and_devices() {
 
 /// The rules that packages in `testdata/problems` break on purpose, as real packages do: DOMjudge's
 /// files, draft names, keys of the other format, and directories without an expected verdict.
+#[cfg(feature = "system-tests")]
 const DIRT: [&str; 8] = [
     "deprecated",
     "format_version",
@@ -278,6 +279,8 @@ const DIRT: [&str; 8] = [
     "validation",
 ];
 
+/// One package names testcases that `testdata/generate` writes.
+#[cfg(feature = "system-tests")]
 #[test]
 fn good_packages_deviate_only_on_purpose() {
     let (mut packages, mut clean, mut found) = (0, 0, Vec::new());

@@ -33,6 +33,7 @@ pub fn take() -> Result<()> {
     Ok(setpriority_process(None, NICENESS)?)
 }
 
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod tests {
     use std::thread::spawn;

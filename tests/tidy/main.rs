@@ -7,6 +7,7 @@ mod documents;
 mod languages;
 mod layers;
 mod metrics;
+mod plain_tests;
 mod reference;
 mod retries;
 mod test_script;

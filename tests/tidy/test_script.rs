@@ -283,7 +283,8 @@ fn the_tests_reuse_every_library_of_the_first_start() {
         let text = String::from_utf8(output.stdout).unwrap();
         BTreeSet::from_iter(text.lines().map(|line| line.replace(" (*)", "")))
     };
-    let (server, tests) = (libraries("--edges no-dev"), libraries("--workspace"));
+    let server = libraries("--package gavel --edges no-dev");
+    let tests = libraries("--workspace");
     let differing = Vec::from_iter(server.difference(&tests).cloned());
     super::report(
         "add the features that tests need to `development`",

@@ -9,6 +9,7 @@
 pub(super) mod conditions;
 mod decision;
 pub(super) mod talk;
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod tests;
 mod transcript;

@@ -274,6 +274,7 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
     assert_eq!(made, gone);
 }
 
+#[cfg(feature = "system-tests")]
 mod privileged {
     use super::*;
 

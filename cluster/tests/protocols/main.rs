@@ -3,8 +3,10 @@
 #![cfg(test)]
 
 mod fold;
+#[cfg(feature = "system-tests")]
 mod intake;
 mod model;
 mod simulation;
 mod transfer;
+#[cfg(feature = "system-tests")]
 mod wire;

@@ -36,11 +36,8 @@ use core::Profile;
 use mutation::Mutation;
 use world::World;
 
-/// The default number of seeds.
-const SEEDS: u64 = 1000;
-
-/// Each mutation must be caught within this many seeds.
-const SEEDS_PER_MUTATION: u64 = 3000;
+/// The default number of seeds. The stage `sensitivity` runs 1,000.
+const SEEDS: u64 = 20;
 
 fn from_environment(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
@@ -141,8 +138,12 @@ fn a_seed_is_a_run() {
     }
 }
 
+#[cfg(feature = "system-tests")]
 mod sensitivity {
     use super::*;
+
+    /// Each mutation must be caught within this many seeds.
+    const SEEDS_PER_MUTATION: u64 = 3000;
 
     /// Checks that the harness can fail, by breaking each rule in turn.
     #[test]

@@ -448,6 +448,7 @@ fn remove_tree(directory: &Path) {
     }
 }
 
+#[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod tests {
     use super::*;

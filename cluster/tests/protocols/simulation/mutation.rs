@@ -55,6 +55,10 @@ pub(crate) enum Mutation {
 }
 
 /// All mutations.
+#[cfg_attr(
+    not(feature = "system-tests"),
+    expect(dead_code, reason = "for `sensitivity`")
+)]
 pub(crate) const ALL: [Mutation; 24] = [
     Mutation::AckBeforeConfirm,
     Mutation::AckOnAnyChannel,
