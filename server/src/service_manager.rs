@@ -5,6 +5,10 @@ use std::io::Result;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::time::Duration;
+
+/// How long after its last progress a start may take. This includes the steps after the store's.
+const START_EXTENSION: Duration = Duration::from_secs(300);
 
 /// Notifies the service manager if `NOTIFY_SOCKET` is set. Nothing else depends on this, so a
 /// failure is only logged.
@@ -15,6 +19,12 @@ pub fn notify(message: &str) {
     if let Err(error) = send(&address, message) {
         tracing::warn!(%error, message, "failed to notify the service manager");
     }
+}
+
+/// Extends `TimeoutStartSec=` for a start that makes progress.
+pub(crate) fn extend_start() {
+    let microseconds = START_EXTENSION.as_micros();
+    notify(&format!("EXTEND_TIMEOUT_USEC={microseconds}"));
 }
 
 /// Returns a function that sends a keep-alive if the watchdog is enabled (`WatchdogSec=`,

@@ -30,7 +30,7 @@ use crate::writer::queue::Intake;
 pub struct StoreConfig {
     /// The data directory: the database in `store/`, artifacts in `artifacts/`.
     pub dir: PathBuf,
-    /// Size of sled's cache. Its actual memory use is about twice this.
+    /// Size of sled's cache. It keeps some hundred pages even if they are larger than this.
     pub cache_bytes: u64,
     /// Bytes of commits to collect in the redo files before moving them into sled. With larger
     /// batches, sled writes each page only once and never writes rows that were already deleted.
@@ -45,6 +45,8 @@ pub struct StoreConfig {
     pub object_tier: Option<ObjectTier>,
     /// Raises the scheduling priority of the calling thread. The thread that writes calls it.
     pub raise_priority: fn() -> std::io::Result<()>,
+    /// Is called every few seconds while a long start makes progress.
+    pub on_start_progress: fn(),
 }
 
 impl StoreConfig {
@@ -59,6 +61,7 @@ impl StoreConfig {
             is_replica: false,
             object_tier: None,
             raise_priority: || Ok(()),
+            on_start_progress: || {},
         }
     }
 }

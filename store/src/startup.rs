@@ -1,5 +1,7 @@
 //! Opens a store and starts its thread.
 
+mod progress;
+
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -39,7 +41,12 @@ impl Store {
         clock: Arc<dyn Clock>,
     ) -> Result<Self, StoreError> {
         let lock = lock::lock_dir(&config.dir)?;
-        let database = open_or_replace(&config, clock.now().0)?;
+        let database = progress::reporting(
+            progress::INTERVAL,
+            progress::bytes_read,
+            config.on_start_progress,
+            || open_or_replace(&config, clock.now().0),
+        )?;
         let artifacts = Artifacts::create(&config.dir, config.object_tier.clone())?;
         artifacts.protect_for_other_databases();
         let shared = Shared::new(config, database, artifacts, supervision, clock)?;

@@ -165,6 +165,7 @@ impl SubsystemBuilder<'_> {
         settings.cache_bytes = self.config.store.cache.0;
         settings.is_replica = is_replica;
         settings.raise_priority = sandboxes::precedence::take;
+        settings.on_start_progress = crate::service_manager::extend_start;
         if self.launch.in_background {
             judging::reserve::enforce(store::disk_space::remains_after);
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
