@@ -70,6 +70,8 @@ fn open(dir: &Path) -> Store {
     let config = StoreConfig {
         // A small batch size makes some kills happen while commits are moved into sled.
         redo_bytes: 64 << 10,
+        // Others happen while sled's snapshot is advanced.
+        replay_bytes: 64 << 10,
         ..StoreConfig::new(dir)
     };
     Store::open(config, &tree, SystemClock::shared()).expect("the store opens")

@@ -17,6 +17,7 @@ pub(crate) mod layer;
 pub(crate) mod lock;
 pub(crate) mod open;
 pub(crate) mod redo;
+pub(crate) mod replay_limit;
 pub(crate) mod rows;
 pub(crate) mod sled_files;
 pub(crate) mod tables;
@@ -34,6 +35,7 @@ use crate::backup::changes::Changes;
 use crate::database::checkpoint::Commit;
 use crate::database::disk::Disk;
 use crate::database::redo::Redo;
+use crate::database::replay_limit::ReplayLimit;
 use crate::database::rows::Found;
 use crate::database::tables::{Table, Writes};
 use crate::schema::codec::{Record, decode};
@@ -50,6 +52,7 @@ pub(crate) struct Database {
     redo: Mutex<Redo>,
     /// The thread that moves the previous redo round into sled.
     settler: Mutex<Option<JoinHandle<Result<(), StoreError>>>>,
+    replay_limit: Mutex<ReplayLimit>,
     /// Receives a copy of each commit while an export runs.
     export: Mutex<Weak<Changes>>,
     /// The same for a compaction.
@@ -64,6 +67,7 @@ impl Database {
             disk: Arc::new(disk),
             redo: Mutex::new(redo),
             settler: Mutex::default(),
+            replay_limit: Mutex::default(),
             export: Mutex::default(),
             mirror: Mutex::default(),
         })
@@ -228,6 +232,22 @@ impl Database {
             redo.clear().map_err(StoreError::Sync)?;
         }
         Ok(())
+    }
+
+    /// Starts to shorten the log that the next start replays, if it is longer than `bytes`.
+    pub(crate) fn limit_replay(&self, bytes: u64) {
+        self.replay_limit.lock().enforce(&self.disk, bytes);
+    }
+
+    /// Waits for what [`Database::limit_replay`] has started.
+    #[cfg(test)]
+    pub(crate) fn await_replay_limit(&self) {
+        self.replay_limit.lock().join();
+    }
+
+    #[cfg(test)]
+    pub(crate) fn disk(&self) -> &Disk {
+        &self.disk
     }
 
     /// Writes atomically into sled, bypassing the redo files. This is for bulk writes while

@@ -35,6 +35,8 @@ pub struct StoreConfig {
     /// Bytes of commits to collect in the redo files before moving them into sled. With larger
     /// batches, sled writes each page only once and never writes rows that were already deleted.
     pub redo_bytes: u64,
+    /// Bytes of sled's log that a start may have to replay, unless the store is very large.
+    pub replay_bytes: u64,
     /// Disk space reserved for the verdicts of accepted submissions, at most a twentieth of the
     /// disk.
     pub reserve_bytes: u64,
@@ -57,6 +59,7 @@ impl StoreConfig {
             dir: dir.into(),
             cache_bytes: 4 << 20,
             redo_bytes: 4 << 20,
+            replay_bytes: 128 << 20,
             reserve_bytes: disk_space::RESERVE,
             is_replica: false,
             object_tier: None,

@@ -152,10 +152,15 @@ fn note_shortage(shared: &Shared, error: Option<&StoreError>) -> bool {
 fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
     shared.with(|database| {
         if all {
-            database.settle()
+            database.settle()?;
         } else {
-            database.settle_when_due(shared.config.redo_bytes)
+            database.settle_when_due(shared.config.redo_bytes)?;
         }
+        // The new snapshot must not take the space that is reserved for verdicts.
+        if shared.has_room.load(Ordering::Relaxed) {
+            database.limit_replay(shared.config.replay_bytes);
+        }
+        Ok(())
     })
 }
 

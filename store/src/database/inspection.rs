@@ -20,6 +20,9 @@ use crate::database::tables::Writes;
 use crate::recovery::damage;
 use crate::schema::codec::CodecError;
 
+/// A log that takes seconds to replay is announced.
+const LONG_LOG_BYTES: u64 = 512 << 20;
+
 /// What the files of a database show.
 pub(crate) struct Inspection {
     /// `None` if the file is missing or unreadable, as in a database of an older version.
@@ -87,8 +90,7 @@ impl Inspection {
         let has_shrunk = self
             .checkpoint
             .is_some_and(|it| self.log.bytes < it.log_bytes);
-        self.needs_full_check |=
-            has_shrunk || !free_segments::explain_blanks(dir, &self.log, snapshot);
+        self.needs_full_check |= has_shrunk || !free_segments::explain_blanks(dir, &self.log);
         Ok(())
     }
 
@@ -100,6 +102,11 @@ impl Inspection {
     /// there are readable messages after that.
     fn read_log(&mut self, snapshot: u64) -> io::Result<(u64, bool)> {
         let log = &self.log;
+        let bytes = log.segments.range(snapshot / SEGMENT_BYTES..).count() as u64 * SEGMENT_BYTES;
+        if bytes >= LONG_LOG_BYTES {
+            let megabytes = bytes / 1_000_000;
+            tracing::info!("the store has {megabytes} MB of log, which a start reads twice");
+        }
         // From this segment on, sled takes the first flaw or missing segment for the end.
         let mut expected = snapshot.max(log.stable) / SEGMENT_BYTES;
         let (mut missing_blobs, mut has_bad_blob) = (HashSet::new(), false);

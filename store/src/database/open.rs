@@ -7,6 +7,7 @@ use std::fs::{self, File, Permissions, TryLockError};
 use std::os::unix::fs::PermissionsExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -16,7 +17,7 @@ use crate::StoreError;
 use crate::database::blobs::Blobs;
 use crate::database::checkpoint::{Checkpoint, CheckpointFile, Commit};
 use crate::database::disk::Disk;
-use crate::database::free_segments;
+use crate::database::free_segments::FreeSegments;
 use crate::database::inspection::Inspection;
 use crate::database::redo::Redo;
 use crate::database::rows::Rows;
@@ -131,11 +132,14 @@ fn replay(
 
     let mut redo = Redo::open(dir, &inspection.redo).map_err(&failed)?;
     let disk = Disk {
+        dir: dir.to_owned(),
         rows,
         db,
         data: File::open(dir.join("db")).map_err(&failed)?,
         blobs: Blobs::of(dir),
         checkpoint: Mutex::new(CheckpointFile::open(dir, checkpoint).map_err(&failed)?),
+        free_segments: Mutex::new(FreeSegments::find(dir).map_err(&failed)?),
+        before_last_commit: AtomicU64::new(0),
     };
     for path in [&dir.join("conf"), dir, dir.parent().unwrap_or(dir)] {
         let synced = File::open(path).and_then(|file| file.sync_all());
@@ -145,6 +149,5 @@ fn replay(
     disk.rows.send();
     disk.take_over()?;
     redo.clear().map_err(StoreError::Sync)?;
-    free_segments::save(dir, checkpoint.snapshot).map_err(&failed)?;
     Ok((disk, redo))
 }

@@ -150,6 +150,11 @@ impl Rows {
         fresh.leaving = Arc::new(std::mem::take(&mut fresh.newest));
     }
 
+    /// Whether the outgoing rows include a commit number.
+    pub(crate) fn is_sending_commit(&self) -> bool {
+        self.fresh.read().leaving.get(&Commit::key()).is_some()
+    }
+
     /// Writes the outgoing rows into sled, calling `flush` after each step.
     pub(crate) fn store(
         &self,

@@ -1,15 +1,18 @@
-//! A read-only reader of the files of sled 0.34.7, the version that `Cargo.toml` pins.
+//! A reader of the files of sled 0.34.7, the version that `Cargo.toml` pins. The only file that it
+//! writes is the snapshot, which is derived from the log.
 //!
 //! sled cannot be used to examine a damaged database. When it opens one, it silently skips what it
 //! cannot read and overwrites everything after the last message that it accepts.
 
 mod log;
 mod pages;
+mod snapshot;
 mod tree;
 
-pub(crate) use log::{Log, SEGMENT_BYTES, snapshot_position};
+pub(crate) use log::{Log, SEGMENT_BYTES, has_segment_header};
 
 #[cfg(test)]
 pub(crate) use pages::page_changes;
 pub(crate) use pages::{Pages, first_bad_blob};
+pub(crate) use snapshot::{advance_snapshot, snapshot_position};
 pub(crate) use tree::Tree;

@@ -2,6 +2,7 @@
 
 mod fixture;
 mod reader;
+mod replay;
 mod trials;
 
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! Segments are reused, so their order in the file differs from their order in the log. A position
 //! in the log is the segment's number times [`SEGMENT_BYTES`] plus the offset in the segment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
@@ -28,11 +28,13 @@ pub(super) enum Kind {
     Node { is_blob: bool },
     /// Changes one row of a page.
     Link { is_blob: bool },
+    /// Replaces one of sled's own pages, which have no rows.
+    Meta { is_blob: bool },
     /// Frees a page.
     Free,
     /// Pads the rest of the segment.
     Padding,
-    /// Holds no rows.
+    /// Changes no page.
     Other,
 }
 
@@ -41,11 +43,12 @@ impl Kind {
         Some(match byte {
             2 => Self::Padding,
             4 => Self::Free,
+            5..=7 => Self::Meta { is_blob: byte == 7 },
             8 | 9 => Self::Node { is_blob: byte == 9 },
             10 | 11 => Self::Link {
                 is_blob: byte == 11,
             },
-            1 | 3 | 5..=7 => Self::Other,
+            1 | 3 => Self::Other,
             _ => return None,
         })
     }
@@ -118,6 +121,11 @@ pub(crate) struct Log {
 impl Log {
     /// Reads the segment headers of the database in `dir`. A missing file is an empty log.
     pub(crate) fn open(dir: &Path) -> io::Result<Self> {
+        Self::open_except(dir, &BTreeSet::new())
+    }
+
+    /// Like [`Log::open`], but leaves out the segments at these offsets.
+    pub(crate) fn open_except(dir: &Path, skipped: &BTreeSet<u64>) -> io::Result<Self> {
         let file = match File::open(dir.join("db")) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             file => Some(file?),
@@ -132,6 +140,9 @@ impl Log {
             blank_segments: Vec::new(),
         };
         for offset in (0..log.bytes).step_by(SEGMENT) {
+            if skipped.contains(&offset) {
+                continue;
+            }
             let header = segment_header(&log.read(offset, SEGMENT_HEADER)?);
             let segment = Segment {
                 offset,
@@ -186,6 +197,13 @@ impl Log {
         })
     }
 
+    /// Whether a running sled has overwritten a segment, or cut it off, since the log was opened.
+    pub(super) fn is_reused(&self, number: u64, segment: Segment) -> io::Result<bool> {
+        let bytes = self.read(segment.offset, SEGMENT_HEADER)?;
+        let is_other = |(position, _)| position != number * SEGMENT_BYTES;
+        Ok(bytes.is_empty() || segment_header(&bytes).is_some_and(is_other))
+    }
+
     /// Reads up to `length` bytes of the file. Blocks that the disk cannot read become zeros.
     pub(super) fn read(&self, offset: u64, length: usize) -> io::Result<Vec<u8>> {
         let available = usize::try_from(self.bytes.saturating_sub(offset)).unwrap_or(usize::MAX);
@@ -202,6 +220,8 @@ impl Log {
                     }
                 }
             }
+            // A running sled cuts free segments off the end of its file.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => bytes.clear(),
             result => result?,
         }
         Ok(bytes)
@@ -222,29 +242,13 @@ impl Log {
 
 const BAD_BLOCK: i32 = rustix::io::Errno::IO.raw_os_error();
 
-/// The log position that sled's snapshot in `dir` summarises: 0 without a snapshot, and `None` if
-/// the snapshot is damaged. sled writes one when it opens a database, and reads the log from there.
-pub(crate) fn snapshot_position(dir: &Path) -> io::Result<Option<u64>> {
-    let entries = match fs::read_dir(dir) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Some(0)),
-        entries => entries?,
-    };
-    let mut newest = None;
-    for entry in entries {
-        let name = entry?.file_name().to_string_lossy().into_owned();
-        if name.starts_with("snap.") && !name.ends_with(".generating") {
-            newest = newest.max(Some(name));
-        }
+/// Whether a segment with an intact header begins at this offset of the file.
+pub(crate) fn has_segment_header(file: &File, offset: u64) -> io::Result<bool> {
+    let mut bytes = [0; SEGMENT_HEADER];
+    match file.read_exact_at(&mut bytes, offset) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
+        read => read.map(|()| segment_header(&bytes).is_some()),
     }
-    let Some(name) = newest else {
-        return Ok(Some(0));
-    };
-    let bytes = fs::read(dir.join(name))?;
-    // The content is followed by its length (8 bytes) and its checksum (4 bytes).
-    let (content, trailer) = bytes.split_at(bytes.len().saturating_sub(12));
-    let is_intact = trailer.get(8..) == Some(&crc32fast::hash(content).to_le_bytes()[..]);
-    let position = content.first_chunk().filter(|_| is_intact);
-    Ok(position.map(|it| u64::from_le_bytes(*it).saturating_sub(1)))
 }
 
 /// The length of a segment without the blocks of zeros at its end, in which no message starts.
@@ -338,5 +342,42 @@ pub(super) fn varint(rest: &mut &[u8]) -> Option<u64> {
         241..=248 => Some(240 + 256 * u64::from(first - 241) + next()?),
         249 => Some(2288 + 256 * next()? + next()?),
         _ => (0..first - 247).try_fold(0, |value, byte| Some(value | next()? << (8 * byte))),
+    }
+}
+
+/// Appends one of sled's variable-length integers.
+pub(super) fn push_varint(out: &mut Vec<u8>, value: u64) {
+    let low_bytes = |number: u64| (number as u16).to_be_bytes();
+    match value {
+        0..=240 => out.push(value as u8),
+        241..=2287 => out.extend(low_bytes(value - 240 + (241 << 8))),
+        2288..=67823 => {
+            out.push(249);
+            out.extend(low_bytes(value - 2288));
+        }
+        _ => {
+            let length = 8 - value.leading_zeros() as usize / 8;
+            out.push(247 + length as u8);
+            out.extend_from_slice(&value.to_le_bytes()[..length]);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn integers_are_read_back_at_the_limits_of_each_length() {
+        let limits = [240, 2287, 67823].into_iter();
+        let limits = limits.chain((3..8).map(|bytes| (1 << (8 * bytes)) - 1));
+        for (length, limit) in (1..).zip(limits) {
+            for (value, length) in [(limit, length), (limit + 1, length + 1)] {
+                let mut bytes = Vec::new();
+                push_varint(&mut bytes, value);
+                assert_eq!(bytes.len(), length, "{value}");
+                assert_eq!(varint(&mut &bytes[..]), Some(value));
+            }
+        }
     }
 }

@@ -75,7 +75,7 @@ impl Pages {
         let is_blob = match message.kind {
             Kind::Node { is_blob } | Kind::Link { is_blob } => is_blob,
             Kind::Free => false,
-            Kind::Padding | Kind::Other => return,
+            Kind::Meta { .. } | Kind::Padding | Kind::Other => return,
         };
         let body = &contents.bytes[message.body.clone()];
         let part = Part {

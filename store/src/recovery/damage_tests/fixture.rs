@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use judging::events::{Event, Sequenced};
 use judging::records::{KEY, RecordSet};
@@ -15,6 +16,7 @@ use judging::verdicts::Verdict;
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
+use crate::database::{Database, replay_limit};
 use crate::event_log::EventLog;
 use crate::samples::{id, judged, report, started};
 use crate::{Store, StoreConfig, StoreError, samples};
@@ -30,16 +32,21 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// Half of the submissions are before sled's snapshot. The last commit revokes a key.
+    /// Half of the submissions are before the snapshot, which a running store has written. The last
+    /// commit revokes a key.
     pub(super) async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path().join("stopped");
         let store = open(&data);
         let keys = vec![key("valid", "{}", 1), key("revoked", "{}", 1)];
         store.keep_records(keys).await.unwrap();
-        append(&store, 0..SUBMISSIONS / 2).await;
+        append(&store, 0..SUBMISSIONS / 4).await;
         store.close();
         let store = open(&data);
+        append(&store, SUBMISSIONS / 4..SUBMISSIONS / 2 - 5).await;
+        store.shared.with(Database::settle).unwrap();
+        append(&store, SUBMISSIONS / 2 - 5..SUBMISSIONS / 2).await;
+        advance_snapshot(store.shared.database.write().as_ref().unwrap());
         append(&store, SUBMISSIONS / 2..SUBMISSIONS - 10).await;
         store.shared.with(|it| it.settle()).unwrap();
         append(&store, SUBMISSIONS - 10..SUBMISSIONS).await;
@@ -95,16 +102,27 @@ impl Fixture {
     }
 }
 
+/// Settles the commits, and advances sled's snapshot to just before them.
+pub(super) fn advance_snapshot(database: &Database) {
+    database.settle().unwrap();
+    let end = database.disk().before_last_commit.load(Ordering::Acquire);
+    replay_limit::advance(database.disk(), end, &|| false).unwrap();
+}
+
 /// Text that only the source of submission `n` has.
 pub(super) fn marker(n: u64) -> String {
     format!("<source {n}>")
 }
 
-/// Every tenth has a source that is stored as a file.
+/// Every tenth has a source that is stored as a file. Those with odd numbers cannot be compressed,
+/// so sled's file has their markers.
 pub(super) fn submission(n: u64) -> Submission {
     let mut submission = samples::submission(n, "user");
-    let padding = "x".repeat(if n.is_multiple_of(10) { 9000 } else { 2500 });
-    submission.files[0].content = format!("{}{padding}", marker(n)).into_bytes();
+    let length = if n.is_multiple_of(10) { 9000 } else { 2500 };
+    let alphabet = if n.is_multiple_of(2) { 16 } else { 256 };
+    let mut random = Random(n);
+    let padding = (0..length).map(|_| random.below(alphabet) as u8);
+    submission.files[0].content = marker(n).bytes().chain(padding).collect();
     submission.idempotency_key = Some(n.to_string());
     submission
 }

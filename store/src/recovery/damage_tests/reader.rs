@@ -5,17 +5,22 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::fixture::{Random, copy};
+use super::fixture::{Random, advance_snapshot, copy};
 use crate::database::Database;
 use crate::database::checkpoint::Checkpoint;
 use crate::database::sled_files::{Log, Pages, Tree, page_changes};
 use crate::database::tables::{Table, Writes};
 use crate::recovery::offline::OfflineDatabase;
 
-type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// Commits a run of neighbouring rows, or their removal, so that leaves split and merge.
-fn churn(database: &Database, expected: &mut Rows, random: &mut Random, value_bytes: usize) {
+pub(super) fn churn(
+    database: &Database,
+    expected: &mut Rows,
+    random: &mut Random,
+    value_bytes: usize,
+) {
     let (first, removes) = (random.below(1500), random.below(3) == 0);
     let mut writes = Writes::new();
     for n in first..first + if removes { 90 } else { 30 } {
@@ -29,7 +34,7 @@ fn churn(database: &Database, expected: &mut Rows, random: &mut Random, value_by
     database.publish(writes, || ()).unwrap();
 }
 
-fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
+pub(super) fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
     let offline = OfflineDatabase::read(dir, &()).unwrap();
     assert_eq!(offline.damage, Vec::<String>::new(), "{context}");
     let found: Rows = offline.table(Table::Notes).map(Result::unwrap).collect();
@@ -106,6 +111,10 @@ fn a_power_cut_is_not_damage_and_loses_nothing() {
             churn(&database, &mut expected, &mut random, 2000);
         }
         database.settle().unwrap();
+        if round % 2 == 1 {
+            churn(&database, &mut expected, &mut random, 2000);
+            advance_snapshot(&database);
+        }
         let synced = fs::read(Checkpoint::path(&path)).unwrap();
         churn(&database, &mut expected, &mut random, 2000);
         copy(path.parent().unwrap(), crashed.parent().unwrap());
