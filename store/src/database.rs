@@ -36,7 +36,7 @@ use crate::database::checkpoint::Commit;
 use crate::database::disk::Disk;
 use crate::database::redo::Redo;
 use crate::database::replay_limit::ReplayLimit;
-use crate::database::rows::Found;
+use crate::database::rows::{Chunk, Found};
 use crate::database::tables::{Table, Writes};
 use crate::schema::codec::{Record, decode};
 use crate::schema::keys;
@@ -286,15 +286,20 @@ impl Shared {
         newer: &Writes,
         bytes: usize,
     ) -> impl Iterator<Item = Result<Vec<(sled::IVec, sled::IVec)>, StoreError>> {
+        self.chunks(bytes).map(|chunk| {
+            let mut rows = chunk?.rows;
+            rows.retain(|(key, _)| !newer.contains_key(&**key));
+            Ok(rows)
+        })
+    }
+
+    /// Returns all rows of sled in chunks of about `bytes`.
+    fn chunks(&self, bytes: usize) -> impl Iterator<Item = Result<Chunk, StoreError>> {
         let mut next = Some(Bound::Unbounded);
         std::iter::from_fn(move || {
             let start = next.take()?;
             let chunk = self.with(|database| database.disk.rows.stored_chunk(start, bytes));
-            Some(chunk.map(|(mut rows, last)| {
-                next = last.map(Bound::Excluded);
-                rows.retain(|(key, _)| !newer.contains_key(&**key));
-                rows
-            }))
+            Some(chunk.inspect(|chunk| next = chunk.last.clone().map(Bound::Excluded)))
         })
     }
 }

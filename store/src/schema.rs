@@ -2,6 +2,7 @@
 
 pub(crate) mod bundles;
 pub(crate) mod codec;
+pub(crate) mod compression;
 pub(crate) mod convert;
 pub(crate) mod event_numbers;
 pub(crate) mod expiry_keys;

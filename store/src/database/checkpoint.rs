@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use bincode::{Decode, Encode};
 
 use crate::database::tables::{Table, Writes};
-use crate::schema::codec::{CodecError, Record, decode, encode};
+use crate::schema::codec::{CodecError, Record, decode, decode_payload, encode};
 use crate::schema::keys;
 use crate::schema::layouts::AppliedRecord;
 
@@ -83,7 +83,16 @@ pub(crate) struct Checkpoint {
 }
 
 impl Record for Checkpoint {
-    const VERSION: u8 = 1;
+    /// Version 2 has the same layout. It keeps older programs from opening a database with
+    /// compressed values, which they would take for damaged ones.
+    const VERSION: u8 = 2;
+
+    fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
+        match version {
+            1 => decode_payload(payload),
+            other => Err(CodecError::Version(other)),
+        }
+    }
 }
 
 impl Checkpoint {
@@ -154,6 +163,25 @@ impl CheckpointFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_checkpoint_of_version_1_is_read() {
+        #[derive(Encode, Decode)]
+        struct Released(Checkpoint);
+
+        impl Record for Released {
+            const VERSION: u8 = 1;
+        }
+
+        let checkpoint = Checkpoint {
+            seq: 7,
+            ..Checkpoint::default()
+        };
+        let released = encode(&Released(checkpoint)).unwrap();
+        assert_eq!(decode::<Checkpoint>(&released).unwrap(), checkpoint);
+        let refused = decode::<Released>(&encode(&checkpoint).unwrap());
+        assert!(matches!(refused, Err(CodecError::Version(2))));
+    }
 
     #[test]
     fn the_largest_checkpoint_fits_and_every_flipped_bit_is_noticed_or_harmless() {

@@ -76,10 +76,8 @@ impl Store {
             return Ok(false);
         }
         let mut used = 0_u64;
-        for chunk in self.shared.settled_chunks(&Writes::new(), CHUNK_BYTES) {
-            for (key, value) in &chunk? {
-                used += (key.len() + value.len()) as u64;
-            }
+        for chunk in self.shared.chunks(CHUNK_BYTES) {
+            used += chunk?.stored_bytes as u64;
             if used >= file_bytes / SPARSE_FACTOR {
                 return Ok(false);
             }

@@ -11,7 +11,8 @@ use crate::StoreError;
 use crate::database::checkpoint::Commit;
 use crate::database::layer::Layer;
 use crate::database::tables::Writes;
-use crate::schema::bundles::{Bundle, Write, write_row};
+use crate::schema::bundles::{Bundle, Write, read_row, write_row};
+use crate::schema::compression::{to_plain, to_stored};
 use crate::schema::packs::{self, expanded};
 
 /// Bytes written to sled between flushes. sled can hang permanently on a deep queue of unflushed
@@ -20,9 +21,20 @@ const STEP: usize = 128 * 1024;
 /// The number of rows that a sled leaf holds, and the number it keeps after a split.
 const LEAF: usize = 16;
 const SPLIT_LEAF: usize = 9;
+/// A scan looks a row up once for this many of its bytes; see [`Rows::promote_eviction`].
+const BYTES_PER_LOOKUP: usize = 256;
+/// This many lookups of each row make 64 for a leaf that is half full.
+const MAX_LOOKUPS: usize = 8;
 
-/// Some rows of sled, and the key after which more follow.
-pub(crate) type Chunk = (Vec<(sled::IVec, sled::IVec)>, Option<sled::IVec>);
+/// Consecutive rows of sled, decompressed and expanded.
+#[derive(Default)]
+pub(crate) struct Chunk {
+    pub(crate) rows: Vec<(sled::IVec, sled::IVec)>,
+    /// The size of their keys and values in sled.
+    pub(crate) stored_bytes: usize,
+    /// The key after which more rows follow.
+    pub(crate) last: Option<sled::IVec>,
+}
 
 /// The rows that sled does not have yet.
 #[derive(Default)]
@@ -72,7 +84,7 @@ impl Rows {
         {
             return Ok(Some(value));
         }
-        self.stored.get(key).map_err(StoreError::Read)
+        read_row(&self.stored, key)
     }
 
     pub(crate) fn between(&self, first: Bound<Vec<u8>>, last: Bound<Vec<u8>>) -> Found<'_> {
@@ -94,23 +106,39 @@ impl Rows {
         })
     }
 
-    /// About `bytes` of the rows that sled has, from `start` on, and the last key if more follow.
+    /// About `bytes` of the rows that sled has, from `start` on.
     pub(crate) fn stored_chunk(
         &self,
         start: Bound<sled::IVec>,
         bytes: usize,
     ) -> Result<Chunk, StoreError> {
-        let (mut rows, mut size) = (Vec::new(), 0);
+        let mut chunk = Chunk::default();
+        let mut plain_bytes = 0;
         for row in self.stored.range((start, Bound::Unbounded)) {
             let (key, value) = row.map_err(StoreError::Read)?;
-            size += key.len() + value.len();
-            let last = (size >= bytes).then(|| key.clone());
-            rows.extend(expanded((key, value)));
-            if last.is_some() {
-                return Ok((rows, last));
+            let stored_bytes = key.len() + value.len();
+            self.promote_eviction(&key, stored_bytes)?;
+            chunk.stored_bytes += stored_bytes;
+            for (key, value) in expanded((key.clone(), value)) {
+                plain_bytes += key.len() + value.len();
+                chunk.rows.push((key, value));
+            }
+            if plain_bytes >= bytes {
+                chunk.last = Some(key);
+                break;
             }
         }
-        Ok((rows, None))
+        Ok(chunk)
+    }
+
+    /// Keeps a scan from filling memory. Each of the 256 shards of sled's cache evicts pages only
+    /// after every 64th access, and a scan accesses a leaf once. So 16,384 leaves would stay in
+    /// memory, whatever the size of the cache. With these lookups it is about one in each shard.
+    fn promote_eviction(&self, key: &[u8], row_bytes: usize) -> Result<(), StoreError> {
+        for _ in 0..row_bytes.div_ceil(BYTES_PER_LOOKUP).min(MAX_LOOKUPS) {
+            self.stored.get(key).map_err(StoreError::Read)?;
+        }
+        Ok(())
     }
 
     /// The rows that sled may not have yet.
@@ -215,7 +243,7 @@ impl Rows {
         }
         for (key, value) in others {
             match value {
-                Some(value) => batch.insert(key, value),
+                Some(value) => batch.insert(key, to_stored(key, value)),
                 None => batch.remove(key),
             }
         }
@@ -290,7 +318,7 @@ impl Found<'_> {
             }
             let stored = end.of(self.rows.stored.range::<&[u8], _>(left));
             let stored = stored.transpose().map_err(StoreError::Read)?;
-            let stored = stored.map(|(key, value)| (key.to_vec(), value));
+            let stored = stored.map(|(key, value)| (key.to_vec(), to_plain(&key, value)));
             let packed = packs::outermost(&self.rows.stored, left, matches!(end, End::Back))?;
             let stored = match (stored, packed) {
                 (Some(alone), Some(packed)) if end.is_nearer(&alone.0, &packed.0) => Some(alone),
@@ -368,6 +396,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::database::Database;
+    use crate::database::tables::Table;
 
     #[derive(Clone, Debug)]
     enum Step {
@@ -387,6 +417,67 @@ mod tests {
 
     fn key(short: u8) -> Vec<u8> {
         vec![1, short]
+    }
+
+    /// Backups and snapshots consist of chunks, and older versions read them.
+    #[test]
+    fn compressed_rows_and_those_of_older_versions_are_read_and_exported_plain() {
+        let db = sled::Config::new().temporary(true).open().unwrap();
+        let tree = db.open_tree("rows").unwrap();
+        let rows = Rows::new(tree.clone());
+        let submission = |last: u8| {
+            let mut id = [0x70; 16];
+            id[15] = last;
+            Table::Submissions.key(&id)
+        };
+        let event = |seq: u64| Table::Events.key(&seq.to_be_bytes());
+        let older = (event(1), vec![1; 2000]);
+        let bundled = [1, 2].map(|last| (submission(last), vec![last; 900]));
+        let packed = [2, 3].map(|seq| (event(seq), vec![3; 900]));
+        let alone = [submission(3), event(4)].map(|key| (key, vec![4; 3000]));
+        let written = [bundled, packed, alone].concat();
+        tree.insert(&older.0, &older.1[..]).unwrap();
+        let writes = written.iter().cloned();
+        rows.put(writes.map(|(key, value)| (key, Some(value))).collect());
+        rows.send();
+        rows.store(|| Ok(())).unwrap();
+        rows.forget().unwrap();
+
+        let expected = BTreeMap::from_iter(written.into_iter().chain([older]));
+        for (key, value) in &expected {
+            assert_eq!(rows.get(key).unwrap().unwrap(), value);
+        }
+        let events = rows.between(Bound::Included(event(0)), Bound::Excluded(event(9)));
+        let lengths = events.map(|row| row.unwrap().1.len());
+        assert_eq!(Vec::from_iter(lengths), [2000, 900, 900, 3000]);
+        let chunk = rows.stored_chunk(Bound::Unbounded, usize::MAX).unwrap();
+        assert!(chunk.stored_bytes < 2500, "{}", chunk.stored_bytes);
+        let exported = chunk.rows.iter();
+        let exported = exported.map(|(key, value)| (key.to_vec(), value.to_vec()));
+        assert_eq!(BTreeMap::from_iter(exported), expected);
+    }
+
+    /// What the cache has dropped, a second scan must read from the file again.
+    #[test]
+    fn a_scan_leaves_few_pages_in_the_cache() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("store");
+        let open = || Database::open(&path, 1 << 20).unwrap();
+        let row = |number: u32| (Table::Notes.key(&number.to_be_bytes()), Some(vec![1; 1000]));
+        open().load((0..16_000).map(row).collect()).unwrap();
+        let database = open();
+        let bytes_read = || {
+            let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+            let value = counters.split_whitespace().nth(1).unwrap();
+            value.parse::<u64>().unwrap()
+        };
+        let [first, second] = [(); 2].map(|()| {
+            let before = bytes_read();
+            let rows = &database.disk().rows;
+            rows.stored_chunk(Bound::Unbounded, usize::MAX).unwrap();
+            bytes_read() - before
+        });
+        assert!(second > first / 2, "{first} and {second} bytes");
     }
 
     proptest! {

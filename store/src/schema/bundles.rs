@@ -13,6 +13,7 @@ use sled::IVec;
 use crate::StoreError;
 use crate::database::tables::{ROW_BYTES, Table};
 use crate::schema::codec::{decode_among, encode};
+use crate::schema::compression::{to_plain, to_stored};
 use crate::schema::layouts::BundleRecord;
 
 /// The key of a bundle: the prefix of a version 7 UUID, with its millisecond and its counter, minus
@@ -38,7 +39,7 @@ impl Bundle {
     }
 
     fn read(self, stored: &sled::Tree) -> Result<BundleRecord, StoreError> {
-        let row = stored.get(self.0).map_err(StoreError::Read)?;
+        let row = read_row(stored, &self.0)?;
         Ok(row.as_deref().map(decoded).unwrap_or_default())
     }
 
@@ -99,10 +100,16 @@ impl Bundle {
     }
 }
 
+/// Reads a row of sled, without looking into bundles or packs.
+pub(crate) fn read_row(stored: &sled::Tree, key: &[u8]) -> Result<Option<IVec>, StoreError> {
+    let value = stored.get(key).map_err(StoreError::Read)?;
+    Ok(value.map(|value| to_plain(key, value)))
+}
+
 /// Writes a row without bundling it.
 pub(crate) fn write_row(stored: &sled::Tree, (key, value): Write) -> Result<(), StoreError> {
     let written = match value {
-        Some(value) => stored.insert(key, value),
+        Some(value) => stored.insert(key, to_stored(key, value)),
         None => stored.remove(key),
     };
     written.map(drop).map_err(StoreError::Write)

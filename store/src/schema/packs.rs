@@ -13,8 +13,9 @@ use sled::IVec;
 
 use crate::StoreError;
 use crate::database::tables::Table;
-use crate::schema::bundles::{Write, unbundled, write_row};
+use crate::schema::bundles::{Write, read_row, unbundled, write_row};
 use crate::schema::codec::CodecError;
+use crate::schema::compression::{decompress, to_plain};
 
 /// The first byte of a pack. Each row follows as the length of its key (one byte), the length of
 /// its value (two bytes, little endian), the key and the value.
@@ -79,12 +80,12 @@ pub(crate) fn get(
     pack: &[u8],
     key: &[u8],
 ) -> Result<Option<IVec>, StoreError> {
-    if let Some(pack) = stored.get(pack).map_err(StoreError::Read)?
+    if let Some(pack) = read_row(stored, pack)?
         && let Some((_, value)) = parse(&pack)?.into_iter().find(|row| row.0 == key)
     {
         return Ok(Some(value.into()));
     }
-    stored.get(key).map_err(StoreError::Read)
+    read_row(stored, key)
 }
 
 /// Returns the first or the last packed row within a range of one table.
@@ -110,7 +111,8 @@ pub(crate) fn outermost(
     } else {
         packs.next()
     } {
-        let (_, pack) = pack.map_err(StoreError::Read)?;
+        let (key, pack) = pack.map_err(StoreError::Read)?;
+        let pack = to_plain(&key, pack);
         let rows = parse(&pack)?.into_iter();
         let mut rows = rows.filter(|(key, _)| RangeBounds::<[u8]>::contains(&bounds, *key));
         if let Some((key, value)) = if is_last {
@@ -145,7 +147,7 @@ pub(crate) fn write(
     writes: &[Write],
     mut written: impl FnMut(&[Write]) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
-    let before = stored.get(pack).map_err(StoreError::Read)?;
+    let before = read_row(stored, pack)?;
     let rows = before.as_deref().map(parse).transpose()?;
     let mut rows = BTreeMap::from_iter(rows.unwrap_or_default());
     for (key, _) in writes {
@@ -176,12 +178,13 @@ pub(crate) fn write(
     written(&[(pack, after.as_ref())])
 }
 
-/// Expands a pack or a bundle into its rows. Any other row, and a pack that cannot be read, is
-/// returned unchanged.
+/// Decompresses a row of sled, and expands it into its rows if it is a pack or a bundle. A pack
+/// that cannot be read is returned as one row.
 pub(crate) fn expanded<B>((key, value): (B, B)) -> Vec<(B, B)>
 where
     B: Deref<Target = [u8]> + From<Vec<u8>>,
 {
+    let value = decompress(&key, &value).map_or(value, B::from);
     if key.first() == Some(&(Table::Packs as u8))
         && let Ok(rows) = parse(&value)
     {

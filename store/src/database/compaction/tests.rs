@@ -35,7 +35,10 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
     let (dir, store) = temporary();
     let large = |n| {
         let mut one = submission(n, "user");
-        one.files[0].content = vec![b'x'; 3400];
+        // Compression must not shrink it.
+        let mut noise = blake3::Hasher::new().finalize_xof();
+        one.files[0].content = vec![0; 3400];
+        noise.fill(&mut one.files[0].content);
         [
             Event::SubmissionAccepted(Box::new(one)),
             judged(n, Verdict::Ac),
