@@ -357,7 +357,8 @@ pub fn is_factor(factor: f64) -> bool {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Store {
-    /// Database cache size. Actual memory use is about twice this value.
+    /// Database cache size. It uses about twice this value, and more after
+    /// reads of many different old submissions.
     pub cache: Size,
     /// Interval between checks for obsolete records, old versions of problems and unused space.
     pub maintenance_interval: Span,
