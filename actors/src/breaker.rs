@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub struct BreakerConfig {
     /// The number of consecutive failures that open a circuit breaker.
     pub failures: u32,
-    /// How long a circuit breaker stays open, in seconds.
+    /// How long the circuit breaker of the store or of a pool stays open, in seconds.
     pub open_seconds: u64,
 }
 

@@ -14,7 +14,11 @@ use super::load::{Load, Whose};
 use super::marks::Mark;
 use super::refusal::AdmissionError;
 use super::shedding::{Shedding, Waiting};
-use crate::breaker::Breaker;
+use crate::breaker::{Breaker, BreakerConfig};
+
+/// How long the broker's circuit breaker stays open. A failover ends within seconds, and only a
+/// submission shows that the stream and the job queue both confirm again.
+const BROKER_OPEN_SECONDS: u64 = 1;
 
 /// The retry delay while the drain rate of the queue is unknown.
 const UNMEASURED: Duration = Duration::from_secs(30);
@@ -145,6 +149,14 @@ impl Checks {
     /// The name of the event log's circuit breaker.
     pub(super) fn log_name(&self) -> &'static str {
         if self.has_broker { "broker" } else { "store" }
+    }
+
+    /// Returns the event log's circuit breaker, and creates it if necessary.
+    pub(super) fn log_breaker(&mut self, mut config: BreakerConfig) -> &mut Breaker {
+        if self.has_broker {
+            config.open_seconds = BROKER_OPEN_SECONDS;
+        }
+        self.breaker.get_or_insert_with(|| Breaker::new(config))
     }
 
     pub(super) fn check_log(&self, now: Duration) -> Option<AdmissionError> {

@@ -287,9 +287,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             return;
         }
         let (breaker, now) = (checks.log_name(), self.clock.monotonic());
-        let core = checks
-            .breaker
-            .get_or_insert_with(|| Breaker::new(self.config.breaker));
+        let core = checks.log_breaker(self.config.breaker);
         let before = core.state(now);
         match outcome {
             Outcome::Succeeded => core.succeeded(),

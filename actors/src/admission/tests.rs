@@ -137,7 +137,8 @@ async fn a_broker_that_loses_submissions_is_left_alone_until_a_probe_comes_back(
     let ask = |n| gate.check(&house.by(n, "user"), &free());
     let refusal = ask(0).unwrap_err();
     assert_eq!(refusal.code.name(), "broker_unavailable");
-    house.clock.advance(refusal.retry_after.unwrap());
+    assert_eq!(refusal.retry_after, Some(Duration::from_secs(1)));
+    house.clock.advance(Duration::from_secs(1));
     assert!(ask(1).is_ok() && ask(2).is_err());
     gate.report(Outcome::Succeeded);
     assert!(ask(3).is_ok() && ask(4).is_ok());
