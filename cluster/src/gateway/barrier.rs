@@ -46,6 +46,10 @@ pub struct ReadBarrier {
     begun: AtomicU64,
     /// The number of the last round that a request needs.
     wanted: AtomicU64,
+    /// The number of the last round for which a request or a probe has waited in vain.
+    overdue: AtomicU64,
+    /// When the last successful round began.
+    confirmed_at: Mutex<Instant>,
     wake: Notify,
     /// The number and the result of the last round that ended.
     ended: watch::Sender<(u64, Result<(), Stale>)>,
@@ -63,6 +67,8 @@ impl ReadBarrier {
             peers,
             begun: AtomicU64::new(0),
             wanted: AtomicU64::new(0),
+            overdue: AtomicU64::new(0),
+            confirmed_at: Mutex::new(Instant::now()),
             wake: Notify::new(),
             ended: watch::Sender::new((0, Err(Stale::Behind))),
             is_lost: watch::Sender::new(false),
@@ -75,6 +81,10 @@ impl ReadBarrier {
     /// # Errors
     /// [`Stale`] if that takes too long.
     pub async fn pass(&self) -> Result<(), Stale> {
+        self.pass_within(MAX_WAIT).await
+    }
+
+    async fn pass_within(&self, max_wait: Duration) -> Result<(), Stale> {
         let (arrived, mut ended) = (Instant::now(), self.ended.subscribe());
         let needed = self.begun.load(Ordering::SeqCst) + 1;
         if self.wanted.fetch_max(needed, Ordering::SeqCst) < needed {
@@ -87,11 +97,14 @@ impl ReadBarrier {
             Err(Stale::CutOff(_)) => arrived.elapsed() >= SHORT_WAIT && !shared.is_connected(),
             Err(Stale::Behind) => false,
         });
-        match timeout(MAX_WAIT, decided).await {
-            Ok(Ok(ended)) => ended.1.clone(),
-            _ if !shared.has_broker() => self.state().and(Err(Stale::Behind)),
-            _ => Err(Stale::Behind),
+        if let Ok(Ok(ended)) = timeout(max_wait, decided).await {
+            return ended.1.clone();
         }
+        self.overdue.fetch_max(needed, Ordering::SeqCst);
+        if !shared.has_broker() {
+            self.state()?;
+        }
+        Err(Stale::Behind)
     }
 
     /// Brings the gateway up to date if that is quick. This is for diagnoses, which must also be
@@ -99,16 +112,24 @@ impl ReadBarrier {
     pub async fn probe(&self) {
         if self.state().is_ok() {
             // The round's result becomes the state.
-            let _ = timeout(SHORT_WAIT, self.pass()).await;
+            let _ = self.pass_within(SHORT_WAIT).await;
         }
     }
 
     /// Says whether this gateway is up to date, as far as it knows without a new round.
     ///
     /// # Errors
-    /// [`Stale`] if the last round failed, or the replica is not near the end of the stream.
+    /// [`Stale`] if the last round failed, the next one is overdue, or the replica is not near the
+    /// end of the stream.
     pub fn state(&self) -> Result<(), Stale> {
-        self.ended.borrow().1.clone()?;
+        let (last_round, result) = self.ended.borrow().clone();
+        result?;
+        // A dead connection looks like a quiet stream, so the lag does not show it. A recent round
+        // keeps all gateways from failing their probes together while the stream elects a leader.
+        let is_overdue = self.overdue.load(Ordering::SeqCst) > last_round;
+        if is_overdue && self.confirmed_at.lock().elapsed() >= MAX_WAIT {
+            return Err(Stale::Behind);
+        }
         let shared = &self.peers.log.shared;
         match shared.lag() {
             Some(lag) if lag <= MAX_WAIT || !shared.has_broker() => Ok(()),
@@ -143,6 +164,9 @@ impl ReadBarrier {
                 Instant::now(),
             );
             let result = self.round().await;
+            if result.is_ok() {
+                *self.confirmed_at.lock() = began;
+            }
             // The known gateways are up to date now, and no change has been accepted yet.
             if result.is_ok() && !has_reported && self.peers.log.shared.has_broker() {
                 has_reported = true;
