@@ -16,7 +16,9 @@ mod consuming;
 mod error;
 mod lookout;
 mod nodes;
+mod probe;
 mod properties;
+mod sides;
 mod state;
 mod stored;
 

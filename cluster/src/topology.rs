@@ -20,7 +20,7 @@ mod wake_queue;
 
 pub(crate) use arguments::INTAKE_LIMIT;
 pub use checking::BrokerInfo;
-pub(crate) use declaring::{declare_queue, depth, is_refused};
+pub(crate) use declaring::{declare_queue, depth, is_not_found, is_refused};
 pub(crate) use job_queue::JobQueue;
 pub(crate) use wake_queue::WakeQueue;
 

@@ -6,26 +6,30 @@
 //! out, it tries the other nodes. If one of them succeeds and the first node still fails, all
 //! connections of this process move to the working node.
 //!
+//! Up to 4.1, a node that was suspended can also stay partitioned without pausing. It then creates
+//! queues that the other nodes do not know, so its clients hear no other member. This module
+//! therefore also leaves a node that is on the smaller [`Side`] of a partition.
+//!
 //! **Invariant**: connections do not move when the whole cluster is slow or has no majority,
 //! because then no node responds.
 
-use std::os::fd::OwnedFd;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use lapin::options::QueueDeleteOptions;
-use lapin::{Channel, Connection};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::nodes::Node;
-use super::{Broker, BrokerError, Purpose, connecting};
+use super::probe::{PROBE_TIMEOUT, Probe};
+use super::sides::{Side, Sides};
+use super::{Broker, BrokerError};
 use crate::topology::Topology;
 
 /// Interval between probes.
 const EVERY: Duration = Duration::from_secs(2);
-/// How long creating a queue may take before other nodes are tried. It normally takes milliseconds.
-const PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Timeout for opening the probe connection.
 const BEGIN: Duration = Duration::from_secs(10);
+/// Interval between comparisons with the other nodes.
+const COMPARE_EVERY: Duration = Duration::from_secs(10);
 
 impl Broker {
     /// Monitors the nodes that this process is connected to, forever. Does nothing if only one node
@@ -46,24 +50,30 @@ async fn keep_watch_over(broker: &Broker, topology: &Topology, node: Node) {
             // The other connections notice a dead node by themselves.
             tracing::debug!(%error, "the partition probe failed; reconnecting");
         }
-        tokio::time::sleep(EVERY).await;
+        sleep(EVERY).await;
     }
 }
 
 /// Probes a node until this process no longer uses it or a probe times out.
 async fn watch(broker: &Broker, topology: &Topology, node: Node) -> Result<(), BrokerError> {
-    let Ok(probe) = tokio::time::timeout(BEGIN, Probe::take(broker, node)).await else {
+    let Ok(probe) = timeout(BEGIN, Probe::take(broker, node)).await else {
         return Ok(());
     };
     let probe = probe?;
+    let sides = Sides::new(broker, topology);
+    let mut next_comparison = Instant::now();
     while broker.nodes.has(node) {
-        tokio::time::sleep(EVERY).await;
-        match tokio::time::timeout(PROBE_TIMEOUT, probe.makes_a_queue(topology)).await {
+        sleep(EVERY).await;
+        match timeout(PROBE_TIMEOUT, probe.makes_a_queue(topology)).await {
             Ok(made) => made?,
             Err(_) => {
                 leave_if_another_responds(broker, topology, node).await;
                 break;
             }
+        }
+        if Instant::now() >= next_comparison {
+            leave_if_in_minority(broker, &sides, node).await;
+            next_comparison = Instant::now() + COMPARE_EVERY;
         }
     }
     Ok(())
@@ -71,8 +81,7 @@ async fn watch(broker: &Broker, topology: &Topology, node: Node) -> Result<(), B
 
 async fn leave_if_another_responds(broker: &Broker, topology: &Topology, silent: Node) {
     loop {
-        let others = (1..broker.nodes.number()).map(|turn| broker.nodes.after(silent, turn));
-        for node in others {
+        for node in broker.nodes.others(silent) {
             if responds(broker, topology, node).await {
                 // The first probe may have waited for a node that died, so the silent node may be
                 // healthy by now.
@@ -82,7 +91,7 @@ async fn leave_if_another_responds(broker: &Broker, topology: &Topology, silent:
                 return;
             }
         }
-        tokio::time::sleep(EVERY).await;
+        sleep(EVERY).await;
     }
 }
 
@@ -92,44 +101,20 @@ async fn responds(broker: &Broker, topology: &Topology, node: Node) -> bool {
         let probe = Probe::take(broker, node).await?;
         probe.makes_a_queue(topology).await
     };
-    matches!(tokio::time::timeout(PROBE_TIMEOUT, asked).await, Ok(Ok(())))
+    matches!(timeout(PROBE_TIMEOUT, asked).await, Ok(Ok(())))
 }
 
-/// A dedicated connection for probing one node.
-struct Probe {
-    _connection: Connection,
-    socket: Option<OwnedFd>,
-    channel: Channel,
-}
-
-impl Probe {
-    async fn take(broker: &Broker, node: Node) -> Result<Self, BrokerError> {
-        let url = &broker.config.urls[node];
-        let (connection, socket) = connecting::open(&broker.config, url, Purpose::Lookout).await?;
-        let channel = connection.create_channel().await;
-        let channel = channel.map_err(|error| BrokerError::of_declaring("a channel", error))?;
-        Ok(Self {
-            _connection: connection,
-            socket,
-            channel,
-        })
+async fn leave_if_in_minority(broker: &Broker, sides: &Sides<'_>, node: Node) {
+    if sides.of(node).await != Side::Minority {
+        return;
     }
-
-    /// Creates a queue and deletes it.
-    async fn makes_a_queue(&self, topology: &Topology) -> Result<(), BrokerError> {
-        let queue = topology.declare_wake(&self.channel, "lookout", &[]).await?;
-        let options = QueueDeleteOptions::default();
-        let deleted = self.channel.queue_delete(queue.as_str().into(), options);
-        let deleted = deleted.await.map(drop);
-        deleted.map_err(|error| BrokerError::of_declaring(&queue, error))
-    }
-}
-
-impl Drop for Probe {
-    /// A frozen node would never confirm the close, and the connection's thread would wait forever.
-    fn drop(&mut self) {
-        if let Some(socket) = &self.socket {
-            connecting::shut(socket);
+    for other in broker.nodes.others(node) {
+        if sides.of(other).await == Side::Majority {
+            // Moving requeues the jobs of a judgehost, so one late replication must not cause it.
+            if sides.of(node).await == Side::Minority {
+                broker.leave(node, other);
+            }
+            return;
         }
     }
 }

@@ -46,6 +46,11 @@ impl Nodes {
         (node + places) % self.number().max(1)
     }
 
+    /// Returns all nodes except `node`, beginning with the next one.
+    pub(super) fn others(&self, node: Node) -> impl Iterator<Item = Node> {
+        (1..self.number()).map(move |places| self.after(node, places))
+    }
+
     /// Call this before connecting, because the node may be abandoned during the handshake.
     pub(super) fn line(&self, node: Node) -> Line {
         let mut left = self.left.subscribe();

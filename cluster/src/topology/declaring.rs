@@ -116,7 +116,8 @@ pub(crate) async fn depth(channel: &Channel, queue: &str) -> Result<u32, lapin::
     Ok(declared.await?.message_count())
 }
 
-fn is_not_found(error: &lapin::Error) -> bool {
+/// Returns whether the broker does not know a queue or an exchange.
+pub(crate) fn is_not_found(error: &lapin::Error) -> bool {
     matches!(error.kind(), ErrorKind::ProtocolError(error) if error.get_id() == 404)
 }
 
