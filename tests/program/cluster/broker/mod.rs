@@ -9,5 +9,6 @@ mod producers;
 mod proxy;
 mod queues;
 mod restarts;
+mod silence;
 mod sizes;
 mod slow;

@@ -1,10 +1,11 @@
-//! A three-node broker: one node stops, one is isolated, or two lose contact with each other.
+//! A three-node broker: one node stops, freezes or is isolated, or two lose contact.
 
 use std::time::{Duration, Instant};
 
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::load::Load;
 use crate::cluster::fixture::member::Member;
+use crate::cluster::fixture::relay::Relay;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::tasks::panic_after_start;
@@ -15,6 +16,8 @@ const PAUSE: Duration = Duration::from_millis(150);
 /// The longest delay that the failure of one node may cause a client on a busy two-CPU machine.
 /// Typical delays are 0.2 to 1.1 s, plus the timeout of one attempt.
 const GAP: Duration = Duration::from_secs(15);
+/// The same for a node that falls silent, which the others must first give up.
+const SILENT_GAP: Duration = Duration::from_secs(35);
 
 struct Three {
     gateways: [Member; 2],
@@ -80,6 +83,38 @@ fn row_01_a_killed_leader_of_queue_and_stream_loses_nothing() {
 }
 
 #[test]
+fn row_01_a_frozen_leader_of_the_stream_costs_seconds() {
+    let _row = row(1, "the node that leads the stream falls silent");
+    let three = three();
+    let load = Load::start(&three.fixture.directory, PAUSE);
+    load.take(10);
+    let leader = three.leader(&three.fixture.topology.events());
+    three.fixture.broker.run("freeze", &[&leader]);
+    let frozen_at = Instant::now();
+    for gateway in three.gateways() {
+        within("each gateway accepts again", SILENT_GAP, || {
+            let program = Program::right(&client::random());
+            client::submit(gateway.url(), &program, None).is_some_and(|reply| reply.status == 202)
+        });
+    }
+    assert!(
+        frozen_at.elapsed() < SILENT_GAP,
+        "{:?}",
+        frozen_at.elapsed()
+    );
+    load.take(20);
+    three.fixture.broker.run("thaw", &[&leader]);
+    load.take(20);
+    let submitted = load.stop();
+    assert!(
+        submitted.longest_gap < SILENT_GAP,
+        "{:?}",
+        submitted.longest_gap
+    );
+    three.fixture.nothing_lost(&three.gateways(), &submitted);
+}
+
+#[test]
 fn row_03_nodes_are_upgraded_one_by_one_under_load() {
     let _row = row(
         3,
@@ -119,6 +154,46 @@ fn row_04_a_minority_that_is_cut_off_decides_nothing() {
     let submitted = load.stop();
     assert!(submitted.longest_gap < GAP, "{:?}", submitted.longest_gap);
     three.fixture.nothing_lost(&three.gateways(), &submitted);
+}
+
+/// A node that was suspended often misses that it should pause.
+const NEVER_PAUSE: &str = "application:set_env(rabbit, cluster_partition_handling, ignore).";
+
+#[test]
+fn row_04_members_leave_a_node_that_stays_partitioned() {
+    let _row = row(4, "one node stays partitioned, and does not pause");
+    let fixture = Fixture::with_broker("three", &["--nodes", "3"]);
+    let mut gateway = fixture.gateway("g1");
+    fixture.broker.run("settle", &[]);
+
+    // The judgehost can only start at the third node.
+    let mut start = fixture.member("judgehost", "j1");
+    let relays = Relay::before_each_node(&mut start);
+    relays[..2].iter().for_each(Relay::cut);
+    let host = fixture.start(start);
+    host.ready();
+    relays[..2].iter().for_each(Relay::restore);
+
+    fixture.broker.ctl(3, &["eval", NEVER_PAUSE]);
+    fixture.broker.run("isolate", &["3"]);
+    fixture.broker.run("heal", &[]);
+    // From RabbitMQ 4.2 on, the node catches up by itself.
+    if fixture.broker.pauses() {
+        host.logs("partitioned from its cluster", WAIT_TIMEOUT);
+    }
+
+    // The gateway returns with another address, which the judgehost needs for the package.
+    gateway.kill();
+    gateway.start_again();
+    gateway.ready();
+    let taken = fixture.submit(&Program::right("after the move"));
+    fixture.all_agree(&[&gateway], &[taken]);
+
+    // Each member has at most one comparison under way.
+    let exchanges = fixture
+        .broker
+        .ctl(1, &["--quiet", "list_exchanges", "name"]);
+    assert!(exchanges.matches("lookout").count() <= 2, "{exchanges}");
 }
 
 #[test]
