@@ -6,6 +6,9 @@
 mod index;
 mod registry;
 mod taken_ids;
+mod teams;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -17,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::index::Contests;
 pub use self::registry::Registry;
+pub use self::teams::Following;
 
 /// What this server found in its contest directories when it started.
 #[derive(Clone, Debug, Default)]

@@ -1,29 +1,30 @@
-//! Computes a user's progress from their stored submissions and the tallies of deleted ones.
+//! Computes a user's progress from the store's summaries of their submissions, and from the tallies
+//! of deleted ones.
 //!
-//! Nothing is written when a submission is judged. Progress therefore follows every amendment, and
-//! covers the submissions that an older version has stored. What several submissions to a contest
-//! are worth together is decided by [`contests::scoreboards::History::subtask_total`].
+//! A summary holds results, and no rule is applied to them before they are read. Progress therefore
+//! follows freezes, erasures and scoring rules at once. What several submissions to a contest are
+//! worth together is decided by [`contests::scoreboards::History::subtask_total`].
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use contests::Phase;
 use contests::kept::KeptResult;
-use contests::{JURY_TEAM, Phase};
 use judging::erasures::Erasure;
 use judging::grading::Scale;
 use judging::identities::{Holder, Incarnations};
-use judging::ids::{ContestId, ProblemId, TeamId, TenantId, Timestamp, UserId};
+use judging::ids::{ContentHash, ContestId, ProblemId, TeamId, TenantId, Timestamp, UserId};
 use judging::judgements::Basis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{CurrentResult, Store, StoreError, Tally};
+use store::{AttemptResult, Attempts, CurrentResult, Store, StoreError, Tally};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::{Boards, Outcomes};
 
-/// The most stored submissions and runs of one user that are read.
+/// The most stored submissions and runs of one user that are read singly for one request.
 pub const MAX_READS: usize = 20_000;
 
 /// A user's progress at one problem.
@@ -48,19 +49,9 @@ pub struct ProblemProgress {
 pub struct UserProgress {
     /// The problems that the user has tried, ordered by id.
     pub problems: Vec<ProblemProgress>,
-    /// Whether the user has more than [`MAX_READS`] stored submissions, or the scoreboard of a
-    /// contest that adds subtasks was unavailable.
+    /// Whether the user has more than [`MAX_READS`] submissions that are not summarised yet, or the
+    /// scoreboard of a contest that adds subtasks was unavailable.
     pub incomplete: bool,
-}
-
-fn is_attempt(submission: &Submission) -> bool {
-    !submission.is_snippet()
-        && !submission.extras.samples_only
-        && !submission.tenant.is_for_reruns()
-        && submission
-            .team
-            .as_ref()
-            .is_none_or(|it| it.as_str() != JURY_TEAM)
 }
 
 /// Returns what a judged submission adds to its user's progress.
@@ -69,20 +60,39 @@ pub(crate) fn attempt(
     result: CurrentResult,
     outcomes: &mut Outcomes<'_>,
 ) -> Option<Tally> {
-    if !is_attempt(submission) || !result.counts || result.verdict == Verdict::Je {
-        return None;
-    }
-    let mut tally = Tally::of(submission);
-    if result.verdict == Verdict::Ac {
-        let (version, at) = (result.score.and(result.package), result.ended_at);
-        let basis = version.map(|version| Basis { version, at });
-        let scale = outcomes.rules(&submission.problem, basis).scale;
-        tally.minimises = scale.minimises;
-        tally.best_score = result.score;
-        let solves = scale.solves(result.verdict, result.score);
-        tally.solved_at = solves.then_some(submission.received_at.0);
+    scored(&Attempts::of(submission, Some(result))?, outcomes)
+}
+
+/// Returns what attempts with a verdict add to their user's progress.
+fn scored(attempts: &Attempts, outcomes: &mut Outcomes<'_>) -> Option<Tally> {
+    let mut tally = attempts.blank_tally();
+    match attempts.result {
+        AttemptResult::Pending | AttemptResult::Void => return None,
+        AttemptResult::Rejected => {}
+        AttemptResult::Accepted { score, .. } => {
+            let scale = scale_at(attempts, attempts.judged.first, outcomes);
+            tally.minimises = scale.minimises;
+            tally.best_score = score;
+            tally.solved_at = scale
+                .solves(Verdict::Ac, score)
+                .then_some(attempts.received.first);
+        }
     }
     Some(tally)
+}
+
+/// Returns the scale of the score of those attempts that were judged at this time.
+fn scale_at(attempts: &Attempts, judged_at: i64, outcomes: &mut Outcomes<'_>) -> Scale {
+    let AttemptResult::Accepted { version, .. } = attempts.result else {
+        return Scale::default();
+    };
+    let basis = version.map(|hash| Basis {
+        version: ContentHash(hash),
+        at: Timestamp(judged_at),
+    });
+    outcomes
+        .rules(&attempts.problem.as_str().into(), basis)
+        .scale
 }
 
 /// The attempts of a user at one problem.
@@ -97,7 +107,10 @@ struct Sum {
 /// The sums by the id of their problem.
 type Sums = BTreeMap<String, Sum>;
 
-/// A stored submission, or the tally of deleted ones.
+/// The tallies of deleted attempts by the id of their problem.
+type Tallies = HashMap<String, Vec<(Incarnations, Tally)>>;
+
+/// Stored attempts with the same result, or the tally of deleted ones.
 struct Found {
     tally: Tally,
     is_pending: bool,
@@ -119,7 +132,7 @@ pub struct Reader<'a> {
     kept: HashMap<ContestId, Vec<KeptResult>>,
     /// The times within which data without a tenant counts.
     unnamed: Range<Timestamp>,
-    /// The number of submissions and tallies read so far.
+    /// The number of submissions, groups of them and tallies read so far.
     pub reads: usize,
 }
 
@@ -183,38 +196,37 @@ impl<'a> Reader<'a> {
         tenant: &TenantId,
         (user, holder): (&UserId, Holder),
     ) -> Result<bool, StoreError> {
-        let ids = self.store.newest_of(tenant, user, MAX_READS + 1)?;
-        let mut all = Vec::new();
-        for id in ids.iter().take(MAX_READS) {
-            let head = self.store.head(*id)?;
-            let Some(head) = head.filter(|it| is_attempt(&it.submission)) else {
-                continue;
-            };
-            let blank = Tally::of(&head.submission);
-            if !self.counts(&blank, head.submission.extras.incarnations, holder) {
-                continue;
-            }
-            let result = head.result.filter(|_| !self.is_frozen(&blank));
-            let is_pending = result.is_none();
-            let tally = match result {
-                Some(result) => attempt(&head.submission, result, &mut self.outcomes),
-                None => Some(blank),
-            };
-            all.extend(tally.map(|tally| Found {
-                tally,
-                is_pending,
-                incarnations: head.submission.extras.incarnations,
-                team: head.submission.team,
-            }));
-        }
+        let mut stored = self.store.attempts_of(tenant, user, MAX_READS)?;
+        let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
+        let mut turning_points = vec![holder.since, self.unnamed.start, self.unnamed.end];
+        turning_points.extend(
+            erasure
+                .iter()
+                .flat_map(|erasure| [erasure.from, erasure.until]),
+        );
         // The tallies are read last, so that a submission that is being deleted is not missed.
-        let mut kept = HashMap::<String, Vec<(Incarnations, Tally)>>::new();
-        for (incarnations, tally) in self.store.tallies(tenant, user)? {
-            if self.counts(&tally, incarnations, holder) {
-                kept.entry(tally.problem.clone())
-                    .or_default()
-                    .push((incarnations, tally));
+        let kept = loop {
+            let kept = self.tallies(tenant, (user, holder))?;
+            let mut has_read_more = false;
+            for summary in &mut stored.summaries {
+                let mut groups = summary.attempts.iter();
+                if groups.any(|group| self.may_differ(group, &turning_points, &kept)) {
+                    summary.attempts = self.store.single_attempts(tenant, user, summary)?;
+                    has_read_more = true;
+                }
             }
+            if !has_read_more {
+                break kept;
+            }
+        };
+        let mut all = Vec::new();
+        for group in stored
+            .summaries
+            .into_iter()
+            .flat_map(|summary| summary.attempts)
+            .rev()
+        {
+            all.extend(self.found_in(group, holder));
         }
         all.retain(|one| {
             !kept
@@ -233,8 +245,7 @@ impl<'a> Reader<'a> {
                 team: None,
             }));
         }
-        self.reads += ids.len().max(all.len());
-        let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
+        self.reads += stored.single_reads.max(all.len());
         for found in all {
             let tally = &found.tally;
             let at = Timestamp(tally.last_at);
@@ -253,7 +264,62 @@ impl<'a> Reader<'a> {
                 sum.teams.extend(self.team_with_subtasks(found)?);
             }
         }
-        Ok(ids.len() > MAX_READS)
+        Ok(stored.is_incomplete)
+    }
+
+    fn tallies(
+        &self,
+        tenant: &TenantId,
+        (user, holder): (&UserId, Holder),
+    ) -> Result<Tallies, StoreError> {
+        let mut kept = Tallies::new();
+        for (incarnations, tally) in self.store.tallies(tenant, user)? {
+            if self.counts(&tally, incarnations, holder) {
+                let of_problem = kept.entry(tally.problem.clone()).or_default();
+                of_problem.push((incarnations, tally));
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Whether a rule that depends on time may treat some attempts of a group unlike the others.
+    fn may_differ(
+        &mut self,
+        group: &Attempts,
+        turning_points: &[Timestamp],
+        kept: &Tallies,
+    ) -> bool {
+        if group.count == 1 {
+            return false;
+        }
+        let problem = self.problems.holder(&group.problem.as_str().into());
+        let mut turning_points = turning_points.iter().chain([&problem.since]);
+        // A replayed stream can bring back submissions that a tally has counted.
+        let mut tallies = kept.get(&group.problem).into_iter().flatten();
+        let [first_scale, last_scale] = [group.judged.first, group.judged.last]
+            .map(|judged_at| scale_at(group, judged_at, &mut self.outcomes));
+        turning_points.any(|time| group.received.straddles(*time))
+            || tallies.any(|(_, tally)| tally.contest.is_none() && tally.last_at >= group.received.first)
+            || first_scale != last_scale
+    }
+
+    /// Returns `None` if the attempts do not count for this user.
+    fn found_in(&mut self, group: Attempts, holder: Holder) -> Option<Found> {
+        let blank = group.blank_tally();
+        if !self.counts(&blank, group.incarnations(), holder) {
+            return None;
+        }
+        let is_pending = group.result == AttemptResult::Pending || self.is_frozen(&blank);
+        let tally = match is_pending {
+            true => blank,
+            false => scored(&group, &mut self.outcomes)?,
+        };
+        Some(Found {
+            tally,
+            is_pending,
+            incarnations: group.incarnations(),
+            team: group.team.map(TeamId),
+        })
     }
 
     /// Returns the contest and the team of a partial score, if that contest adds subtasks.

@@ -71,6 +71,7 @@ pub async fn metrics(
     count_cluster_faults(&system);
     if let Some(store) = system.replica() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
+        metrics::counter!("gavel_store_rows_read_total").absolute(store::rows_read());
         metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));
         resources::sample_data_directory(store.directory());
     }

@@ -7,15 +7,13 @@ pub(crate) mod fields;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use judging::ids::{SubmissionId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::schedule::{millis, plus};
-use crate::{Contest, Pause, Phase, Schedule, Team, TeamStatus};
+use crate::{Contest, Pause, Phase, Schedule, Team};
 
 /// The time in which the submissions of one team count.
 #[derive(Clone, Copy, Debug)]
@@ -37,10 +35,6 @@ pub enum ClockState {
     /// It has ended.
     Ended,
 }
-
-/// How many official teams have each length of extra time.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ExtraTimes(Arc<BTreeMap<Duration, usize>>);
 
 impl Clock<'_> {
     /// Returns the state at time `at`.
@@ -143,8 +137,8 @@ impl Contest {
     /// Returns the clock of a team, which need not be in the contest yet.
     #[must_use]
     pub fn clock(&self, team: &TeamId) -> Clock<'_> {
-        match self.teams.get(team) {
-            Some(team) => self.schedule.clock_of(team),
+        match self.teams.find(team) {
+            Some(team) => self.schedule.clock_of(&team),
             None => self.schedule.clock_of(&Team::new(team.clone(), 0)),
         }
     }
@@ -162,7 +156,7 @@ impl Contest {
     /// Returns whether a team takes part virtually.
     #[must_use]
     pub fn is_virtual(&self, team: &TeamId) -> bool {
-        self.teams.get(team).is_some_and(|it| it.is_virtual)
+        self.teams.find(team).is_some_and(|team| team.is_virtual)
     }
 
     /// Returns whether an official submission was stored after the results became final.
@@ -201,23 +195,7 @@ impl Contest {
 
     /// Gives the schedule the longest extra time. Call it after a change of the teams.
     pub fn update_overtime(&mut self) {
-        let longest = self.teams.extra_times.0.keys().next_back();
-        self.schedule.overtime = longest.copied().unwrap_or_default();
-    }
-}
-
-impl ExtraTimes {
-    /// Notes that a team was added, replaced or removed.
-    pub(crate) fn replace(&mut self, old: Option<&Team>, new: Option<&Team>) {
-        for (team, by) in [(old, -1), (new, 1)] {
-            let team = team.filter(|it| !it.is_virtual && it.status != TeamStatus::Disqualified);
-            let Some(length) = team.and_then(|it| it.extra_time) else {
-                continue;
-            };
-            let all = Arc::make_mut(&mut self.0);
-            let count = all.remove(&length).unwrap_or(0).saturating_add_signed(by);
-            all.extend((count > 0).then_some((length, count)));
-        }
+        self.schedule.overtime = self.teams.figures().longest_extra_time();
     }
 }
 

@@ -171,7 +171,7 @@ impl Contest {
     #[must_use]
     pub fn would_register(&self, team: &TeamId) -> bool {
         self.settings.open_registration
-            && self.teams.get(team).is_none()
+            && self.teams.find(team).is_none()
             && self.teams.len() < MAX_TEAMS
             && check_id("team", team.as_str()).is_ok()
     }

@@ -46,6 +46,6 @@ pub use self::search::Search;
 pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
 pub use self::shared_map::SharedMap;
 pub use self::teams::{
-    Affiliation, Directory, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS, MAX_TEAMS, Team,
-    TeamStatus, Teams,
+    Affiliation, Directory, Figure, Figures, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS,
+    MAX_TEAMS, Team, TeamSet, TeamSource, TeamStatus, Teams, TeamsUnavailable,
 };

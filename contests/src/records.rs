@@ -4,14 +4,15 @@
 use std::collections::BTreeMap;
 
 use judging::identities::Binding;
-use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
+use judging::ids::{ContestId, ProblemId, TeamId};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Affiliation, Contest, ContestProblem, FileState, Keyed, Phase, Schedule, Settings, Team, Teams,
+    Affiliation, Contest, ContestProblem, FileState, Keyed, Schedule, Settings, Team, TeamSet,
+    Teams,
 };
 use crate::final_entries::{FinalEntries, Piece};
 
@@ -75,7 +76,8 @@ pub struct Assembly {
     final_entries: BTreeMap<String, Piece>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
     bindings: BTreeMap<ProblemId, Binding>,
-    teams: Teams,
+    /// Applying one of their records reads all of them, unless they are in memory.
+    pub teams: Teams,
     file: Option<FileState>,
 }
 
@@ -84,6 +86,45 @@ pub struct Assembly {
 pub fn split_key(key: &str) -> (ContestId, &str) {
     let (id, part) = key.split_once('/').unwrap_or((key, ""));
     (id.into(), part)
+}
+
+/// Whether a record belongs to the [`Teams`]. `part` is its key without the contest's id.
+#[must_use]
+pub fn is_of_teams(part: &str) -> bool {
+    let sorts = ["team", "member", "removed-team", "organization", "group"];
+    part.split_once('/')
+        .is_some_and(|(sort, _)| sorts.contains(&sort))
+}
+
+/// Returns the team that a record describes, if it is that of a team.
+#[must_use]
+pub fn team_in(part: &str, value: &str) -> Option<Team> {
+    part.starts_with("team/").then(|| parse_team(value).ok())?
+}
+
+/// Returns the id of the account that a record is about, if it is that of a member.
+#[must_use]
+pub fn member_in(part: &str) -> Option<&str> {
+    part.strip_prefix("member/")
+}
+
+impl TeamSet {
+    /// Like [`Assembly::set`], for a record that [belongs to the teams](is_of_teams).
+    ///
+    /// # Errors
+    /// Fails if the value does not match the key. Nothing changes then.
+    pub fn apply(&mut self, part: &str, value: &str) -> Result<(), serde_json::Error> {
+        match part.split_once('/').unwrap_or((part, "")) {
+            ("team", id) if value.is_empty() => drop(self.remove_record(&id.into())),
+            ("team", _) => self.put(parse_team(value)?),
+            ("member", id) => self.members.set(id, parse(value)?),
+            ("removed-team", id) => self.removed.set(id, parse(value)?),
+            ("organization", id) => self.organizations.set(id, parse(value)?),
+            ("group", id) => self.groups.set(id, parse(value)?),
+            _ => {}
+        }
+        Ok(())
+    }
 }
 
 impl Assembly {
@@ -109,33 +150,9 @@ impl Assembly {
                 Some(binding) => drop(self.bindings.insert(name.into(), binding)),
                 None => drop(self.bindings.remove(&ProblemId::from(name))),
             },
-            ("team", id) if value.is_empty() => drop(self.teams.remove_record(&id.into())),
-            ("team", _) => self.teams.put(parse_team(value)?),
-            ("member", id) => self.teams.members.set(id, parse(value)?),
-            ("removed-team", id) => self.teams.removed.set(id, parse(value)?),
-            ("organization", id) => self.teams.organizations.set(id, parse(value)?),
-            ("group", id) => self.teams.groups.set(id, parse(value)?),
+            _ if is_of_teams(part) => self.teams.apply(part, value)?,
             _ => {}
         }
-        Ok(())
-    }
-
-    /// Like [`Assembly::set`], for reading all records in the order of their keys. The teams of a
-    /// contest that is over stay encoded until they are used.
-    ///
-    /// # Errors
-    /// As [`Assembly::set`].
-    pub fn load(
-        &mut self,
-        part: &str,
-        value: &str,
-        now: Timestamp,
-    ) -> Result<(), serde_json::Error> {
-        let phase = self.schedule.as_ref().map(|it| it.phase(now));
-        if phase != Some(Phase::Over) || !part.starts_with("team/") || value.is_empty() {
-            return self.set(part, value);
-        }
-        self.teams.put_encoded(parse_team(value)?, value);
         Ok(())
     }
 
@@ -219,7 +236,7 @@ pub fn team_write(contest: &ContestId, team: &Team) -> Write {
     TEAMS.key([contest, &team.id]).write(&placed)
 }
 
-pub(crate) fn parse_team(value: &str) -> Result<Team, serde_json::Error> {
+fn parse_team(value: &str) -> Result<Team, serde_json::Error> {
     let Placed { position, item, .. } = serde_json::from_str::<Placed<Team>>(value)?;
     Ok(Team { position, ..item })
 }

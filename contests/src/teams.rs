@@ -3,8 +3,9 @@
 //! **Invariant**: the id of a removed team that has a history is never given to a different team.
 
 mod affiliations;
+mod figures;
 mod keyed;
-mod list;
+mod stored;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,9 +17,10 @@ use unicode_normalization::UnicodeNormalization;
 use utoipa::ToSchema;
 
 pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
+pub use self::figures::{Figure, Figures};
 pub use self::keyed::Keyed;
-use self::list::List;
-use crate::clocks::{ExtraTimes, fields};
+pub use self::stored::{TeamSource, Teams, TeamsUnavailable};
+use crate::clocks::fields;
 use crate::{EditError, SharedMap};
 
 /// The team under which staff submit to a contest without being ranked. It is not a valid id of a
@@ -83,7 +85,9 @@ pub struct Team {
 }
 
 /// How a team takes part.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum TeamStatus {
     /// It competes.
@@ -161,12 +165,13 @@ impl Team {
 
 /// Teams, sorted by id. Versions of a contest share the teams that did not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Teams {
-    list: List,
-    /// The number of teams with each logo and status.
-    logos: SharedMap<(bool, String), usize>,
-    statuses: SharedMap<u8, usize>,
-    pub(crate) extra_times: ExtraTimes,
+pub struct TeamSet {
+    by_id: SharedMap<TeamId, Arc<Team>>,
+    /// The number of teams with each position.
+    positions: SharedMap<u64, usize>,
+    /// The number of teams with each logo.
+    logos: SharedMap<String, usize>,
+    figures: Figures,
     /// The team for which each account plays, by the account's permanent id.
     pub members: Keyed<TeamId>,
     /// The teams that had submissions, questions or penalties when they were last removed.
@@ -177,21 +182,21 @@ pub struct Teams {
     pub groups: Keyed<Affiliation>,
 }
 
-impl Teams {
+impl TeamSet {
     /// Returns a team.
     #[must_use]
     pub fn get(&self, id: &TeamId) -> Option<&Arc<Team>> {
-        self.list.get(id)
+        self.by_id.get(id)
     }
 
     /// Returns the teams, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Team>> {
-        self.list.decoded().by_id.values()
+        self.by_id.values()
     }
 
-    /// Returns the ids in ascending order, without decoding a team.
+    /// Returns the ids in ascending order.
     pub fn ids(&self) -> impl Iterator<Item = &TeamId> {
-        self.list.ids()
+        self.by_id.keys()
     }
 
     /// Returns the teams with a higher id than `after`, or all of them.
@@ -199,18 +204,12 @@ impl Teams {
         &'a self,
         after: Option<&TeamId>,
     ) -> impl Iterator<Item = &'a Arc<Team>> + use<'a> {
-        self.list.decoded().by_id.after(after).map(|it| it.1)
+        self.by_id.after(after).map(|it| it.1)
     }
 
-    /// Returns the number of teams with a status.
-    #[must_use]
-    pub fn count(&self, status: TeamStatus) -> usize {
-        self.statuses.get(&(status as u8)).copied().unwrap_or(0)
-    }
-
-    /// Returns the logos in use, each with whether public teams or others use it.
-    pub fn logos(&self) -> impl Iterator<Item = (bool, &str)> {
-        self.logos.keys().map(|it| (it.0, it.1.as_str()))
+    /// Returns the logos in use.
+    pub fn logos(&self) -> impl Iterator<Item = &str> {
+        self.logos.keys().map(String::as_str)
     }
 
     /// Returns the teams in the order in which they were added.
@@ -221,43 +220,19 @@ impl Teams {
         all
     }
 
-    /// Returns the number of teams.
-    #[must_use]
-    pub fn len(&self) -> usize {
-        self.list.len()
-    }
-
-    /// Returns whether there is no team.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
     /// Returns the position for the next team.
     #[must_use]
     pub fn next_position(&self) -> u64 {
-        self.list
-            .decoded()
-            .positions
-            .last_key()
-            .map_or(0, |last| last + 1)
+        self.positions.last_key().map_or(0, |last| last + 1)
     }
 
     /// Adds a team, or replaces the one with its id.
     pub fn put(&mut self, team: Team) {
         if self.get(&team.id).is_none_or(|it| **it != team) {
             self.index(&team, true);
-            if let Some(old) = self.list.decoded_mut().insert(Arc::new(team)) {
+            if let Some(old) = self.by_id.insert(team.id.clone(), Arc::new(team)) {
                 self.index(&old, false);
             }
-        }
-    }
-
-    /// Like [`Teams::put`]. If it can, it keeps only the record from which the team was parsed.
-    pub(crate) fn put_encoded(&mut self, team: Team, record: &str) {
-        match self.list.push_encoded(&team.id, record) {
-            true => self.index(&team, true),
-            false => self.put(team),
         }
     }
 
@@ -268,11 +243,7 @@ impl Teams {
     }
 
     pub(crate) fn remove_record(&mut self, id: &TeamId) -> bool {
-        if self.get(id).is_none() {
-            return false;
-        }
-        self.list
-            .decoded_mut()
+        self.by_id
             .remove(id)
             .inspect(|old| self.index(old, false))
             .is_some()
@@ -337,10 +308,10 @@ impl Teams {
 
     /// Remembers the missing teams of `old` whose id is in `used`.
     pub fn note_removals(&mut self, old: &Self, used: &HashSet<TeamId>) {
-        for change in self.list.differences(&old.list) {
+        for (id, change) in self.by_id.differences(&old.by_id, Arc::eq) {
             if let [Some(team), None] = change {
-                let kept = used.contains(&team.id).then(|| Team::clone(team));
-                self.removed.set(team.id.as_str(), kept);
+                let kept = used.contains(id).then(|| Team::clone(team));
+                self.removed.set(id.as_str(), kept);
             }
         }
     }
@@ -355,26 +326,17 @@ impl Teams {
         &'a self,
         old: &'a Self,
     ) -> impl Iterator<Item = [Option<&'a Arc<Team>>; 2]> {
-        self.list.differences(&old.list)
+        let changes = self.by_id.differences(&old.by_id, Arc::eq);
+        changes.map(|(_, versions)| versions)
     }
 
     /// Updates the figures that would otherwise take a scan of all teams.
     fn index(&mut self, team: &Team, is_added: bool) {
-        self.extra_times
-            .replace((!is_added).then_some(team), is_added.then_some(team));
-        self.statuses.count(team.status as u8, is_added);
+        self.figures.note(team, is_added);
+        self.positions.count(team.position, is_added);
         if let Some(logo) = &team.logo {
-            self.logos
-                .count((team.status.is_public(), logo.clone()), is_added);
+            self.logos.count(logo.clone(), is_added);
         }
-    }
-}
-
-impl FromIterator<Team> for Teams {
-    fn from_iter<I: IntoIterator<Item = Team>>(teams: I) -> Self {
-        let mut all = Self::default();
-        teams.into_iter().for_each(|team| all.put(team));
-        all
     }
 }
 

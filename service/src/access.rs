@@ -5,6 +5,7 @@
 //! had an account always requires authentication. Cached data is dropped when any record changes.
 
 pub mod account_list;
+mod account_search;
 mod account_states;
 pub mod accounts;
 pub mod admin_requests;
@@ -49,7 +50,7 @@ use serde::{Deserialize, Serialize};
 use store::records::{Records, SortedKeys};
 use tokio::sync::watch;
 
-pub(crate) use self::account_states::EnabledAccount;
+pub(crate) use self::account_search::EnabledAccount;
 pub use self::authentication::{Credentials, Grant};
 use self::logins::Logins;
 use self::records::SITE_STATE;

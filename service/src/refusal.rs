@@ -176,6 +176,12 @@ impl From<StoreError> for Refusal {
     }
 }
 
+impl From<contests::TeamsUnavailable> for Refusal {
+    fn from(_: contests::TeamsUnavailable) -> Self {
+        Self::StoreAway
+    }
+}
+
 impl From<Shortage> for Refusal {
     fn from(shortage: Shortage) -> Self {
         Self::NotNow(shortage.into())

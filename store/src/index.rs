@@ -102,6 +102,7 @@ impl Batch<'_> {
             return Ok(());
         };
         self.list_amendment(&record, amendment, seq)?;
+        self.index.derived.amended(&record);
         let verdict = match amendment.action {
             Action::Override { verdict, .. } => Some(verdict_code(verdict)),
             _ => {
@@ -131,6 +132,7 @@ impl Batch<'_> {
             self.index.set(term, record.seq, false);
         }
         self.index.submissions -= 1;
+        self.index.derived.deleted(record);
         if let Some(judgement) = judgement {
             self.list_verdict(record, judgement.seq, false);
         }

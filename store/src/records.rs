@@ -33,6 +33,7 @@ pub use self::scanning::ScanOrder;
 pub use self::sorting::SortedKeys;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
+pub use crate::derived::lookups::Field;
 use crate::event_log::{EventLog, LogError};
 use crate::{Store, StoreError};
 

@@ -85,6 +85,7 @@ pub(crate) fn replicate(
                 digest: None,
             }]);
         }
+        Replication::Derive(request) => batch.derive(request)?,
         Replication::Understood => {
             if let Some(position) = batch.read(Table::Meta, keys::POSITION)? {
                 understood(batch, position)?;

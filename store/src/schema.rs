@@ -7,7 +7,7 @@ pub(crate) mod convert;
 pub(crate) mod event_numbers;
 pub(crate) mod expiry_keys;
 #[cfg(test)]
-mod golden;
+pub(crate) mod golden;
 pub(crate) mod groups;
 pub(crate) mod keys;
 pub(crate) mod layouts;

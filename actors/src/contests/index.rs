@@ -7,6 +7,7 @@ use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR;
 
+use super::teams::{Followers, Following};
 use super::{BrokenFile, Files};
 
 /// All contests at one moment.
@@ -28,8 +29,8 @@ pub struct Contests {
     pub broken: Arc<Vec<BrokenFile>>,
     /// The contests that list or dropped a problem, by its name without the owner.
     by_problem: Arc<HashMap<String, Vec<ContestId>>>,
-    /// The permanent id of each account, with each contest in which it is a member of a team.
-    members: SharedMap<(String, ContestId), ()>,
+    /// All sets of one registry share these.
+    pub(super) followers: Arc<Followers>,
     /// For each file that is broken or waits for a reopening, the names that it hides.
     embargoes: Arc<Vec<BTreeSet<String>>>,
 }
@@ -65,15 +66,10 @@ impl Contests {
         self.ids(problem).filter_map(|id| self.by_id.get(id))
     }
 
-    /// Returns the contests, withheld or not, in which an account is a member of a team.
-    pub fn with_member(&self, account: &str) -> impl Iterator<Item = &Arc<Contest>> {
-        let first = self.members.partition_point(|key| key.0.as_str() < account);
-        let keys = self
-            .members
-            .iter_from(first)
-            .map(|it| it.0)
-            .take_while(move |key| key.0 == account);
-        keys.filter_map(move |key| self.get(&key.1).or(self.withheld.get(&key.1)))
+    /// Keeps the teams of a contest in memory until the result is dropped.
+    #[must_use]
+    pub fn follow(&self, id: &ContestId) -> Following {
+        self.followers.add(id)
     }
 
     /// Whether a broken file names a problem, or a file that was removed before its contest.
@@ -98,15 +94,6 @@ impl Contests {
         let old = self.by_id.remove(id).or(self.withheld.remove(id));
         if let Some(old) = &old {
             self.index(old, false);
-        }
-        let [had, has] = [old.as_deref(), new.as_ref()]
-            .map(|it| it.map(|it| it.teams.members.clone()).unwrap_or_default());
-        for (account, team) in has.changes_since(&had) {
-            let key = (account.clone(), id.clone());
-            match team {
-                Some(_) => self.members.insert(key, ()),
-                None => self.members.remove(&key),
-            };
         }
         let Some(new) = new else {
             return old.is_some();

@@ -1,17 +1,19 @@
 //! Keeps the contests up to date with the store. A reader that finds them outdated applies the
-//! changed records itself, so there is no delay after a write.
+//! changed records itself, so there is no delay after a write. The teams of a finished contest stay
+//! in the store until they are used.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use contests::records::{Assembly, FILE_TEXTS, Write, split_key, writes};
-use contests::{Contest, ContestFile, FileState};
-use judging::ids::{ContestId, Timestamp};
+use contests::records::{Assembly, FILE_TEXTS, Write, is_of_teams, split_key, writes};
+use contests::{Contest, ContestFile, FileState, Phase};
+use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{CLUSTER, CONTEST, RecordSet, TENANT};
 use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
 
 use super::taken_ids::{reject_files, why_taken};
+use super::teams::{IdleTeams, in_store};
 use super::{BROKEN_FILES, BrokenFile, Contests, Files};
 
 /// The source of the current contests.
@@ -28,10 +30,11 @@ struct State {
     assemblies: HashMap<ContestId, Assembly>,
     /// The contests whose file, or its removal, may not be stored yet.
     unstored: BTreeSet<ContestId>,
+    idle: IdleTeams,
 }
 
 impl Registry {
-    /// Loads all contests.
+    /// Loads the contests, without the teams of those that are over.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -47,8 +50,8 @@ impl Registry {
             files,
             current: RwLock::default(),
             state: Mutex::new(State {
-                assemblies: HashMap::new(),
                 unstored,
+                ..State::default()
             }),
         };
         let count = store.journal_count();
@@ -71,6 +74,54 @@ impl Registry {
             return contests;
         }
         self.update(&mut self.state.lock()).unwrap_or(contests)
+    }
+
+    /// Returns the contests, withheld or not, in which an account is a member, with its teams.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn memberships(&self, account: &str) -> Result<Vec<(Arc<Contest>, TeamId)>, StoreError> {
+        let listed = self.store.contests_with_member(account)?;
+        let contests = self.current();
+        let all = || {
+            Vec::from_iter(
+                contests
+                    .by_id
+                    .keys()
+                    .chain(contests.withheld.keys())
+                    .cloned(),
+            )
+        };
+        let mut ids = listed.unwrap_or_else(all);
+        ids.sort();
+        let with_team = |id: &ContestId| {
+            let contest = contests.get(id).or(contests.withheld.get(id))?;
+            Some((Arc::clone(contest), contest.teams.team_of(account)?))
+        };
+        Ok(ids.iter().filter_map(with_team).collect())
+    }
+
+    /// Drops the teams of the finished contests that are not in use.
+    pub fn release_teams(&self, now: Timestamp) {
+        let Some(mut state) = self.state.try_lock() else {
+            return;
+        };
+        let (count, contests) = self.current.read().clone();
+        let mut released = BTreeSet::new();
+        for contest in state.idle.due(&contests, now) {
+            let id = &contest.id;
+            // The changes of a file would be applied to the teams again at once.
+            let is_merged = state.unstored.contains(id) && contest.teams.are_in_memory();
+            if let Some(assembly) = state.assemblies.get_mut(id).filter(|_| !is_merged) {
+                assembly.teams = in_store(&self.store, id, assembly.teams.figures().clone());
+                released.insert(id.clone());
+            }
+        }
+        if !released.is_empty()
+            && let Ok(contests) = self.assemble(&state, Contests::clone(&contests), released)
+        {
+            *self.current.write() = (count, Arc::new(contests));
+        }
     }
 
     /// Returns the contests whose file may have changes that are not stored yet.
@@ -128,33 +179,79 @@ impl Registry {
             keys.as_ref()
                 .is_none_or(|keys| keys.iter().any(|it| it.0 == kind))
         };
-        let must_load = has(TENANT) && self.removed_tenants()? != *contests.removed_tenants
-            || has(CLUSTER) && self.broken_files()? != *contests.broken;
-        let Some(records) = records.filter(|_| !must_load) else {
+        let Some(records) = records else {
             let contests = Arc::new(self.load(state)?);
             *self.current.write() = (count, Arc::clone(&contests));
             return Ok(contests);
         };
-        let changed = BTreeSet::from_iter(records.iter().map(|record| state.set(record, None)));
-        if !changed.is_empty() {
+        let changed = self.apply(state, &records)?;
+        let may_withhold_others = has(TENANT)
+            && self.removed_tenants()? != *contests.removed_tenants
+            || has(CLUSTER) && self.broken_files()? != *contests.broken;
+        if may_withhold_others {
+            contests = Arc::new(self.assemble_all(state)?);
+        } else if !changed.is_empty() {
             contests = Arc::new(self.assemble(state, Contests::clone(&contests), changed)?);
         }
         *self.current.write() = (count, Arc::clone(&contests));
         Ok(contests)
     }
 
+    /// Applies records, and returns their contests. Teams that are not in memory are not read.
+    fn apply(
+        &self,
+        state: &mut State,
+        records: &[RecordSet],
+    ) -> Result<BTreeSet<ContestId>, StoreError> {
+        let mut changed = BTreeSet::new();
+        let mut with_other_teams = BTreeSet::new();
+        for record in records {
+            let (id, part) = split_key(&record.key);
+            let assembly = state.assemblies.entry(id.clone()).or_default();
+            if is_of_teams(part) && !assembly.teams.are_in_memory() {
+                with_other_teams.insert(id.clone());
+            } else if let Err(error) = assembly.set(part, &record.value) {
+                tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
+            }
+            changed.insert(id);
+        }
+        for id in with_other_teams {
+            let teams = in_store(&self.store, &id, self.store.team_figures(&id)?);
+            state.assemblies.entry(id).or_default().teams = teams;
+        }
+        Ok(changed)
+    }
+
+    /// Reads the heads of all contests, and the teams of those that are not over.
     fn load(&self, state: &mut State) -> Result<Contests, StoreError> {
-        let records = self.store.records(Some((CONTEST, "")))?;
-        state.assemblies.clear();
-        let mut ids = state.unstored.clone();
+        let heads = self.store.contest_heads()?;
+        let mut loaded = State::default();
+        self.apply(&mut loaded, &heads.records)?;
         let now = self.store.clock().now();
-        ids.extend(
-            records
-                .into_iter()
-                .map(|record| state.set(&record, Some(now))),
-        );
+        for id in heads.with_teams {
+            let assembly = loaded.assemblies.entry(id.clone()).or_default();
+            assembly.teams = in_store(&self.store, &id, self.store.team_figures(&id)?);
+            if assembly
+                .contest(&id)
+                .is_some_and(|contest| contest.phase(now) != Phase::Over)
+            {
+                assembly.teams.load().map_err(|_| StoreError::NotOpen)?;
+            }
+        }
+        state.assemblies = loaded.assemblies;
+        self.assemble_all(state)
+    }
+
+    fn assemble_all(&self, state: &State) -> Result<Contests, StoreError> {
+        let ids = state
+            .assemblies
+            .keys()
+            .chain(&state.unstored)
+            .cloned()
+            .collect();
         let mut empty = Contests::without(self.removed_tenants()?);
         empty.broken = Arc::new(self.broken_files()?);
+        empty.followers = Arc::clone(&self.current.read().1.followers);
         let mut contests = self.assemble(state, empty, ids)?;
         contests.reindex(&self.files);
         Ok(contests)
@@ -244,6 +341,9 @@ impl Registry {
             return Ok(Some(contest));
         }
         let previous = applied.map_or(Ok(None), |applied| self.previous_file(id, applied))?;
+        if let Some(old) = stored {
+            old.teams.load().map_err(|_| StoreError::NotOpen)?;
+        }
         let mut merged = file.merge(stored, previous.as_ref(), now);
         if let Some(old) = stored.filter(|it| merged.teams.lacks_any_of(&it.teams)) {
             merged
@@ -269,21 +369,5 @@ impl Registry {
         // The hash also shows a missing piece.
         let file = ContestFile::parse(text, applied.anchor).ok();
         Ok(file.filter(|file| file.hash() == applied.hash))
-    }
-}
-
-impl State {
-    /// Applies a record, and returns its contest. `loaded_at` is set while all records are read.
-    fn set(&mut self, record: &RecordSet, loaded_at: Option<Timestamp>) -> ContestId {
-        let (id, part) = split_key(&record.key);
-        let assembly = self.assemblies.entry(id.clone()).or_default();
-        let applied = match loaded_at {
-            Some(now) => assembly.load(part, &record.value, now),
-            None => assembly.set(part, &record.value),
-        };
-        if let Err(error) = applied {
-            tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
-        }
-        id
     }
 }

@@ -97,6 +97,13 @@ impl Inventory {
         self.marks.keys()
     }
 
+    /// Like [`Inventory::problems`], for a tenant other than the operator.
+    pub fn problems_of<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a ProblemId> {
+        let later = self.marks.range(ProblemId::of_tenant(tenant, "")..);
+        let ids = later.map(|(id, _)| id);
+        ids.take_while(move |id| id.split().is_some_and(|(owner, _)| owner == tenant))
+    }
+
     /// Returns the last operation on a version.
     #[must_use]
     pub fn mark(&self, problem: &ProblemId, hash: ContentHash) -> Option<Mark> {

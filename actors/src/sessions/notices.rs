@@ -11,7 +11,7 @@ use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
 
 use super::{Content, Frame, Notice, Outbox};
-use crate::contests::Contests;
+use crate::contests::{Contests, Following};
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Boards;
 
@@ -29,6 +29,7 @@ pub(super) struct Notices {
 
 struct Subscribers {
     known: Option<Version>,
+    _following: Following,
     teams_paused_until: Instant,
     /// The version and time limit of each problem. One whose files have not arrived has none.
     problems: HashMap<ProblemId, Option<(ContentHash, Option<Duration>)>>,
@@ -114,8 +115,10 @@ impl Notices {
         }
         let subscribers = self.by_contest.entry(id.clone());
         let subscribers = subscribers.or_insert_with(|| {
+            let contests = boards.registry().current();
             let mut new = Subscribers {
-                known: Version::of(&boards.registry().current(), id, store.clock().now()),
+                known: Version::of(&contests, id, store.clock().now()),
+                _following: contests.follow(id),
                 problems: HashMap::new(),
                 teams_paused_until: Instant::now(),
                 sessions: HashMap::new(),

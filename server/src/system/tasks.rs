@@ -68,6 +68,10 @@ impl System {
         if launch.in_background {
             if let Some(storage) = &self.storage {
                 self.start_service_tasks(config, storage);
+                let store = storage.store.clone();
+                self.tasks
+                    .service
+                    .actor("lookup-tables", store, Store::keep_deriving);
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use contests::Search;
 use serde::Deserialize;
-use store::records::ScanOrder;
+use store::records::{Field, ScanOrder};
 use utoipa::IntoParams;
 
 use super::Access;
@@ -45,30 +45,46 @@ impl Access {
         caller.needs(Scope::Admin)?;
         let pager = page.open::<String>("users")?;
         let search = Search::new(query.search.as_deref())?;
-        let all = self.records.scan(
-            &ACCOUNTS.all(),
-            pager.after.as_deref(),
-            ScanOrder::Ascending,
-        );
+        let after = pager.after.as_deref();
+        let all: Box<dyn Iterator<Item = _>> = match caller.tenant.name() {
+            Some(tenant) if !caller.is_operator() => {
+                Box::new(
+                    self.records
+                        .scan_by(&ACCOUNTS.all(), Field::Tenant, tenant, after),
+                )
+            }
+            _ => Box::new(
+                self.records
+                    .scan(&ACCOUNTS.all(), after, ScanOrder::Ascending),
+            ),
+        };
         let found = all.map(|record| -> Result<Option<Account>, Refusal> {
             let (key, created) = record?;
             if !caller.is_of(&created.tenant) {
                 return Ok(None);
             }
-            let current = self.records.consistently(|| self.account(&key))?;
-            Ok(current.filter(|it| search.is_empty() || self.matches_account(&search, it)))
+            match self.records.consistently(|| self.account(&key))? {
+                Some(account)
+                    if search.is_empty() || self.matches_account(&search, &account)? =>
+                {
+                    Ok(Some(account))
+                }
+                _ => Ok(None),
+            }
         });
         let page = pager.try_take(found.filter_map(Result::transpose), Account::key)?;
         page.try_map(|it| self.view(it, None))
     }
 
-    fn matches_account(&self, search: &Search, account: &Account) -> bool {
-        let participations = self.participations(&account.id);
+    fn matches_account(&self, search: &Search, account: &Account) -> Result<bool, Refusal> {
+        let participations = self.participations(&account.id)?;
         let rights = account.rights.clone().shown_with(&participations);
-        search.finds(&format!("{}/{}", account.tenant, account.name))
-            || search.finds(&format!("{:?}", rights.role))
-            || rights.team.is_some_and(|it| search.finds(&it))
-            || participations.iter().any(|it| search.finds(&it.team))
-            || (account.disabled && search.finds("disabled"))
+        Ok(
+            search.finds(&format!("{}/{}", account.tenant, account.name))
+                || search.finds(&format!("{:?}", rights.role))
+                || rights.team.is_some_and(|it| search.finds(&it))
+                || participations.iter().any(|it| search.finds(&it.team))
+                || (account.disabled && search.finds("disabled")),
+        )
     }
 }

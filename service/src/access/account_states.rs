@@ -12,12 +12,12 @@ use store::records::Transaction;
 use super::accounts::{Account, NewRights, UserView, check_password, generated_password};
 use super::aggregates::{sessions_of, validity_of};
 use super::authentication::IS_DISABLED;
-use super::records::{ACCOUNTS, CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
+use super::records::{CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
 use super::sessions::account_of;
 use super::{Access, Grant, Secret};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
-use crate::{Caller, Refusal, Rights, Role};
+use crate::{Caller, Refusal, Role};
 
 /// Basic credentials come with every request, so most sign-ins are not recorded.
 const RECORD_INTERVAL: Duration = Duration::from_secs(600);
@@ -26,15 +26,6 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(20);
 
 /// When the next sign-in of each account is recorded. It has at most one entry for each account.
 pub(super) type SignInsDue = Mutex<HashMap<String, Instant>>;
-
-/// An account that is not disabled.
-pub(crate) struct EnabledAccount {
-    pub(crate) id: String,
-    pub(crate) tenant: String,
-    pub(crate) name: String,
-    pub(crate) rights: Rights,
-    pub(crate) signed_in_at: Option<Timestamp>,
-}
 
 impl Access {
     /// Returns an account that the caller manages.
@@ -49,7 +40,7 @@ impl Access {
         login: &str,
     ) -> Result<serde_json::Value, Refusal> {
         let it = self.managed_account(caller, login)?;
-        let teams = self.participations(&it.id);
+        let teams = self.participations(&it.id)?;
         Ok(serde_json::json!([it.id, it.rights, it.disabled, teams]))
     }
 
@@ -63,7 +54,7 @@ impl Access {
     ) -> Result<UserView, Refusal> {
         retrying(|| async {
             let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
-            let (mut new, all) = (new.clone(), self.participations(&account.id));
+            let (mut new, all) = (new.clone(), self.participations(&account.id)?);
             let shown = account.rights.clone().shown_with(&all).team;
             if new.team.is_some() && new.team != shown {
                 self.end_participations(&mut tx, &account, |it| Some(&it.team) == shown.as_ref())?;
@@ -222,39 +213,6 @@ impl Access {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Lists the enabled accounts of the tenants for which `wants` holds. Blocks.
-    pub(crate) fn enabled_accounts(
-        &self,
-        wants: impl Fn(&str) -> bool,
-    ) -> Result<Vec<EnabledAccount>, Refusal> {
-        let mut all = Vec::new();
-        for account in self
-            .accounts_of(wants)?
-            .into_iter()
-            .filter(|it| !it.disabled)
-        {
-            all.push(EnabledAccount {
-                signed_in_at: self.signed_in_at(&account)?,
-                id: account.id,
-                tenant: account.tenant,
-                name: account.name,
-                rights: account.rights,
-            });
-        }
-        Ok(all)
-    }
-
-    pub(super) fn accounts_of(
-        &self,
-        wants: impl Fn(&str) -> bool,
-    ) -> Result<Vec<Account>, Refusal> {
-        let all = self.records.all(&ACCOUNTS.all())?.into_iter();
-        // One consistent read of all would start again with every sign-in.
-        all.filter(|(_, it)| wants(&it.tenant))
-            .filter_map(|(key, _)| self.records.consistently(|| self.account(&key)).transpose())
-            .collect()
     }
 
     pub(super) fn signed_in_at(&self, account: &Account) -> Result<Option<Timestamp>, Refusal> {

@@ -408,7 +408,7 @@ impl Access {
         account: Account,
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
-        let participations = self.participations(&account.id);
+        let participations = self.participations(&account.id)?;
         let is_idle = account.rights.role < Role::Judge && !account.rights.judge_of.is_empty();
         let warning = is_idle.then(|| "judgeOf has no effect without the role judge".to_owned());
         Ok(UserView {

@@ -1,6 +1,9 @@
 //! Requests from `gavel admin`, executed by a running server or directly on the store. Access to
 //! either implies operator rights.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -56,11 +59,19 @@ impl Service {
                 .await?;
             return Ok(Value::Null);
         }
-        let AdminRequest::UnknownTeams(mut teams) = request else {
+        let AdminRequest::UnknownTeams(teams) = request else {
             return self.access().carry_out(request).await;
         };
-        teams.retain(|(tenant, team)| !self.knows_team(tenant, &team.as_str().into()));
-        Ok(json!(teams))
+        let mut by_tenant = BTreeMap::<String, BTreeSet<TeamId>>::new();
+        for (tenant, team) in teams {
+            by_tenant.entry(tenant).or_default().insert(TeamId(team));
+        }
+        let mut unknown = Vec::new();
+        for (tenant, teams) in &by_tenant {
+            let missing = self.unknown_teams(tenant, teams.clone())?;
+            unknown.extend(missing.into_iter().map(|team| (tenant, team)));
+        }
+        Ok(json!(unknown))
     }
 }
 

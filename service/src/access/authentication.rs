@@ -143,7 +143,7 @@ impl Access {
             )
         };
         let mut teams = HeldTeams::default();
-        while !teams.update(caller, self.registry.current()) {
+        while !teams.update(caller, &self.registry) {
             // If the store cannot be read, its recovery counts as a change and triggers another
             // check.
             if let Ok(now) = self.granted(grant, caller.address)

@@ -169,7 +169,7 @@ impl Existing<'_> {
         };
         let current = self
             .contest
-            .and_then(|it| it.teams.get(&known.team_in(it)?.into()));
+            .and_then(|it| it.teams.get(&known.team_in(it)?));
         if let Some(other) = current.filter(|it| joins.as_ref().is_some_and(|id| *id != it.id)) {
             return Err(exists(format!("the team {} in this contest", other.id)));
         }
@@ -209,7 +209,7 @@ impl Access {
             return Err(caller.may_not("create accounts; ask an admin, or import without accounts"));
         }
         self.managed(caller, Some(tenant), Role::Admin)?;
-        let all = self.accounts_of(|it| it == tenant)?;
+        let all = self.accounts_of(tenant)?;
         let existing = Existing {
             now: self.now(),
             tenant,
@@ -253,30 +253,42 @@ impl Access {
         &self,
         plan: &[PlannedAccount],
         contest: &Contest,
-    ) -> Option<String> {
+    ) -> Result<Option<String>, Refusal> {
         let contests = self.registry.current();
-        let others = Vec::from_iter(
-            contests
-                .by_id
-                .values()
-                .filter(|it| it.tenant == contest.tenant),
-        );
-        let mut all = plan.iter().filter_map(|one| {
-            let (account, ours) = (&one.account, contest.teams.get(one.joins.as_ref()?)?);
+        let mut shared = Vec::new();
+        for one in plan.iter().filter(|one| one.state != AccountState::Created) {
+            let account = &one.account;
+            let ours = one.joins.as_ref().and_then(|team| contest.teams.get(team));
+            let Some(ours) = ours.filter(|_| !contest.teams.members.contains_key(&account.id))
+            else {
+                continue;
+            };
+            let mut others = match account.rights.team {
+                Some(_) => Vec::from_iter(contests.of_tenant(&contest.tenant).cloned()),
+                None => {
+                    let memberships = self.registry.memberships(&account.id)?;
+                    Vec::from_iter(memberships.into_iter().map(|(other, _)| other))
+                }
+            };
+            others.sort_by(|one, other| one.id.cmp(&other.id));
             let mut teams = others
                 .iter()
-                .filter_map(|it| it.teams.get(&account.team_in(it)?.into()));
-            let is_new = !contest.teams.members.contains_key(&account.id);
-            Some((account, teams.find(|it| is_new && !it.is_named_like(ours))?))
-        });
-        let (account, team) = all.next()?;
-        Some(format!(
-            "check that these logins mean the same people as in other contests: {} (there {}) and \
-             {} more",
-            account.name,
-            team.name,
-            all.count()
-        ))
+                .filter_map(|other| other.teams.find(&account.team_in(other)?));
+            shared.extend(
+                teams
+                    .find(|team| !team.is_named_like(ours))
+                    .map(|team| (account, team)),
+            );
+        }
+        Ok(shared.first().map(|(account, team)| {
+            format!(
+                "check that these logins mean the same people as in other contests: {} (there {}) \
+                 and {} more",
+                account.name,
+                team.name,
+                shared.len() - 1
+            )
+        }))
     }
 
     /// Holds back this server's other changes to accounts and keys until the result is dropped. A

@@ -31,7 +31,7 @@ impl Caller {
             ScoreboardVisibility::Everyone => true,
             ScoreboardVisibility::Teams => self
                 .team_in(contest)
-                .is_some_and(|it| contest.teams.get(&it).is_some()),
+                .is_some_and(|id| contest.teams.find(&id).is_some()),
             ScoreboardVisibility::Staff => false,
         };
         self.is_staff_of(contest) || is_allowed && !self.awaits_start(contest, now)

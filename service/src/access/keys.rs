@@ -6,7 +6,7 @@ use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
 use judging::times::parse_time;
 use serde::{Deserialize, Serialize};
-use store::records::Transaction;
+use store::records::{Field, Transaction};
 use utoipa::ToSchema;
 
 use super::accounts::check_name;
@@ -289,8 +289,10 @@ impl Access {
         caller.needs(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([credentials()]).await?;
-            let mut all = self.records.all(&API_KEYS.all())?.into_iter();
-            let found = all.find(|(_, key)| key.id == id && caller.is_of(&key.tenant));
+            let with_id = self.records.find(&API_KEYS.all(), Field::Id, [id])?;
+            let found = with_id
+                .into_iter()
+                .find(|(_, key)| caller.is_of(&key.tenant));
             let (hash, key) = found.ok_or(Refusal::NoSuch("key"))?;
             self.managed(caller, Some(&key.tenant), key.role)?;
             tx.delete(&API_KEYS.key([&hash]));
@@ -311,12 +313,20 @@ impl Access {
         tx: &mut Transaction,
         account: &str,
     ) -> Result<(), Refusal> {
-        for (hash, key) in self.records.all(&API_KEYS.all())? {
-            if key.account.as_deref() == Some(account) {
-                tx.delete(&API_KEYS.key([&hash]));
-            }
+        for (hash, _) in self
+            .records
+            .find(&API_KEYS.all(), Field::Account, [account])?
+        {
+            tx.delete(&API_KEYS.key([&hash]));
         }
         Ok(())
+    }
+
+    pub(super) fn has_keys(&self, tenant: &str) -> Result<bool, Refusal> {
+        let mut own = self
+            .records
+            .scan_by(&API_KEYS.all(), Field::Tenant, tenant, None);
+        Ok(own.next().transpose()?.is_some())
     }
 }
 

@@ -38,11 +38,9 @@ impl Access {
         contest: &Contest,
     ) -> Result<(), Refusal> {
         tx.claim(Aggregate::accounts_of(&contest.tenant))?;
-        for mut account in self.accounts_of(|it| it == contest.tenant)? {
-            if account.rights.judge_of.contains(&contest.id.0) {
-                account.rights.judge_of.retain(|it| *it != contest.id.0);
-                tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
-            }
+        for mut account in self.judges_of(contest)? {
+            account.rights.judge_of.retain(|id| *id != contest.id.0);
+            tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
         }
         Ok(())
     }

@@ -6,10 +6,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use actors::contests::Contests;
+use actors::contests::{Contests, Registry};
 use contests::imports::{Known, Logins};
 use contests::records::MEMBERS;
-use contests::{Contest, Phase};
+use contests::{Contest, Phase, TeamSet};
 use judging::ids::{ContestId, TeamId};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
@@ -34,42 +34,53 @@ pub(crate) struct Participation {
 /// The teams for which the caller of an open connection has played so far.
 #[derive(Default)]
 pub(super) struct HeldTeams {
-    contests: Arc<Contests>,
-    teams: HashMap<ContestId, TeamId>,
+    /// The contests at the last check.
+    contests: Option<Arc<Contests>>,
+    memberships: HashMap<ContestId, TeamId>,
 }
 
 impl HeldTeams {
     /// Returns whether the caller has lost a team in a contest that still exists.
-    pub(super) fn update(&mut self, caller: &Caller, contests: Arc<Contests>) -> bool {
-        if caller.account.is_none() || Arc::ptr_eq(&self.contests, &contests) {
+    pub(super) fn update(&mut self, caller: &Caller, registry: &Registry) -> bool {
+        let Some(account) = &caller.account else {
             return false;
-        }
-        let mut has_lost = false;
-        for (id, [_, contest]) in contests
-            .by_id
-            .differences(&self.contests.by_id, Arc::ptr_eq)
-        {
-            let held = self.teams.remove(id);
-            if let Some(contest) = contest {
-                has_lost |= held.is_some_and(|team| !caller.is_team(contest, &team));
-                self.teams
-                    .extend(caller.team_in(contest).map(|team| (id.clone(), team)));
+        };
+        let contests = registry.current();
+        let Some(known) = self.contests.take() else {
+            // After a failure, the recovery of the store causes another call.
+            if let Ok(all) = registry.memberships(account) {
+                let by_id = all
+                    .into_iter()
+                    .map(|(contest, team)| (contest.id.clone(), team));
+                self.memberships = by_id.collect();
+                self.contests = Some(contests);
             }
+            return false;
+        };
+        let mut has_lost = false;
+        for (id, [old, new]) in contests.by_id.differences(&known.by_id, Arc::ptr_eq) {
+            let held = self.memberships.remove(id);
+            let Some(new) = new.filter(|contest| caller.is_of(&contest.tenant)) else {
+                continue;
+            };
+            let tenant_wide = caller.rights.team.as_deref().map(TeamId::from);
+            let held = held.or(tenant_wide.filter(|team| {
+                old.is_some_and(|old| old.teams.find(team).is_some() || old.would_register(team))
+            }));
+            has_lost |= held.is_some_and(|team| !caller.is_team(new, &team));
+            self.memberships
+                .extend(new.teams.team_of(account).map(|team| (id.clone(), team)));
         }
-        self.contests = contests;
+        self.contests = Some(contests);
         has_lost
     }
 }
 
 impl Rights {
     /// Returns the id of the team in a contest of the own tenant. The contest may lack that team.
-    pub(crate) fn team_for<'a>(
-        &'a self,
-        account: Option<&str>,
-        contest: &'a Contest,
-    ) -> Option<&'a str> {
-        let own = account.and_then(|id| contest.teams.members.get(id));
-        own.map(TeamId::as_str).or(self.team.as_deref())
+    pub(crate) fn team_for(&self, account: Option<&str>, contest: &Contest) -> Option<TeamId> {
+        let own = account.and_then(|id| contest.teams.team_of(id));
+        own.or_else(|| self.team.as_deref().map(TeamId::from))
     }
 
     /// Fills in `team` and `role` for clients that know only one team for each account.
@@ -100,7 +111,10 @@ impl Access {
 
     /// Returns a caller's rights as responses show them. The team in a running contest comes first.
     pub fn shown_rights(&self, caller: &Caller) -> Rights {
-        let all = caller.account.as_deref().map(|id| self.participations(id));
+        let all = caller
+            .account
+            .as_deref()
+            .and_then(|id| self.participations(id).ok());
         let (all, mut rights) = (all.unwrap_or_default(), caller.rights.clone());
         rights.team.take_if(|_| all.iter().any(|it| it.is_running));
         rights.shown_with(&all)
@@ -108,11 +122,9 @@ impl Access {
 
     /// Lists those of an account: running contests, then upcoming ones, and then past ones, each
     /// with the nearest start first.
-    pub(crate) fn participations(&self, account: &str) -> Vec<Participation> {
-        let (contests, now) = (self.registry.current(), self.now());
-        let all = contests.with_member(account);
-        let mut all =
-            Vec::from_iter(all.filter_map(|it| Some((it, it.teams.members.get(account)?))));
+    pub(crate) fn participations(&self, account: &str) -> Result<Vec<Participation>, Refusal> {
+        let now = self.now();
+        let mut all = self.registry.memberships(account)?;
         all.sort_by_key(|(it, _)| {
             let distance = it.schedule.start.0.abs_diff(now.0);
             (!it.is_open(now), it.phase(now) == Phase::Over, distance)
@@ -122,7 +134,7 @@ impl Access {
             team: team.to_string(),
             is_running: contest.is_open(now),
         });
-        all.collect()
+        Ok(all.collect())
     }
 
     /// Removes an account from those teams for which `ends` holds.
@@ -132,7 +144,7 @@ impl Access {
         account: &Account,
         ends: impl Fn(&Participation) -> bool,
     ) -> Result<(), Refusal> {
-        for one in self.participations(&account.id).into_iter().filter(ends) {
+        for one in self.participations(&account.id)?.into_iter().filter(ends) {
             tx.claim(Part::Teams.of(&one.contest.as_str().into()))?;
             tx.delete(&MEMBERS.key([&one.contest, &account.id]));
         }
@@ -152,13 +164,17 @@ impl Access {
         Ok((account.id, account.rights.role))
     }
 
-    /// Lists the accounts that play for each team of a contest. Blocks.
-    pub(crate) fn members_by_team(&self, contest: &Contest) -> Result<MembersByTeam, Refusal> {
-        let mut accounts = self.accounts_of(|it| it == contest.tenant)?;
+    /// Lists the accounts that play for each team of a contest, or only for one. Blocks.
+    pub(crate) fn members_by_team(
+        &self,
+        contest: &Contest,
+        only: Option<&TeamId>,
+    ) -> Result<MembersByTeam, Refusal> {
+        let mut accounts = self.players_in(contest, only)?;
         accounts.sort_by(|one, other| one.name.cmp(&other.name));
         let mut all = MembersByTeam::new();
         for account in accounts {
-            if let Some(team) = account.team_in(contest).map(TeamId::from) {
+            if let Some(team) = account.team_in(contest) {
                 all.entry(team).or_default().push(TeamMember {
                     tenant_wide: !contest.teams.members.contains_key(&account.id),
                     name: account.name,
@@ -177,7 +193,7 @@ impl Access {
     ) -> Result<Option<TeamId>, Refusal> {
         Ok(
             match self.account(&Account::key_of(&contest.tenant, submission.user.as_str()))? {
-                Some(account) => account.team_in(contest).map(TeamId::from),
+                Some(account) => account.team_in(contest),
                 // A token names the team of a user without an account.
                 None => submission.extras.by_team.clone(),
             },
@@ -186,7 +202,7 @@ impl Access {
 
     /// Returns what the rows of a sheet are matched with. Blocks.
     pub(crate) fn known_people(&self, contest: &Contest) -> Result<Known, Refusal> {
-        let mut accounts = self.accounts_of(|it| it == contest.tenant)?;
+        let mut accounts = self.accounts_of(&contest.tenant)?;
         accounts.retain(|it| it.rights.role <= Role::Team);
         let by_id: HashMap<_, _> = accounts.iter().map(|it| (it.id.as_str(), it)).collect();
         let mut tenant_wide = HashMap::<_, Vec<_>>::new();
@@ -199,25 +215,23 @@ impl Access {
         let mut known = Known {
             teams: contest.teams.clone(),
             used: self.records.store().teams_with_history(&contest.id)?,
-            logins: logins(contest, accounts.iter()),
+            logins: logins(&contest.teams, accounts.iter()),
             ..Known::default()
         };
         let contests = self.registry.current();
-        let others = contests.by_id.values();
-        for other in others.filter(|it| it.tenant == contest.tenant && it.id != contest.id) {
-            let members = other
-                .teams
-                .members
-                .keys()
-                .filter_map(|id| by_id.get(id.as_str()));
-            let rest = other
-                .teams
+        let mut others = Vec::from_iter(contests.of_tenant(&contest.tenant));
+        others.retain(|other| other.id != contest.id && !accounts.is_empty());
+        others.sort_by(|one, other| one.id.cmp(&other.id));
+        for other in others {
+            let teams = other.teams.read_once()?;
+            let members = teams.members.keys().filter_map(|id| by_id.get(id.as_str()));
+            let rest = teams
                 .ids()
                 .filter_map(|id| tenant_wide.get(&Some(id.as_str())));
-            for (id, names) in logins(other, members.chain(rest.flatten()).copied()) {
+            for (id, names) in logins(&teams, members.chain(rest.flatten()).copied()) {
                 known
                     .elsewhere
-                    .extend(other.teams.get(&id).map(|it| (Arc::clone(it), names)));
+                    .extend(teams.get(&id).map(|team| (Arc::clone(team), names)));
             }
         }
         Ok(known)
@@ -226,15 +240,16 @@ impl Access {
 
 impl Account {
     /// See [`Rights::team_for`].
-    pub(super) fn team_in<'a>(&'a self, contest: &'a Contest) -> Option<&'a str> {
+    pub(super) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
         self.rights.team_for(Some(&self.id), contest)
     }
 }
 
-fn logins<'a>(contest: &Contest, accounts: impl Iterator<Item = &'a Account>) -> Logins {
+fn logins<'a>(teams: &TeamSet, accounts: impl Iterator<Item = &'a Account>) -> Logins {
     let mut all = Logins::new();
     for account in accounts {
-        if let Some(team) = account.team_in(contest) {
+        let own = teams.members.get(&account.id).map(TeamId::as_str);
+        if let Some(team) = own.or(account.rights.team.as_deref()) {
             all.entry(team.into())
                 .or_default()
                 .insert(account.name.clone());

@@ -88,11 +88,11 @@ impl Caller {
     /// Returns the caller's team if it takes part in a contest, or would by submitting.
     pub(crate) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
         // Another tenant may use the same id for a different team.
+        if !self.is_of(&contest.tenant) {
+            return None;
+        }
         let team = self.rights.team_for(self.account.as_deref(), contest);
-        let team = team.filter(|_| self.is_of(&contest.tenant));
-        let takes_part =
-            |it: &TeamId| contest.teams.get(it).is_some() || contest.would_register(it);
-        team.map(TeamId::from).filter(takes_part)
+        team.filter(|id| contest.teams.find(id).is_some() || contest.would_register(id))
     }
 
     /// Checks that the caller may submit for `team`.
@@ -140,7 +140,10 @@ impl Caller {
     }
 
     pub(super) fn is_team(&self, contest: &Contest, team: &TeamId) -> bool {
-        self.rights.team_for(self.account.as_deref(), contest) == Some(team.as_str())
+        self.rights
+            .team_for(self.account.as_deref(), contest)
+            .as_ref()
+            == Some(team)
     }
 
     /// Builds the error for an action that the caller is not allowed to perform.
@@ -250,7 +253,7 @@ fn is_on_scoreboard(submission: &Submission, contest: &Contest, now: Timestamp) 
     let team = submission
         .team
         .as_ref()
-        .and_then(|id| contest.teams.get(id));
+        .and_then(|id| contest.teams.find(id));
     team.is_some_and(|team| team.status.is_public())
         && contest.lists(&submission.problem)
         && contest.schedule.start <= submission.received_at

@@ -167,14 +167,7 @@ impl Access {
         name: &str,
     ) -> Result<(), Refusal> {
         let name = self.managed(caller, Some(name), Role::Admin)?;
-        if name == OPERATOR
-            || !self.accounts_of(|it| it == name)?.is_empty()
-            || self
-                .keys(caller, &PageQuery::default())?
-                .items
-                .iter()
-                .any(|key| key.tenant == name)
-        {
+        if name == OPERATOR || self.has_accounts(&name)? || self.has_keys(&name)? {
             return Err(Refusal::Conflict(format!(
                 "tenant {name} has accounts or keys; remove them first"
             )));

@@ -74,7 +74,12 @@ struct Person {
 impl Person {
     /// Returns the values that the user's submissions have in their tenant field. Blocks.
     fn tenants(&self, store: &Store) -> Result<Vec<TenantId>, StoreError> {
-        store.tenants_with(&self.user, self.owner.tenants(store)?)
+        let mut possible = match self.owner.unnamed.is_empty() {
+            true => Vec::new(),
+            false => store.unnamed_tenants_of(&self.user)?,
+        };
+        possible.push(TenantId::named(&self.owner.name));
+        store.tenants_with(&self.user, possible)
     }
 
     /// Returns the ids of the stored submissions and runs that are not erased. Blocks.

@@ -89,7 +89,9 @@ impl Service {
     ) -> Result<Arc<Contest>, Refusal> {
         let contest = self.find_contest(id);
         let contest = contest.filter(|contest| caller.watches(contest));
-        contest.ok_or(Refusal::NoContest)
+        let contest = contest.ok_or(Refusal::NoContest)?;
+        contest.teams.load()?;
+        Ok(contest)
     }
 
     /// Returns the reason why the scoreboard of a contest could not be read.

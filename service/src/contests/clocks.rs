@@ -84,8 +84,8 @@ impl OwnView {
         let (settings, schedule) = (&contest.settings, &contest.schedule);
         let own = caller
             .team_in(contest)
-            .map(|id| match contest.teams.get(&id) {
-                Some(team) => Arc::clone(team),
+            .map(|id| match contest.teams.find(&id) {
+                Some(team) => team,
                 None => Arc::new(Team::new(id, 0)),
             });
         let own =
@@ -231,7 +231,7 @@ fn write_start(tx: &mut Transaction, caller: &Caller, contest: &mut Contest, mut
 
 fn named_team(caller: &Caller, contest: &Contest, body: &ClockBody) -> Option<TeamId> {
     let own = caller.rights.team_for(caller.account.as_deref(), contest);
-    body.team.as_deref().or(own).map(TeamId::from)
+    body.team.as_deref().map(TeamId::from).or(own)
 }
 
 /// Decides what a request to start a clock does.
@@ -276,11 +276,11 @@ fn starting_team(
         None => return Err(caller.may_not("start a clock without a team")),
     };
     let teams = &contest.teams;
-    if let Some(team) = teams.get(&id) {
-        return Ok(Team::clone(team));
+    if let Some(team) = teams.find(&id) {
+        return Ok(Team::clone(&team));
     }
     let has_room = is_virtual && teams.len() < MAX_TEAMS || contest.would_register(&id);
-    if !has_room || teams.removed.get(id.as_str()).is_some() {
+    if !has_room || teams.was_removed(&id) {
         return Err(DraftError::from(EntryError::UnknownTeam).into());
     }
     let new = TeamBody {

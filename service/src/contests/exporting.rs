@@ -200,7 +200,7 @@ impl Service {
             ExportFile::Tsv => tables::tsv(results).into_bytes(),
             ExportFile::Csv if results.is_for_public => tables::csv(results, None)?,
             ExportFile::Csv => {
-                let members = self.access().members_by_team(contest)?;
+                let members = self.access().members_by_team(contest, None)?;
                 tables::csv(results, Some(&members))?
             }
             ExportFile::Html => html::page(results).into_bytes(),

@@ -104,5 +104,5 @@ pub(super) fn check_count(contest: &Contest) -> Result<(), Refusal> {
 }
 
 fn hashes(contest: &Contest) -> BTreeSet<&str> {
-    contest.teams.logos().map(|(_, hash)| hash).collect()
+    contest.teams.logos().collect()
 }

@@ -59,8 +59,9 @@ impl Service {
         let contest = self.staffed(caller, id, Scope::Read)?;
         contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
         let access = Arc::clone(self.access());
+        let only = team.clone();
         let mut all = self
-            .blocking(move |_| Ok(access.members_by_team(&contest)))
+            .blocking(move |_| Ok(access.members_by_team(&contest, Some(&only))))
             .await??;
         let members = all.remove(team).into_iter().flatten();
         let page = page.open("members")?.sorted(members, |it| it.name.clone());

@@ -1,7 +1,7 @@
 //! Describes contests.
 
 use actors::scoreboard::View;
-use contests::{Contest, PauseBody, Team, TeamStatus};
+use contests::{Contest, Figure, PauseBody, Team, TeamStatus};
 use judging::ids::ContestId;
 
 use super::views::{ContestForm, ContestRole, ContestView, ContestWarning};
@@ -78,7 +78,8 @@ impl Service {
         form: ContestForm,
     ) -> ContestView {
         let (mut view, all) = (self.view_without_teams(caller, contest), &contest.teams);
-        let own = caller.team_in(contest).and_then(|id| all.get(&id));
+        let own = caller.team_in(contest).and_then(|id| all.find(&id));
+        let own = own.as_ref();
         let (is_staff, sees_others) = (
             caller.is_staff_of(contest),
             caller.sees_scoreboard(contest, self.now()),
@@ -102,8 +103,10 @@ impl Service {
         view.ranked_team_count = count(TeamStatus::Ranked);
         view.team_count = view.ranked_team_count + count(TeamStatus::Unranked) + hidden;
         view.hidden_team_count = if is_staff { hidden } else { 0 };
-        view.has_logos =
-            is_own(&|it| it.logo.is_some()) || sees_others && all.logos().any(|it| sees(it.0));
+        let shows_logos =
+            |is_public| sees(is_public) && all.figures().get(Figure::Logo { is_public }) > 0;
+        view.has_logos = is_own(&|it| it.logo.is_some())
+            || sees_others && (shows_logos(true) || shows_logos(false));
         view
     }
 

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::ids::ProblemId;
+use actors::problems::Mark;
+use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{ProblemPackage, TimeLimit};
 use judging::tenants::OPERATOR;
 use parking_lot::Mutex;
@@ -38,8 +39,19 @@ struct OfTenant {
     builds: Arc<Semaphore>,
     turn: Arc<tokio::sync::Mutex<()>>,
     /// Versions never change, so each is measured once.
-    sizes: Mutex<HashMap<ProblemId, Footprint>>,
+    sizes: Mutex<HashMap<ProblemId, Size>>,
 }
+
+/// The disk space of a problem.
+#[derive(Default)]
+struct Size {
+    footprint: Footprint,
+    /// Its versions and their space, if all were on disk. It is measured again when they change.
+    settled: Option<(Versions, u64)>,
+}
+
+/// The mark tells a version from the same one after a deletion, whose files are other ones.
+type Versions = Vec<(ContentHash, Option<Mark>)>;
 
 impl Uploading {
     fn of(&self, tenant: &str) -> Arc<OfTenant> {
@@ -118,8 +130,14 @@ impl Service {
     ) -> Result<u64, Refusal> {
         let (used, quota) = (self.used_bytes(owner), self.problems.problem_quota);
         let tenant = self.problems.uploading.of(owner);
-        let (sizes, none) = (tenant.sizes.lock(), Footprint::default());
-        let growth = |it: &ProblemPackage| sizes.get(&it.id).unwrap_or(&none).growth(&it.root);
+        let (sizes, none) = (tenant.sizes.lock(), Size::default());
+        let growth = |it: &ProblemPackage| {
+            sizes
+                .get(&it.id)
+                .unwrap_or(&none)
+                .footprint
+                .growth(&it.root)
+        };
         let added: u64 = new.into_iter().map(growth).sum();
         let needed = added + pending_bytes;
         if used + needed > quota {
@@ -137,18 +155,30 @@ impl Service {
     pub(super) fn used_bytes(&self, owner: &str) -> u64 {
         let (library, tenant) = (&self.problems.library, self.problems.uploading.of(owner));
         let mut sizes = tenant.sizes.lock();
-        let problems: HashMap<_, _> = library.marks(|all| {
-            let own = all
-                .problems()
-                .filter(|id| id.split().is_some_and(|(of, _)| of == owner));
-            own.map(|id| (id.clone(), all.versions(id))).collect()
+        let problems: HashMap<_, Versions> = library.marks(|all| {
+            let versions = |id| {
+                let hashes = all.versions(id).into_iter();
+                hashes.map(|hash| (hash, all.mark(id, hash))).collect()
+            };
+            all.problems_of(owner)
+                .map(|id| (id.clone(), versions(id)))
+                .collect()
         });
         sizes.retain(|id, _| problems.contains_key(id));
         let mut used = 0;
         for (id, versions) in problems {
+            let size = sizes.entry(id.clone()).or_default();
+            if let Some((_, bytes)) = size
+                .settled
+                .as_ref()
+                .filter(|(known, _)| *known == versions)
+            {
+                used += bytes;
+                continue;
+            }
             // Versions that have not arrived probably share most of their files with each other.
             let (mut dirs, mut largest_absent) = (Vec::new(), None);
-            for hash in versions {
+            for &(hash, _) in &versions {
                 if let Some(dir) = library.version_dir(&id, hash).filter(|it| it.exists()) {
                     dirs.push(dir);
                 } else {
@@ -156,7 +186,10 @@ impl Service {
                     largest_absent = recorded.max(largest_absent);
                 }
             }
-            used += sizes.entry(id).or_default().measure(dirs) + largest_absent.unwrap_or(0);
+            let are_all_here = dirs.len() == versions.len();
+            let bytes = size.footprint.measure(dirs);
+            size.settled = are_all_here.then_some((versions, bytes));
+            used += bytes + largest_absent.unwrap_or(0);
         }
         used
     }

@@ -65,6 +65,9 @@ impl<'a> Export<'a> {
 
     /// Exports a row, or its removal.
     pub(crate) fn row(&mut self, key: &[u8], value: Option<&[u8]>) -> Result<(), StoreError> {
+        if crate::derived::is_derived(key) {
+            return Ok(());
+        }
         redo::encode_row(&mut self.chunk, key, value).map_err(StoreError::Export)?;
         let hash = key.strip_prefix(&[Table::Artifacts as u8]);
         if let (Some(Ok(hash)), Some(_)) = (hash.map(TryInto::try_into), value) {

@@ -4,6 +4,7 @@
 use std::cmp::Ordering;
 use std::ops::{Bound, Range};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use parking_lot::RwLock;
 
@@ -36,6 +37,14 @@ pub(crate) struct Chunk {
     pub(crate) last: Option<sled::IVec>,
 }
 
+static ROWS_READ: AtomicU64 = AtomicU64::new(0);
+
+/// Returns how often this process has looked up a row or moved to the next one.
+#[must_use]
+pub fn rows_read() -> u64 {
+    ROWS_READ.load(Relaxed)
+}
+
 /// The rows that sled does not have yet.
 #[derive(Default)]
 struct Fresh {
@@ -66,6 +75,7 @@ impl Rows {
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<sled::IVec>, StoreError> {
+        ROWS_READ.fetch_add(1, Relaxed);
         let fresh = self.fresh.read();
         if let Some(row) = fresh.newest.get(key).or_else(|| fresh.leaving.get(key)) {
             return Ok(row.clone());
@@ -309,6 +319,7 @@ impl End {
 impl Found<'_> {
     /// Takes the next row from one end, with its prefixed key.
     fn step(&mut self, end: End) -> Result<Option<(Vec<u8>, sled::IVec)>, StoreError> {
+        ROWS_READ.fetch_add(1, Relaxed);
         // Hold the lock so that no row moves from memory to sled between the lookups.
         let fresh = self.rows.fresh.read();
         loop {

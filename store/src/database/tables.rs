@@ -34,6 +34,8 @@ pub(crate) enum Table {
     Packs = 22,
     /// Recent commits, with what undoes them; see `commit_log.rs`.
     Commits = 23,
+    /// Local rows that follow from the other tables; see `derived.rs`.
+    Derived = 24,
     /// Submissions that wait for the end of their retention period; see `expiry.rs`.
     Expiry = 30,
     /// What remains of deleted submissions, like [`Table::Tallies`]; see `results.rs`.

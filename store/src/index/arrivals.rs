@@ -131,6 +131,9 @@ pub(crate) fn oldest_first<'a>(
 /// Adds missing submissions from the log to the lists. An older version, which used different
 /// indexes, may have created or written to this store.
 pub(crate) fn complete(database: &Database) -> Result<(), StoreError> {
+    if crate::derived::state::is_outdated(database)? {
+        clear(database, Table::Derived)?;
+    }
     let mut all = database.prefix(Table::Arrivals, &keys::everybody());
     let newest = all.next_back().transpose()?;
     let mut reached = newest

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::terms::Term;
+use crate::derived::DerivedChanges;
 use crate::schema::layouts::SubmissionRecord;
 
 /// What a batch changes in the index.
@@ -10,7 +11,8 @@ use crate::schema::layouts::SubmissionRecord;
 pub(crate) struct IndexChanges {
     /// For each term, the numbers to add (true) or to remove.
     pub(super) terms: BTreeMap<Vec<u8>, BTreeMap<u64, bool>>,
-    pub(super) submissions: i64,
+    pub(crate) submissions: i64,
+    pub(crate) derived: DerivedChanges,
 }
 
 impl IndexChanges {
@@ -25,5 +27,6 @@ impl IndexChanges {
     pub(crate) fn accepted(&mut self, record: &SubmissionRecord) {
         Term::of_submission(record).for_each(|term| self.set(term, record.seq, true));
         self.submissions += 1;
+        self.derived.accepted(record);
     }
 }

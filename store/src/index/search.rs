@@ -2,14 +2,17 @@
 //! skips ahead to the number that the others have reached, so the shortest one decides the cost.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use judging::ids::{ContentHash, JudgementId, ProblemId, SubmissionId, UserId};
+use judging::ids::{ContentHash, JudgementId, ProblemId, SubmissionId, Timestamp, UserId};
 use uuid::Uuid;
 
 use super::terms::Term;
 use super::{judgement_in, numbers_in};
 use crate::database::tables::Table;
 use crate::database::{Database, read};
+use crate::derived::times;
+use crate::derived::users::{Tenants, possible_tenants};
 use crate::schema::codec::decode_among;
 use crate::schema::convert::{VERDICTS, verdict_code};
 use crate::schema::keys;
@@ -36,10 +39,13 @@ pub(crate) enum Step {
     End,
 }
 
-/// A term of the index or a list of `arrivals.rs`, and the row of it that was read last.
+/// A term of the index, a list of `arrivals.rs` or the times of receipt, and the row of it that was
+/// read last.
 struct List {
     table: Table,
     prefix: Vec<u8>,
+    /// Set for the times of receipt: those that are wanted.
+    received: Option<Range<Timestamp>>,
     row: Vec<u8>,
     numbers: Vec<u64>,
     has_ended: bool,
@@ -103,6 +109,7 @@ impl List {
         Self {
             table,
             prefix,
+            received: None,
             row: Vec::new(),
             numbers: Vec::new(),
             has_ended: false,
@@ -135,9 +142,13 @@ impl List {
             }
             *scanned += 1;
             self.row = key;
-            self.numbers = match self.table {
-                Table::Index => numbers_in(&value),
-                _ => numbers_of_arrivals(database, &value, scanned)?,
+            self.numbers = match (self.table, &self.received) {
+                (_, Some(received)) => match times::numbers_within(&value, received)? {
+                    Some(numbers) => numbers,
+                    None => break,
+                },
+                (Table::Index, None) => numbers_in(&value),
+                (_, None) => numbers_of_arrivals(database, &value, scanned)?,
             };
             if let Some(found) = highest(&self.numbers) {
                 return Ok(Some(found));
@@ -209,13 +220,22 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
         lists.push(List::of(Term::AnyContest));
         all.push(lists);
     }
+    if filter.received.is_some()
+        && let Some(prefix) = times::list(database)?
+    {
+        let times = List {
+            received: filter.received.clone(),
+            ..List::new(Table::Derived, prefix)
+        };
+        all.insert(0, vec![times]);
+    }
     if all.is_empty() {
         all.push([true, false].map(kind).map(List::of).into());
     }
     Ok(all)
 }
 
-/// Returns a user's lists. Unless the filter names a tenant, this takes two lookups for each.
+/// Returns a user's lists. Unless the filter names a tenant, this takes a lookup for each.
 fn lists_of_user(
     database: &Database,
     filter: &Filter,
@@ -224,6 +244,17 @@ fn lists_of_user(
     if let Some(tenant) = &filter.tenant {
         let list = keys::of_user(tenant.as_str(), user.as_str());
         return Ok(vec![List::new(Table::Arrivals, list)]);
+    }
+    let wanted = match filter.tenant_or_none {
+        Some(_) => Tenants::Unnamed,
+        None => Tenants::All,
+    };
+    if let Some(mut tenants) = possible_tenants(database, user, wanted)? {
+        tenants.extend(filter.tenant_or_none.clone());
+        let lists = tenants
+            .iter()
+            .map(|tenant| keys::of_user(tenant.as_str(), user.as_str()));
+        return Ok(lists.map(|list| List::new(Table::Arrivals, list)).collect());
     }
     let mut lists = Vec::new();
     let (mut from, end) = keys::all_users();

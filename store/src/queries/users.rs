@@ -7,18 +7,12 @@ use judging::ids::{SubmissionId, TenantId, UserId};
 
 use crate::database::Database;
 use crate::database::tables::Table;
-use crate::index::arrivals::newest_first;
+use crate::derived::users::{Tenants, possible_tenants};
 use crate::queries::heads::Head;
-use crate::schema::keys;
+use crate::schema::keys::{self, text_at};
 use crate::{Store, StoreError};
 
 const TABLES: [Table; 2] = [Table::Arrivals, Table::Tallies];
-
-/// Parses a text that begins with its length.
-fn text_at(key: &[u8], at: usize) -> Option<&str> {
-    let (length, rest) = key.get(at..)?.split_first_chunk()?;
-    std::str::from_utf8(rest.get(..u32::from_be_bytes(*length) as usize)?).ok()
-}
 
 fn of_tenant(tenant: &str) -> Vec<u8> {
     [keys::all_users().0, keys::text(tenant)].concat()
@@ -49,6 +43,20 @@ impl Store {
         all.sort();
         all.dedup();
         Ok(all)
+    }
+
+    /// Returns those of the [`Store::unnamed_tenants`] in which a user may have data.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn unnamed_tenants_of(&self, user: &UserId) -> Result<Vec<TenantId>, StoreError> {
+        let possible = self
+            .shared
+            .with(|db| possible_tenants(db, user, Tenants::Unnamed))?;
+        match possible {
+            Some(tenants) => Ok(Vec::from_iter(tenants)),
+            None => self.unnamed_tenants(),
+        }
     }
 
     /// Returns those of `tenants` in which a user has data.
@@ -104,18 +112,6 @@ impl Store {
         after: u64,
     ) -> Result<Vec<Head>, StoreError> {
         self.heads_in(&keys::of_user(tenant.as_str(), user.as_str()), after)
-    }
-
-    /// Returns the ids of a user's newest submissions.
-    pub fn newest_of(
-        &self,
-        tenant: &TenantId,
-        user: &UserId,
-        limit: usize,
-    ) -> Result<Vec<SubmissionId>, StoreError> {
-        let list = keys::of_user(tenant.as_str(), user.as_str());
-        self.shared
-            .with(|db| newest_first(db, &list, None).take(limit).collect())
     }
 }
 

@@ -134,6 +134,8 @@ pub struct Filter {
     pub tenant_or_none: Option<TenantId>,
     /// By this user, or in any contest.
     pub user_or_contest: Option<UserId>,
+    /// Received within these times.
+    pub received: Option<std::ops::Range<Timestamp>>,
 }
 
 /// One page of a list, newest first.
@@ -196,8 +198,13 @@ impl Filter {
         fn fits(wanted: Option<&str>, found: Option<&str>) -> bool {
             wanted.is_none_or(|wanted| found == Some(wanted))
         }
-        self.snippets
-            .is_none_or(|wanted| wanted == record.problem.is_empty())
+        let received_at = Timestamp(record.received_at);
+        self.received
+            .as_ref()
+            .is_none_or(|times| times.contains(&received_at))
+            && self
+                .snippets
+                .is_none_or(|wanted| wanted == record.problem.is_empty())
             && fits(
                 self.tenant.as_ref().map(TenantId::as_str),
                 Some(&record.tenant),

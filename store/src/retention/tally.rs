@@ -82,7 +82,7 @@ impl Tally {
     }
 }
 
-fn shortened(id: SubmissionId) -> u64 {
+pub(crate) fn shortened(id: SubmissionId) -> u64 {
     let (high, low) = id.0.as_u64_pair();
     high ^ low
 }

@@ -14,7 +14,7 @@ use crate::retention::tally::Tally;
 use crate::schema::codec::{Record, decode, encode};
 use crate::schema::layouts::{AmendmentRecord, RecordRow, ResultRecord, *};
 
-fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
+pub(crate) fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("src/schema/golden")
         .join(format!("{name}.v{}.hex", R::VERSION));

@@ -94,6 +94,17 @@ pub(crate) fn tenant_of_list(key: &[u8]) -> Option<&[u8]> {
     key.get(..5 + usize::try_from(length).ok()?)
 }
 
+/// Parses the tenant and the user of a key that begins with [`of_user`].
+pub(crate) fn user_of_list(key: &[u8]) -> Option<(&str, &str)> {
+    Some((text_at(key, 1)?, text_at(key, tenant_of_list(key)?.len())?))
+}
+
+/// Parses a text that begins with its length.
+pub(crate) fn text_at(key: &[u8], at: usize) -> Option<&str> {
+    let (length, rest) = key.get(at..)?.split_first_chunk()?;
+    std::str::from_utf8(rest.get(..u32::from_be_bytes(*length) as usize)?).ok()
+}
+
 /// The list of a user, given a prefix from [`tenant_of_list`].
 pub(crate) fn of_user_at(tenant: &[u8], user: &str) -> Vec<u8> {
     [tenant, &text(user)].concat()

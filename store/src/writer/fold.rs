@@ -232,6 +232,7 @@ impl<'a> Batch<'a> {
         self.write_grouped_events(self.seq)?;
         self.write_queued()?;
         self.write_arrivals()?;
+        self.write_derived()?;
         self.write_index()?;
         let applied = AppliedRecord { seq: self.seq };
         self.put(Table::Meta, keys::APPLIED.to_vec(), &applied)

@@ -53,7 +53,7 @@ impl Request {
             Self::Append { .. } | Self::Snapshot { .. } => true,
             Self::Replicate { replication, .. } => !matches!(
                 replication,
-                Replication::Records(_) | Replication::Commit(_)
+                Replication::Records(_) | Replication::Commit(_) | Replication::Derive(_)
             ),
             Self::Clean { .. } | Self::Sweep { .. } => false,
         }
@@ -153,6 +153,8 @@ pub(crate) enum Replication {
     Commit(Commit),
     /// All previously skipped entries up to the position have been applied.
     Understood,
+    /// Write derived rows of this store.
+    Derive(crate::derived::Derive),
 }
 
 impl Replication {
@@ -170,7 +172,7 @@ impl Replication {
             Self::Records(sets) | Self::Undone(sets) => sets.len(),
 
             Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
-            Self::Start(_) | Self::Leave | Self::Understood => 1,
+            Self::Start(_) | Self::Leave | Self::Understood | Self::Derive(_) => 1,
         }
     }
 }

@@ -55,11 +55,12 @@ impl Boards {
         }
     }
 
-    /// Applies the changes that time alone causes, and drops unused boards.
+    /// Applies the changes that time alone causes, and drops unused boards and teams.
     pub(in crate::scoreboard) fn keep_time(self: &Arc<Self>) {
         self.current().queue_all(Reread::Nothing);
         self.update_due();
         self.state.lock().evict(self.clock.now());
+        self.registry.release_teams(self.clock.now());
     }
 
     fn update_due(self: &Arc<Self>) {

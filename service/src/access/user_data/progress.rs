@@ -61,8 +61,8 @@ pub struct ProgressTotals {
     pub attempts: u64,
     pub pending: u64,
     pub last_submitted_at: Option<String>,
-    /// Whether only the newest 20,000 of the user's stored submissions and runs were read, or a
-    /// scoreboard that adds subtasks was unavailable.
+    /// Whether some results are missing: more than 20,000 of the user's submissions and runs were
+    /// new or unjudged, or a scoreboard that adds subtasks was unavailable. Ask again later.
     pub incomplete: bool,
 }
 

@@ -1,6 +1,6 @@
 //! Checks the teams and accounts of a contest.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use actors::scoreboard::View;
 use contests::{Contest, Team, TeamStatus};
@@ -13,19 +13,35 @@ use crate::views::times::iso;
 use crate::{Refusal, Role, Service};
 
 impl Service {
-    /// Whether a contest of the tenant has this team, or would admit it.
-    pub(crate) fn knows_team(&self, tenant: &str, team: &TeamId) -> bool {
+    /// Returns those of some teams that no contest of the tenant has or would admit.
+    pub(crate) fn unknown_teams(
+        &self,
+        tenant: &str,
+        mut teams: BTreeSet<TeamId>,
+    ) -> Result<BTreeSet<TeamId>, Refusal> {
         let contests = self.contests.registry.current();
-        let all = contests.by_id.values().chain(contests.withheld.values());
-        all.filter(|it| it.tenant == tenant)
-            .any(|it| it.settings.open_registration || it.teams.get(team).is_some())
+        let withheld = contests
+            .withheld
+            .values()
+            .filter(|contest| contest.tenant == tenant);
+        for contest in contests.of_tenant(tenant).chain(withheld) {
+            if contest.settings.open_registration {
+                teams.clear();
+            }
+            for known in contest.teams.find_all(teams.iter())? {
+                teams.remove(&known.id);
+            }
+        }
+        Ok(teams)
     }
 
     /// Says why teams of a contest's file were not added.
     pub(in crate::contests) fn refused_file_teams(&self, contest: &Contest) -> Vec<String> {
-        let file = self.contests.registry.files().valid.get(&contest.id);
+        let Some(file) = self.contests.registry.files().valid.get(&contest.id) else {
+            return Vec::new();
+        };
         let removed = contest.teams.removed.values();
-        let teams = removed.filter_map(|it| file?.contest.teams.get(&it.id));
+        let teams = removed.filter_map(|team| file.contest.teams.get(&team.id));
         let errors = teams.filter_map(|it| contest.teams.check_inherits_nothing(it).err());
         errors
             .take(NAMED)
@@ -39,31 +55,32 @@ impl Service {
         &self,
         contest: &Contest,
         accounts: &[&EnabledAccount],
-    ) -> std::vec::IntoIter<String> {
-        let shared: &HashSet<_> = &accounts
+    ) -> Result<Vec<String>, Refusal> {
+        let tenant_wide = accounts
             .iter()
-            .filter_map(|it| it.rights.team.as_deref())
-            .collect();
+            .filter_map(|account| account.rights.team.as_deref());
+        let mut shared = BTreeSet::from_iter(tenant_wide.map(TeamId::from));
+        shared.retain(|id| contest.teams.get(id).is_some());
         let contests = self.contests.registry.current();
-        let others = contests.by_id.values();
-        let others = others.filter(|it| it.tenant == contest.tenant && it.id != contest.id);
-        let reused = others.flat_map(|other| {
-            let ids = other
-                .teams
-                .ids()
-                .filter(move |id| shared.contains(id.as_str()));
-            ids.filter_map(move |id| {
-                let (ours, theirs) = (contest.teams.get(id)?, other.teams.get(id)?);
-                if ours.name.to_lowercase() == theirs.name.to_lowercase() {
-                    return None;
+        let mut others = Vec::from_iter(contests.of_tenant(&contest.tenant));
+        others.sort_by(|one, other| one.id.cmp(&other.id));
+        let mut reused = Vec::new();
+        for other in others.into_iter().filter(|other| other.id != contest.id) {
+            for theirs in other.teams.find_all(shared.iter())? {
+                if let Some(ours) = contest.teams.get(&theirs.id)
+                    && ours.name.to_lowercase() != theirs.name.to_lowercase()
+                {
+                    reused.push(format!(
+                        "the team id {} means {} here and {} in {}; both have the same accounts",
+                        ours.id, ours.name, theirs.name, other.id
+                    ));
                 }
-                Some(format!(
-                    "the team id {} means {} here and {} in {}; both have the same accounts",
-                    ours.id, ours.name, theirs.name, other.id
-                ))
-            })
-        });
-        Vec::from_iter(reused.take(NAMED)).into_iter()
+                if reused.len() == NAMED {
+                    return Ok(reused);
+                }
+            }
+        }
+        Ok(reused)
     }
 }
 
@@ -89,7 +106,7 @@ impl Check<'_> {
             "several teams have the name",
             &twice,
         );
-        let accounts = service.access().enabled_accounts(|it| caller.is_of(it))?;
+        let accounts = service.access().accounts_around(caller, contest)?;
         let (own, foreign): (Vec<_>, Vec<_>) =
             accounts.iter().partition(|it| it.tenant == contest.tenant);
         let readiness = self.readiness(&teams, &own)?;
@@ -98,7 +115,7 @@ impl Check<'_> {
                 secrets and can submit for any team; run gavel admin init with its --data";
             self.add(Warning, "no_accounts", message);
         } else {
-            self.accounts(&readiness, &own, &foreign);
+            self.accounts(&readiness, &own, &foreign)?;
         }
         Ok(readiness)
     }
@@ -130,7 +147,7 @@ impl Check<'_> {
             .map(|it| &it.team.id)
             .collect();
         let describe = |team: &&Team| {
-            let accounts = by_team.get(&Some(team.id.as_str()));
+            let accounts = by_team.get(&Some(team.id.clone()));
             let accounts = accounts.into_iter().flatten();
             TeamReadiness {
                 id: team.id.to_string(),
@@ -153,7 +170,7 @@ impl Check<'_> {
         teams: &[TeamReadiness],
         own: &[&EnabledAccount],
         foreign: &[&EnabledAccount],
-    ) {
+    ) -> Result<(), Refusal> {
         let (service, contest) = (self.service, self.contest);
         let lacking = teams
             .iter()
@@ -161,12 +178,20 @@ impl Check<'_> {
         let lacking = Vec::from_iter(lacking.map(|it| it.id.clone()));
         let what = "these teams have no account, so only a service or a JWT can submit for them";
         self.add_list(Warning, "team_without_account", what, &lacking);
-        let stray = own.iter().filter_map(|account| {
-            let team = TeamId::from(account.rights.team_for(Some(&account.id), contest)?);
-            let is_known = contest.teams.get(&team).is_some();
-            let is_known = is_known || service.knows_team(&contest.tenant, &team);
-            (!is_known).then(|| format!("{} (team {team})", account.name))
-        });
+        let elsewhere = Vec::from_iter(own.iter().filter_map(|account| {
+            let team = account.rights.team_for(Some(&account.id), contest)?;
+            contest
+                .teams
+                .get(&team)
+                .is_none()
+                .then_some((&account.name, team))
+        }));
+        let ids = elsewhere.iter().map(|(_, team)| team.clone());
+        let unknown = service.unknown_teams(&contest.tenant, ids.collect())?;
+        let stray = elsewhere
+            .iter()
+            .filter(|(_, team)| unknown.contains(team))
+            .map(|(name, team)| format!("{name} (team {team})"));
         let what = "the teams of these accounts are in no contest";
         self.add_list(
             Warning,
@@ -193,9 +218,10 @@ impl Check<'_> {
             self.add(Warning, "no_judge", message);
         }
         if teams.iter().any(|it| !it.accounts.is_empty()) && self.caller.rights.role > Role::Judge {
-            for message in service.reused_team_ids(contest, own) {
+            for message in service.reused_team_ids(contest, own)? {
                 self.add(Warning, "team_id_reused", message);
             }
         }
+        Ok(())
     }
 }

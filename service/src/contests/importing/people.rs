@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use contests::imports::{Import, Layout, Notes, SheetPreview};
-use contests::{MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamStatus, Teams};
+use contests::{MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamSet, TeamStatus, Teams};
 use judging::ids::{ContestId, TeamId};
 
 use super::PreparedImport;
@@ -48,9 +48,10 @@ impl PreparedImport {
 
 /// Errors go to `notes`.
 pub(super) fn apply(import: &Import, teams: &mut Teams, notes: &mut Notes) {
+    let set: &mut TeamSet = teams;
     for (records, listed) in [
-        (&mut teams.organizations, &import.organizations),
-        (&mut teams.groups, &import.groups),
+        (&mut set.organizations, &import.organizations),
+        (&mut set.groups, &import.groups),
     ] {
         // A package may give a known name another id.
         let names: HashSet<_> = listed.values().map(|it| &it.name).collect();

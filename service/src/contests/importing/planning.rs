@@ -54,13 +54,14 @@ impl Service {
                     notes.warn(format!("{}: the contest has no team {team}", account.place));
                 }
             }
-            if let Some(warning) = self.access().shared_logins(&prepared.accounts, new) {
+            if let Some(warning) = self.access().shared_logins(&prepared.accounts, new)? {
                 notes.warn(warning);
             }
             if !prepared.accounts.is_empty() {
-                let accounts = self.access().enabled_accounts(|it| it == new.tenant)?;
-                self.reused_team_ids(new, &Vec::from_iter(&accounts))
-                    .for_each(|it| notes.warn(it));
+                let accounts = self.access().accounts_with_team(&new.tenant)?;
+                for warning in self.reused_team_ids(new, &Vec::from_iter(&accounts))? {
+                    notes.warn(warning);
+                }
             }
         }
         // Reading packages takes long, and their list may be what is wrong.

@@ -15,10 +15,14 @@ impl Service {
         caller: &Caller,
         criteria: &Criteria,
     ) -> Result<Vec<SubmissionId>, Refusal> {
+        let received = criteria.received.clone();
+        let with_results = self.blocking(move |store| store.contests_with_results(&received));
+        let with_results = with_results.await?;
         let mut found = Vec::new();
         for contest in self.staffed_contests(caller) {
             let id = contest.id.clone();
             if criteria.filter.contest.as_ref().is_some_and(|it| *it != id)
+                || with_results.as_ref().is_some_and(|all| !all.contains(&id))
                 || check_provisional(&contest).is_err()
             {
                 continue;

@@ -193,7 +193,9 @@ impl Service {
         }
         let named = together(&asked.submission, &asked.submissions);
         let verdicts = together(&asked.verdict, &asked.verdicts);
-        let filter = self.filter_of(caller, asked)?;
+        let mut filter = self.filter_of(caller, asked)?;
+        let has_times = asked.from.is_some() || asked.until.is_some();
+        filter.received = has_times.then(|| received.clone());
         let version = match (&asked.version, &filter.problem) {
             (None, _) => None,
             (Some(_), None) => return Err(Refusal::invalid("version needs problem")),

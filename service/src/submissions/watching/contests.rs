@@ -4,7 +4,7 @@
 use actors::scoreboard::{Table, View};
 use actors::sessions::{Frame, Notice, Topic};
 use bytestring::ByteString;
-use judging::ids::{ContestId, TeamId};
+use judging::ids::ContestId;
 use serde_json::{Value, json};
 
 use super::Watch;
@@ -45,7 +45,7 @@ impl Watch {
                     .rights
                     .team_for(self.caller.account.as_deref(), &contest);
                 let is_own = self.caller.is_of(&contest.tenant)
-                    && own.is_some_and(|it| ids.contains(&TeamId::from(it)));
+                    && own.is_some_and(|team| ids.contains(&team));
                 let is_shown =
                     *is_public && self.caller.sees_scoreboard(&contest, self.service.now());
                 Vec::from_iter(

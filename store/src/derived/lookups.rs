@@ -1,0 +1,257 @@
+//! Finds accounts, their changed rights, API keys and the members of teams by a field instead of
+//! their key. Each value of a field has a row whose key ends with that of the record.
+
+use std::collections::BTreeSet;
+
+use contests::records::{member_in, split_key};
+use judging::ids::ContestId;
+use judging::records::{CONTEST, Prefix};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::Section;
+use super::sources::Source;
+use super::state::State;
+use crate::database::tables::Table;
+use crate::database::{Database, read};
+use crate::records::{RecordError, Records};
+use crate::schema::codec::decode_among;
+use crate::schema::keys;
+use crate::schema::layouts::RecordRow;
+use crate::writer::fold::Batch;
+use crate::{Store, StoreError};
+
+/// The records that a lazy search reads at once.
+const CHUNK: usize = 32;
+
+/// A field by which records can be found. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Field {
+    /// The id of an account or a key.
+    Id,
+    /// The tenant of an account or a key.
+    Tenant,
+    /// The id of the account that a key acts as, or that is a member of a team.
+    Account,
+    /// The tenant-wide team in rights.
+    Team,
+    /// The tenant of rights that have such a team. Changed rights name none, so theirs is empty.
+    TenantWithTeam,
+    /// Each contest in which rights make a judge.
+    JudgeOf,
+}
+
+/// What is needed of an account, of rights, or of a key.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Fields {
+    id: Option<String>,
+    tenant: Option<String>,
+    account: Option<String>,
+    team: Option<String>,
+    judge_of: Vec<String>,
+    rights: Option<Box<Fields>>,
+}
+
+fn fields_of(record: &RecordRow) -> Vec<(Field, String)> {
+    if record.kind == CONTEST {
+        let member = member_in(split_key(&record.key).1).filter(|_| !record.value.is_empty());
+        return Vec::from_iter(member.map(|account| (Field::Account, account.to_owned())));
+    }
+    let Ok(fields) = serde_json::from_str::<Fields>(&record.value) else {
+        return Vec::new();
+    };
+    let (team, judge_of) = match fields.rights {
+        Some(rights) => (rights.team, rights.judge_of),
+        None => (fields.team, fields.judge_of),
+    };
+    let tenant_with_team = team
+        .as_ref()
+        .map(|_| fields.tenant.clone().unwrap_or_default());
+    let single = [
+        (Field::Id, fields.id),
+        (Field::Tenant, fields.tenant),
+        (Field::Account, fields.account),
+        (Field::Team, team),
+        (Field::TenantWithTeam, tenant_with_team),
+    ];
+    let present = single
+        .into_iter()
+        .filter_map(|(field, value)| Some((field, value?)));
+    let contests = judge_of
+        .into_iter()
+        .map(|contest| (Field::JudgeOf, contest));
+    present.chain(contests).collect()
+}
+
+fn row_key(source: Source, field: Field, value: &str, record_key: &str) -> Vec<u8> {
+    let lookup = [source as u8, field as u8];
+    Section::Lookups.key(&[&lookup, &keys::text(value), record_key.as_bytes()])
+}
+
+impl Batch<'_> {
+    pub(super) fn reflect_in_lookups(
+        &mut self,
+        source: Source,
+        record: &RecordRow,
+        is_added: bool,
+    ) {
+        for (field, value) in fields_of(record) {
+            let key = row_key(source, field, &value, &record.key);
+            match is_added {
+                true => self.put_empty(Table::Derived, key),
+                false => self.remove(Table::Derived, key),
+            }
+        }
+    }
+}
+
+/// A search for the records of a kind in which a field has one of some values.
+struct Lookup<'a> {
+    kind: &'a str,
+    field: Field,
+    values: BTreeSet<&'a str>,
+    /// The lowest key to return.
+    from: &'a str,
+    /// The most records to return. It applies to each value, so use it only with one.
+    limit: usize,
+}
+
+impl Lookup<'_> {
+    fn run(&self, database: &Database) -> Result<Vec<RecordRow>, StoreError> {
+        let state = State::read(database)?;
+        let Some(source) = Source::of_kind(self.kind).filter(|source| state.has(*source)) else {
+            return self.scan(database);
+        };
+        let mut found = Vec::new();
+        for value in &self.values {
+            let prefix = row_key(source, self.field, value, "");
+            let from = row_key(source, self.field, value, self.from);
+            let end = [&prefix[..], &[u8::MAX]].concat();
+            let records = database.range(Table::Derived, &from, &end).map(|row| {
+                let key = [&keys::record(self.kind, "")[..], &row?.0[prefix.len()..]].concat();
+                read::<RecordRow>(database, Table::Records, &key)
+            });
+            found.extend(self.first_matches(records)?);
+        }
+        Ok(found)
+    }
+
+    /// Reads all records of the kind, because the rows of the lookup are not built yet.
+    fn scan(&self, database: &Database) -> Result<Vec<RecordRow>, StoreError> {
+        let from = keys::record(self.kind, self.from);
+        let end = [keys::record(self.kind, ""), vec![u8::MAX]].concat();
+        let rows = database.range(Table::Records, &from, &end);
+        self.first_matches(rows.map(|row| Ok(decode_among("records", &row?.1))))
+    }
+
+    fn first_matches(
+        &self,
+        records: impl Iterator<Item = Result<Option<RecordRow>, StoreError>>,
+    ) -> Result<Vec<RecordRow>, StoreError> {
+        let is_wanted = |(field, value): &(Field, String)| {
+            *field == self.field && self.values.contains(value.as_str())
+        };
+        let matches = |record: &RecordRow| fields_of(record).iter().any(is_wanted);
+        records
+            .filter_map(|record| record.map(|found| found.filter(matches)).transpose())
+            .take(self.limit)
+            .collect()
+    }
+}
+
+impl Records {
+    /// Returns the keys and values of the records of a kind in which a field has one of some
+    /// values. They have no order.
+    ///
+    /// # Errors
+    /// [`RecordError::Read`] or [`RecordError::Value`].
+    pub fn find<'a, T: DeserializeOwned>(
+        &self,
+        all: &Prefix<T>,
+        field: Field,
+        values: impl IntoIterator<Item = &'a str>,
+    ) -> Result<Vec<(String, T)>, RecordError> {
+        let values = BTreeSet::from_iter(values);
+        if values.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.look_up(&Lookup {
+            kind: all.kind,
+            field,
+            values,
+            from: "",
+            limit: usize::MAX,
+        })
+    }
+
+    /// Like [`Records::find`] for one value. It reads lazily in key order, behind the key `after`.
+    pub fn scan_by<'a, T: DeserializeOwned>(
+        &'a self,
+        all: &Prefix<T>,
+        field: Field,
+        value: &'a str,
+        after: Option<&str>,
+    ) -> impl Iterator<Item = Result<(String, T), RecordError>> + use<'a, T> {
+        let kind = all.kind;
+        let behind = |key: &str| format!("{key}\0");
+        let mut next = Some(after.map(behind).unwrap_or_default());
+        let chunks = std::iter::from_fn(move || {
+            let found = self.look_up(&Lookup {
+                kind,
+                field,
+                values: BTreeSet::from([value]),
+                from: &next.take()?,
+                limit: CHUNK,
+            });
+            Some(match found {
+                Ok(chunk) => {
+                    next = chunk.get(CHUNK - 1).map(|(key, _)| behind(key));
+                    Vec::from_iter(chunk.into_iter().map(Ok))
+                }
+                Err(error) => vec![Err(error)],
+            })
+        });
+        chunks.flatten()
+    }
+
+    fn look_up<T: DeserializeOwned>(
+        &self,
+        lookup: &Lookup<'_>,
+    ) -> Result<Vec<(String, T)>, RecordError> {
+        let found = self.store().shared.with(|db| lookup.run(db));
+        let parse = |record: RecordRow| {
+            let value = serde_json::from_str(&record.value).map_err(RecordError::Value)?;
+            Ok((record.key, value))
+        };
+        found
+            .map_err(RecordError::Read)?
+            .into_iter()
+            .map(parse)
+            .collect()
+    }
+}
+
+impl Store {
+    /// Returns the contests in which an account is a member of a team, or `None` if any may be.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn contests_with_member(
+        &self,
+        account: &str,
+    ) -> Result<Option<Vec<ContestId>>, StoreError> {
+        let prefix = row_key(Source::Contests, Field::Account, account, "");
+        self.shared.with(|db| {
+            if !State::read(db)?.has(Source::Contests) {
+                return Ok(None);
+            }
+            let mut contests = Vec::new();
+            for row in db.prefix(Table::Derived, &prefix) {
+                let key = row?.0;
+                contests.push(split_key(&String::from_utf8_lossy(&key[prefix.len()..])).0);
+            }
+            Ok(Some(contests))
+        })
+    }
+}

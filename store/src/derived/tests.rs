@@ -1,0 +1,454 @@
+//! Every reader of derived rows agrees with the original rows: before they are built, after each
+//! step of building, and while the originals change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use contests::Figures;
+use contests::records::{split_key, team_in};
+use futures_util::FutureExt;
+use judging::amendments::{Action, Amendment};
+use judging::events::Event;
+use judging::ids::{ContestId, Timestamp};
+use judging::records::{ACCOUNT, CONTEST, RIGHTS, RecordSet, RecordType};
+use judging::verdicts::Verdict;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::database::Database;
+use crate::database::tables::Writes;
+use crate::event_log::EventLog;
+use crate::records::{Field, Records};
+use crate::samples::{id, judged, submission};
+use crate::schema::codec::decode;
+use crate::schema::golden;
+use crate::tests::{open, temporary};
+use crate::{AttemptSummary, Attempts, Filter, Head};
+
+const ACCOUNTS: RecordType<Value, 1> = RecordType::new(ACCOUNT, "{key}");
+const CHANGED_RIGHTS: RecordType<Value, 1> = RecordType::new(RIGHTS, "{id}");
+const USERS: [&str; 2] = ["ada", "bob"];
+
+#[derive(Clone, Debug)]
+enum Step {
+    /// Writes or deletes the records with a number, with values from another.
+    Write(Vec<(u8, Option<u8>)>),
+    /// Accepts submissions that were received at these times.
+    Accept(Vec<i64>),
+    /// Judges all waiting submissions but the one with this index.
+    Judge(usize),
+    Override(u64),
+    DeleteBefore(i64),
+    Build,
+    /// Continues without derived rows, as after an upgrade or a snapshot.
+    Discard,
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let write = (0..12u8, prop::option::weighted(0.8, 0..6u8));
+    let step = prop_oneof![
+        3 => prop::collection::vec(write, 1..6).prop_map(Step::Write),
+        3 => prop::collection::vec(0..100i64, 1..24).prop_map(Step::Accept),
+        3 => (0..24usize).prop_map(Step::Judge),
+        2 => (0..40u64).prop_map(Step::Override),
+        1 => (0..30i64).prop_map(Step::DeleteBefore),
+        8 => Just(Step::Build),
+        1 => Just(Step::Discard),
+    ];
+    prop::collection::vec(step, 20..50)
+}
+
+fn records_with(number: u8, value: Option<u8>, revision: u64) -> Vec<RecordSet> {
+    let rights = |value: u8| json!({"team": (value < 3).then(|| format!("t{value}"))});
+    let account = |value: u8| {
+        json!({"id": format!("i{number}"), "tenant": format!("a{}", value % 2),
+            "rights": rights(value)})
+    };
+    let team = |value: u8| {
+        json!({"position": 0, "id": format!("t{number}"), "name": "T", "organization": null,
+            "status": if value < 4 { "ranked" } else { "hidden" },
+            "extraTime": format!("0:0{value}:00.000")})
+    };
+    let contest = number % 2;
+    let member = format!("c{contest}/member/i{}", number % 3);
+    let all = [
+        (ACCOUNT, format!("u{number}"), value.map(account)),
+        (RIGHTS, format!("i{number}"), value.map(rights)),
+        (
+            CONTEST,
+            format!("c{contest}/team/t{number}"),
+            value.map(team),
+        ),
+        (CONTEST, member, value.map(|_| json!("t0"))),
+    ];
+    let to_set = |(kind, key, value): (&str, String, Option<Value>)| RecordSet {
+        kind: kind.to_owned(),
+        key,
+        value: value.map(|json| json.to_string()).unwrap_or_default(),
+        revision,
+    };
+    all.map(to_set).into()
+}
+
+fn accepted_at(number: u64, at: i64) -> Event {
+    let mut one = submission(number, USERS[usize::from(number.is_multiple_of(5))]);
+    one.problem = ["hello", "bells"][usize::from(number.is_multiple_of(3))].into();
+    one.received_at = Timestamp(at);
+    Event::SubmissionAccepted(Box::new(one))
+}
+
+fn overridden(number: u64, name: String) -> Event {
+    Event::Amended(Box::new(Amendment {
+        id: name,
+        submission: id(number),
+        action: Action::Override {
+            verdict: Verdict::Ac,
+            score: None,
+            subtasks: None,
+        },
+        at: Timestamp(5),
+        by: "jury".into(),
+        reason: None,
+    }))
+}
+
+fn derived_rows(store: &Store) -> Writes {
+    let rows = store.shared.with(|db| {
+        let rows = db.prefix(Table::Derived, &[]).map(Result::unwrap);
+        let prefixed = rows.map(|(key, value)| (Table::Derived.key(&key), Some(value.to_vec())));
+        Ok(prefixed.collect())
+    });
+    rows.unwrap()
+}
+
+/// Restarts a store with other derived rows.
+fn with_derived_rows(store: &Store, dir: &Path, rows: Writes) -> Store {
+    // A summary that is on its way is written first.
+    store.close();
+    let database = Database::open(&dir.join("store"), 1 << 20).unwrap();
+    let stored = database.prefix(Table::Derived, &[]).map(Result::unwrap);
+    let removed = stored.map(|(key, _)| (Table::Derived.key(&key), None));
+    database.commit(removed.chain(rows).collect()).unwrap();
+    database.sync().unwrap();
+    drop(database);
+    open(dir)
+}
+
+fn all_heads(store: &Store) -> Vec<Head> {
+    let mut heads: Vec<Head> = Vec::new();
+    loop {
+        let next = store
+            .heads_after(heads.last().map_or(0, |head| head.seq))
+            .unwrap();
+        if next.is_empty() {
+            return heads;
+        }
+        heads.extend(next);
+    }
+}
+
+fn check_records(store: &Store) {
+    let records = Records::new(store, store.clone());
+    for (all, field, pointer, value) in [
+        (ACCOUNTS.all(), Field::Tenant, "/tenant", "a1"),
+        (ACCOUNTS.all(), Field::Id, "/id", "i3"),
+        (ACCOUNTS.all(), Field::Team, "/rights/team", "t0"),
+        (CHANGED_RIGHTS.all(), Field::Team, "/team", "t1"),
+    ] {
+        let mut expected = records.all(&all).unwrap();
+        expected.retain(|(_, json)| json.pointer(pointer) == Some(&json!(value)));
+        assert_eq!(records.find(&all, field, [value]).unwrap(), expected);
+        let first = expected.first().map(|(key, _)| key.as_str());
+        let rest = records
+            .scan_by(&all, field, value, first)
+            .map(Result::unwrap);
+        assert_eq!(Vec::from_iter(rest), expected.get(1..).unwrap_or_default());
+    }
+    let mut with_member = Vec::new();
+    for contest in ["c0", "c1"].map(ContestId::from) {
+        let mut expected = Figures::default();
+        for record in store.records(Some((CONTEST, contest.as_str()))).unwrap() {
+            let part = split_key(&record.key).1;
+            team_in(part, &record.value).inspect(|team| expected.note(team, true));
+            with_member
+                .extend((part == "member/i0" && !record.value.is_empty()).then(|| contest.clone()));
+        }
+        assert_eq!(store.team_figures(&contest).unwrap(), expected);
+    }
+    if let Some(found) = store.contests_with_member("i0").unwrap() {
+        assert_eq!(found, with_member);
+    }
+}
+
+/// Returns the number and the first and last time of the attempts with each problem and result.
+fn totals(groups: impl Iterator<Item = Attempts>) -> BTreeMap<String, (u64, i64, i64)> {
+    let mut totals = BTreeMap::new();
+    for group in groups {
+        let name = format!("{} {:?}", group.problem, group.result);
+        let (count, first, last) = totals.entry(name).or_insert((0, i64::MAX, i64::MIN));
+        *count += group.count;
+        *first = group.received.first.min(*first);
+        *last = group.received.last.max(*last);
+    }
+    totals
+}
+
+fn check_submissions(store: &Store) {
+    let heads = all_heads(store);
+    for received in [0..20, 40..60, 95..200].map(|it| Timestamp(it.start)..Timestamp(it.end)) {
+        let within = heads
+            .iter()
+            .filter(|head| received.contains(&head.submission.received_at));
+        let expected = BTreeSet::from_iter(within.map(|head| head.seq));
+        let filter = Filter {
+            received: Some(received),
+            ..Filter::default()
+        };
+        let found = store.list(&filter, None, usize::MAX).unwrap().items;
+        assert_eq!(
+            BTreeSet::from_iter(found.iter().map(|view| view.seq)),
+            expected
+        );
+    }
+    for user in USERS {
+        let own = heads
+            .iter()
+            .filter(|head| head.submission.user.as_str() == user);
+        let expected = own.filter_map(|head| Attempts::of(&head.submission, head.result));
+        let found = store
+            .attempts_of(&"tenant".into(), &user.into(), usize::MAX)
+            .unwrap();
+        let found = found
+            .summaries
+            .into_iter()
+            .flat_map(|summary| summary.attempts);
+        assert_eq!(totals(found), totals(expected), "{user}");
+    }
+}
+
+async fn run(steps: Vec<Step>) {
+    let (dir, mut store) = temporary();
+    let mut accepted = 0;
+    let mut waiting = Vec::new();
+    for (revision, step) in (1..).zip(steps) {
+        // It shares a commit with the next step, or has one of its own.
+        let building = (revision % 2 == 0)
+            .then(|| store.replication(Replication::Derive(Derive::Build), 0, |_| {}));
+        let mut events = Vec::new();
+        match step {
+            Step::Write(writes) => {
+                let sets = writes
+                    .iter()
+                    .flat_map(|(number, value)| records_with(*number, *value, revision));
+                store.keep_records(sets.collect()).await.unwrap();
+            }
+            Step::Accept(times) => {
+                for at in times {
+                    events.push(accepted_at(accepted, at));
+                    waiting.push(accepted);
+                    accepted += 1;
+                }
+            }
+            Step::Judge(left) => {
+                let kept = (left < waiting.len()).then(|| waiting.remove(left));
+                events.extend(waiting.drain(..).map(|number| judged(number, Verdict::Wa)));
+                waiting.extend(kept);
+            }
+            Step::Override(number) => events.push(overridden(number, format!("d{revision}"))),
+            Step::DeleteBefore(at) => drop(store.delete_before(Timestamp(at), 10).await),
+            Step::Build => store.build_step().await.unwrap(),
+            Step::Discard => store = with_derived_rows(&store, dir.path(), Writes::new()),
+        }
+        if !events.is_empty() {
+            store.log().append(events).await.unwrap();
+        }
+        drop(building);
+        check_records(&store);
+        check_submissions(&store);
+    }
+    store.derive_missing().await.unwrap();
+    check_records(&store);
+    check_submissions(&store);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn readers_are_right_at_every_step(steps in steps()) {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+        runtime.unwrap().block_on(run(steps));
+    }
+}
+
+async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
+    let accepted = numbers
+        .clone()
+        .map(|number| accepted_at(number, number.cast_signed()));
+    store.log().append(accepted.collect()).await.unwrap();
+    let verdicts = numbers.map(|number| judged(number, Verdict::Wa));
+    store.log().append(verdicts.collect()).await.unwrap();
+}
+
+#[tokio::test]
+async fn rows_that_another_version_has_not_updated_are_built_again() {
+    for change in [
+        Step::Write(vec![(3, None)]),
+        Step::Override(1),
+        Step::DeleteBefore(9),
+    ] {
+        let (dir, store) = temporary();
+        fill(&store, 0..40).await;
+        store
+            .keep_records(records_with(3, Some(1), 1))
+            .await
+            .unwrap();
+        check_submissions(&store);
+        store.build_step().await.unwrap();
+        let outdated = derived_rows(&store);
+        match change {
+            Step::Override(number) => {
+                store
+                    .log()
+                    .append(vec![overridden(number, "d".to_owned())])
+                    .await
+                    .unwrap();
+            }
+            Step::DeleteBefore(at) => assert_eq!(store.delete_before(Timestamp(at), 99).await, 9),
+            _ => store.keep_records(records_with(3, None, 2)).await.unwrap(),
+        }
+        let store = with_derived_rows(&store, dir.path(), outdated);
+        assert_eq!(derived_rows(&store), Writes::new());
+        store.derive_missing().await.unwrap();
+        check_records(&store);
+        check_submissions(&store);
+    }
+}
+
+#[tokio::test]
+async fn a_snapshot_has_no_derived_rows_and_its_receiver_builds_them() {
+    let (dir, store) = temporary();
+    fill(&store, 0..40).await;
+    store
+        .keep_records(records_with(0, Some(1), 1))
+        .await
+        .unwrap();
+    let file = dir.path().join("snapshot");
+    store
+        .write_snapshot(&mut std::fs::File::create(&file).unwrap())
+        .unwrap();
+    let (_peer_dir, peer) = temporary();
+    peer.keep_records(records_with(1, Some(2), 1))
+        .await
+        .unwrap();
+    peer.import(&file).await.unwrap();
+    assert_eq!(derived_rows(&peer), Writes::new());
+    check_records(&peer);
+    let building = tokio::spawn(peer.clone().keep_deriving());
+    while !peer.shared.with(State::read).unwrap().has_times() {
+        tokio::time::sleep(STEP_PAUSE).await;
+    }
+    building.abort();
+    assert_eq!(
+        peer.contests_with_member("i0").unwrap(),
+        Some(vec!["c0".into()])
+    );
+    check_records(&peer);
+    check_submissions(&peer);
+}
+
+#[tokio::test]
+async fn attempts_are_read_singly_only_until_they_are_summarised() {
+    let (_dir, store) = temporary();
+    fill(&store, 0..1000).await;
+    let read = async |limit| {
+        let found = store
+            .attempts_of(&"tenant".into(), &"ada".into(), limit)
+            .unwrap();
+        // This commit follows that of the summaries.
+        store.build_step().await.unwrap();
+        (found.single_reads, found.is_incomplete)
+    };
+    assert_eq!(read(500).await, (500, true));
+    assert_eq!(read(500).await, (300, false));
+    assert_eq!(read(500).await, (0, false));
+    store
+        .log()
+        .append(vec![overridden(501, "d".to_owned())])
+        .await
+        .unwrap();
+    assert_eq!(read(500).await, (256, false));
+    assert_eq!(read(500).await, (0, false));
+    check_submissions(&store);
+
+    while store.delete_before(Timestamp(i64::MAX), 200).await > 0 {}
+    assert_eq!(
+        derived_rows(&store).len(),
+        2,
+        "only the tenant and the state remain"
+    );
+}
+
+#[tokio::test]
+async fn a_summary_that_was_read_before_an_amendment_is_refused() {
+    let (_dir, store) = temporary();
+    fill(&store, 0..40).await;
+    let amended = store.together(|| {
+        let log = store.log();
+        let amended = log
+            .append(vec![overridden(1, "d".to_owned())])
+            .now_or_never();
+        check_submissions(&store);
+        amended
+    });
+    assert!(amended.is_none());
+    store.build_step().await.unwrap();
+    assert_eq!(store.was_applied("d").unwrap(), Some(true));
+    check_submissions(&store);
+}
+
+#[tokio::test]
+async fn a_search_by_time_stops_at_the_last_row_that_is_late_enough() {
+    let (_dir, store) = temporary();
+    fill(&store, 0..1000).await;
+    let filter = Filter {
+        received: Some(Timestamp(998)..Timestamp(i64::MAX)),
+        ..Filter::default()
+    };
+    let page = store.list(&filter, None, 10).unwrap();
+    assert_eq!(page.items.len(), 2);
+    assert!(page.scanned < 8, "{}", page.scanned);
+}
+
+#[tokio::test]
+async fn derived_rows_keep_their_layout() {
+    let (_dir, store) = temporary();
+    fill(&store, 0..12).await;
+    store
+        .log()
+        .append(vec![overridden(1, "d".to_owned())])
+        .await
+        .unwrap();
+    check_submissions(&store);
+    store.build_step().await.unwrap();
+    let rows = derived_rows(&store);
+    let first_of = |section: Section| {
+        let mut later = rows.range(Table::Derived.key(&section.key(&[]))..);
+        later.next().and_then(|(_, value)| value.clone()).unwrap()
+    };
+    let state = State {
+        basis: Basis::default(),
+        epoch: 7,
+        ..decode(&first_of(Section::State)).unwrap()
+    };
+    golden::check("derived-state", &state);
+    golden::check(
+        "times",
+        &decode::<times::TimesRecord>(&first_of(Section::Times)).unwrap(),
+    );
+    golden::check(
+        "attempts",
+        &decode::<AttemptSummary>(&first_of(Section::Attempts)).unwrap(),
+    );
+}
