@@ -19,9 +19,13 @@ use judging::text::strip_bom;
 pub const MAX_BYTES: usize = 4 << 20;
 /// The most rows below the header.
 pub const MAX_ROWS: usize = 10_000;
+/// The same for a long list as text, which a command reads from a local file.
+const MAX_LIST_BYTES: usize = 32 << 20;
+const MAX_LIST_ROWS: usize = 200_000;
 const MAX_COLUMNS: usize = 200;
 /// The header must be among this many rows that are not blank.
 const TOP_ROWS: usize = 30;
+const WORKBOOK_START: &[u8] = b"PK\x03\x04";
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
@@ -120,14 +124,36 @@ impl Sheet {
         rule: Header,
         weight: impl Fn(&str) -> u32,
     ) -> Result<Self, SheetError> {
-        if bytes.len() > MAX_BYTES {
-            return Err(SheetError::TooMuch(MAX_BYTES, "bytes"));
+        Self::read_within(bytes, rule, weight, MAX_BYTES, MAX_ROWS)
+    }
+
+    /// Like [`Sheet::read`], with higher limits unless the file is a workbook.
+    ///
+    /// # Errors
+    /// [`SheetError`].
+    pub fn read_long_list(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+        if bytes.starts_with(WORKBOOK_START) {
+            return Self::read(bytes, weight);
         }
-        if bytes.starts_with(b"PK\x03\x04") {
+        Self::read_within(bytes, Header::Known, weight, MAX_LIST_BYTES, MAX_LIST_ROWS)
+    }
+
+    fn read_within(
+        bytes: &[u8],
+        rule: Header,
+        weight: impl Fn(&str) -> u32,
+        max_bytes: usize,
+        max_rows: usize,
+    ) -> Result<Self, SheetError> {
+        if bytes.len() > max_bytes {
+            return Err(SheetError::TooMuch(max_bytes, "bytes"));
+        }
+        if bytes.starts_with(WORKBOOK_START) {
             let has_header = |rows: &[Row]| Header::Known.find(rows, &weight).is_some();
             let (all, warning) = workbook::read(bytes, has_header)?;
             let header = rule.find(&all, &weight).ok_or(SheetError::NoHeader)?;
-            return Self::below(header, all.into_iter().map(Ok), warning)?.checked(rule, weight);
+            return Self::below(header, all.into_iter().map(Ok), warning, max_rows)?
+                .checked(rule, weight);
         }
         let (text, warning) = decode(bytes)?;
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
@@ -147,7 +173,7 @@ impl Sheet {
         });
         let best = candidates.max_by_key(|it| it.0);
         let ((.., Reverse((_, separator))), header) = best.ok_or(SheetError::NoHeader)?;
-        Self::below(header, rows(text, separator), warning)?.checked(rule, weight)
+        Self::below(header, rows(text, separator), warning, max_rows)?.checked(rule, weight)
     }
 
     /// Returns the number of columns, up to the last one that is not empty.
@@ -196,6 +222,7 @@ impl Sheet {
         header: Row,
         mut all: impl Iterator<Item = Result<Row, SheetError>>,
         warning: impl IntoIterator<Item = String>,
+        max_rows: usize,
     ) -> Result<Self, SheetError> {
         let (mut rows, mut warnings) = (Vec::new(), Vec::from_iter(warning));
         while let Some(row) = all.next().transpose()? {
@@ -215,8 +242,8 @@ impl Sheet {
                 warnings.extend(all.next().map(|_| warning));
                 break;
             }
-            if rows.len() > MAX_ROWS {
-                return Err(SheetError::TooMuch(MAX_ROWS, "rows"));
+            if rows.len() > max_rows {
+                return Err(SheetError::TooMuch(max_rows, "rows"));
             }
         }
         warnings.extend(stray_rows::remove(&mut rows));

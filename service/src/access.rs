@@ -11,6 +11,7 @@ pub mod accounts;
 pub mod admin_requests;
 pub(crate) mod aggregates;
 mod authentication;
+pub mod bulk_accounts;
 pub(crate) mod caller;
 pub mod feeds;
 pub mod importing;

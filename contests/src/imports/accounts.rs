@@ -161,9 +161,9 @@ fn read_sheet(bytes: &[u8]) -> Result<Sheet, SheetError> {
     let is_standard = |name: &str| is_among(name, &STANDARD);
     let is_known = |name: &str| is_standard(name) || is_among(name, &[LOGIN, PASSWORD]);
     let is_login = |name: &String| is_among(name, &[STANDARD_LOGIN]);
-    match Sheet::read(bytes, |name| is_standard(name).into()) {
+    match Sheet::read_long_list(bytes, |name| is_standard(name).into()) {
         Ok(sheet) if sheet.headings.iter().any(is_login) => Ok(sheet),
-        _ => Sheet::read(bytes, |name| is_known(name).into()),
+        _ => Sheet::read_long_list(bytes, |name| is_known(name).into()),
     }
 }
 

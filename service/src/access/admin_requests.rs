@@ -36,6 +36,10 @@ pub enum AdminRequest {
     /// Validates like `AddUser` but creates nothing.
     CheckUser(NewUser),
     AddUser(NewUser),
+    /// Like `CheckUser` for several. The response has a key or an error for each.
+    CheckUsers(Vec<NewUser>),
+    /// Creates all of these accounts, or none.
+    AddUsers(Vec<NewUser>),
     SetUser(String, NewRights),
     SetPassword(String, Option<Secret>),
     RemoveUser(String),
@@ -98,6 +102,8 @@ impl Access {
             }
             AdminRequest::CheckUser(new) => json!(self.check_user(by, new)?.key()),
             AdminRequest::AddUser(new) => json!(self.add_user(by, new).await?),
+            AdminRequest::CheckUsers(new) => json!(self.check_users(by, new)?),
+            AdminRequest::AddUsers(new) => json!(self.add_users(by, new).await?),
             AdminRequest::SetUser(login, new) => json!(self.set_user(by, &login, new).await?),
             AdminRequest::SetPassword(login, new) => {
                 json!(self.set_password(by, &login, new).await?)

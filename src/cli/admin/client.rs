@@ -100,6 +100,10 @@ impl AdminClient {
         if matches!(request, AdminRequest::Retention(_)) {
             install_guard(&self.config, store, SystemClock::shared())?;
         }
+        if matches!(request, AdminRequest::Users | AdminRequest::AddUsers(_)) {
+            // Each account is looked up in them. After a failure, that is only slower.
+            drop(self.runtime.block_on(store.derive_missing()));
+        }
         let answer = self.runtime.block_on(access.carry_out(request));
         answer.map_err(|refusal| anyhow::Error::msg(refusal.in_a_line()))
     }

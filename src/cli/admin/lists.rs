@@ -3,7 +3,7 @@
 //! **Invariants**: no account is created unless the whole list is valid. Each password is printed
 //! as soon as its account exists. Error messages never quote the file, which may contain passwords.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -16,12 +16,18 @@ use gavel_service::Role;
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::NewUser;
 use gavel_service::access::admin_requests::AdminRequest;
+use gavel_service::access::bulk_accounts::MAX_NEW_USERS;
+use serde_json::Value;
 
 use super::client::{AdminClient, ServerOptions};
 use super::show::text;
 use crate::cli::table::plain;
 
 const PRINTED: [&str; 5] = ["login", "password", "tenant", "role", "team"];
+/// The most passwords from the file in one request. Each takes about 20 ms to hash.
+const MAX_GIVEN_PASSWORDS: usize = 20;
+/// The most bytes of accounts in one request, which is half of what the server reads.
+const MAX_BATCH_BYTES: usize = 512 << 10;
 
 /// Creates the accounts listed in a file.
 pub(super) fn import(
@@ -41,16 +47,38 @@ pub(super) fn import(
     if !place.json {
         out.write_record(PRINTED)?;
     }
-    for user in users {
-        let made = client.ask(AdminRequest::AddUser(user))?;
-        if place.json {
-            anstream::println!("{made}");
-        } else {
-            out.write_record(PRINTED.map(|column| as_text(&text(&made[column])).into_owned()))?;
-            out.flush()?;
+    for batch in batches(&users) {
+        let made = client.ask(AdminRequest::AddUsers(batch.to_vec()))?;
+        for account in serde_json::from_value::<Vec<Value>>(made)? {
+            if place.json {
+                anstream::println!("{account}");
+            } else {
+                let cell = |column| as_text(&text(&account[column])).into_owned();
+                out.write_record(PRINTED.map(cell))?;
+            }
         }
+        out.flush()?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Divides accounts into requests. Accounts of different tenants with one name are kept apart.
+fn batches(mut users: &[NewUser]) -> impl Iterator<Item = &[NewUser]> {
+    std::iter::from_fn(move || {
+        let mut names = HashSet::new();
+        let mut passwords = 0;
+        let mut bytes = 0;
+        let fitting = users.iter().take(MAX_NEW_USERS).take_while(|user| {
+            passwords += usize::from(user.password.is_some());
+            bytes += serde_json::json!(user).to_string().len();
+            names.insert(user.name.rsplit('/').next())
+                && passwords <= MAX_GIVEN_PASSWORDS
+                && bytes <= MAX_BATCH_BYTES
+        });
+        let (batch, rest) = users.split_at_checked(fitting.count().max(1))?;
+        users = rest;
+        Some(batch)
+    })
 }
 
 fn checked(
@@ -58,7 +86,9 @@ fn checked(
     accounts: Vec<Account>,
     tenant: Option<&str>,
 ) -> anyhow::Result<Vec<NewUser>> {
-    let (mut users, mut keys, mut errors) = (Vec::new(), HashSet::new(), String::new());
+    let mut users = Vec::new();
+    let mut numbers = Vec::new();
+    let mut errors = BTreeMap::new();
     for (number, account) in (1..).zip(accounts) {
         if let Some(kind) = &account.role
             && is_unsupported_account_type(kind)
@@ -67,16 +97,31 @@ fn checked(
             anstream::eprintln!("warning: account {number} is left out: Gavel has no role {kind}");
             continue;
         }
-        let sound = user(account, tenant).and_then(|user| {
-            let key = client.ask(AdminRequest::CheckUser(user.clone()))?;
-            ensure!(keys.insert(key), "{} is listed twice", user.name);
-            Ok(user)
-        });
-        match sound {
-            Ok(user) => users.push(user),
-            Err(error) => errors += &format!("\n  account {number}: {error}"),
+        match user(account, tenant) {
+            Ok(user) => {
+                users.push(user);
+                numbers.push(number);
+            }
+            Err(error) => drop(errors.insert(number, error.to_string())),
         }
     }
+    let mut results: Vec<Result<String, String>> = Vec::new();
+    for batch in batches(&users) {
+        let checked = client.ask(AdminRequest::CheckUsers(batch.to_vec()))?;
+        results.append(&mut serde_json::from_value(checked)?);
+    }
+    let mut keys = HashSet::new();
+    for ((number, user), result) in numbers.into_iter().zip(&users).zip(results) {
+        let error = match result {
+            Ok(key) => (!keys.insert(key)).then(|| format!("{} is listed twice", user.name)),
+            Err(error) => Some(error),
+        };
+        errors.extend(error.map(|error| (number, error)));
+    }
+    let errors = errors
+        .iter()
+        .map(|(number, error)| format!("\n  account {number}: {error}"));
+    let errors = String::from_iter(errors);
     ensure!(errors.is_empty(), "no account was created:{errors}");
     for user in users
         .iter()

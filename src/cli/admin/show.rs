@@ -79,7 +79,10 @@ pub(super) fn answer(
         AdminRequest::RemoveFeed(user) => println!("the feed of {user} is removed"),
         AdminRequest::SetDisabled(login, true) => println!("{login} is disabled"),
         AdminRequest::SetDisabled(login, false) => println!("{login} is enabled"),
-        AdminRequest::CheckUser(_) | AdminRequest::UnknownTeams(_) => {}
+        AdminRequest::CheckUser(_)
+        | AdminRequest::CheckUsers(_)
+        | AdminRequest::AddUsers(_)
+        | AdminRequest::UnknownTeams(_) => {}
     }
     Ok(())
 }
