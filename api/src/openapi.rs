@@ -154,6 +154,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         users::list,
         users::progress,
         users::export,
+        users::export_tenant,
         users::erase,
         retention::read,
         retention::dry_run,

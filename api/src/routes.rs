@@ -276,6 +276,7 @@ fn of_rejudgings(all: &mut Routes) {
 fn of_user_data(all: &mut Routes) {
     all.add("GET /api/v1/progress", users::list);
     all.add("GET /api/v1/users/{user}/progress", users::progress);
+    all.add("GET /api/v1/export", users::export_tenant);
     all.add("GET /api/v1/users/{user}/export", users::export);
     all.add("POST /api/v1/users/{user}/erase", users::erase);
     all.add("GET /api/v1/admin/retention", retention::read);

@@ -1,5 +1,7 @@
 //! `gavel user`: shows the progress of users, and exports or erases their data.
 
+mod tenant_export;
+
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -42,6 +44,16 @@ pub(crate) enum Args {
         #[command(flatten)]
         place: Place,
     },
+    /// Writes all submissions of a tenant to a file, as JSON Lines
+    ExportAll {
+        /// The file, or - for standard output
+        file: PathBuf,
+        /// Continues a file that was cut off
+        #[arg(long)]
+        resume: bool,
+        #[command(flatten)]
+        place: Place,
+    },
     /// Erases a user's account, submissions, progress, questions and workspaces
     Erase {
         /// NAME or TENANT/NAME
@@ -80,6 +92,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             name, json, place, ..
         } => place.progress(name, json)?,
         Args::Export { name, file, place } => place.export(&name, &file)?,
+        Args::ExportAll {
+            file,
+            resume,
+            place,
+        } => place.export_tenant(&file, resume)?,
         Args::Erase { name, yes, place } => {
             ensure!(yes, "an erasure cannot be undone; add --yes to confirm it");
             place.erase(&name)?;
@@ -111,7 +128,7 @@ fn is_whole_export(path: &Path) -> io::Result<bool> {
 fn warn_if_incomplete(totals: &ProgressTotals) {
     if totals.incomplete {
         anstream::eprintln!(
-            "warning: {} has too many submissions; the oldest are not counted",
+            "warning: {} has results that are not counted yet; try again later",
             plain(&totals.user)
         );
     }

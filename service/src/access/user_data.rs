@@ -3,6 +3,7 @@
 
 mod erasing;
 mod exporting;
+mod exporting_tenants;
 mod finishing;
 mod of_tenants;
 mod progress;
@@ -18,6 +19,7 @@ use utoipa::IntoParams;
 
 pub use self::erasing::ErasureView;
 pub(super) use self::erasing::schedule_follow_up;
+pub use self::exporting_tenants::TenantExportQuery;
 pub use self::progress::{ProgressPage, ProgressQuery, ProgressTotals, UserProgressView};
 use crate::{Caller, Refusal, Role, Scope, Service};
 

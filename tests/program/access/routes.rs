@@ -115,6 +115,7 @@ GET /api/v1/decisions                                401  403  403  200  200  20
 POST /api/v1/decisions/{id}/undo                     401  403  403  404  404  404  404  403  404
 GET /api/v1/progress                                 401  403  403  403  200  200  404  200  200
 GET /api/v1/users/{user}/progress                    401  200  403  403  200  200  404  200  200
+GET /api/v1/export                                   401  403  403  403  403  200  200  403  200
 GET /api/v1/users/{user}/export                      401  200  403  403  403  200  404  403  200
 POST /api/v1/users/{user}/erase                      401  403  403  403  403  200  404  403  200
 GET /api/v1/admin/retention                          401  403  403  403  403  200  200  403  200

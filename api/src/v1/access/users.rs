@@ -2,11 +2,11 @@
 
 use actix_web::http::header::CONTENT_DISPOSITION;
 use actix_web::{HttpResponse, web};
-use futures_util::TryStreamExt;
-use gavel_service::Service;
+use futures_util::{Stream, TryStreamExt};
 use gavel_service::access::user_data::{
-    ErasureView, ProgressPage, ProgressQuery, TenantQuery, UserProgressView,
+    ErasureView, ProgressPage, ProgressQuery, TenantExportQuery, TenantQuery, UserProgressView,
 };
+use gavel_service::{Refusal, Service};
 
 use crate::error::{ApiError, ErrorBody};
 use crate::middleware::identity::Authenticated;
@@ -54,10 +54,28 @@ pub(crate) async fn export(
         .into_inner()
         .export_user(&caller, &user, &query)
         .await?;
-    Ok(HttpResponse::Ok()
+    Ok(download(lines))
+}
+
+/// Downloads the submissions of a tenant with their sources and verdicts, newest first.
+#[utoipa::path(get, path = "/api/v1/export", operation_id = "export_tenant", tag = "users",
+    params(TenantExportQuery),
+    responses((status = 200, body = String, content_type = "application/x-ndjson", description = "lines with `type`, `data` and `cursor`; the last has the type `end`"),
+        (status = 404, body = ErrorBody)))]
+pub(crate) async fn export_tenant(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    query: web::Query<TenantExportQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let lines = service.into_inner().export_tenant(&caller, &query).await?;
+    Ok(download(lines))
+}
+
+fn download(lines: impl Stream<Item = Result<String, Refusal>> + 'static) -> HttpResponse {
+    HttpResponse::Ok()
         .content_type("application/x-ndjson")
         .insert_header((CONTENT_DISPOSITION, "attachment; filename=\"export.jsonl\""))
-        .streaming(lines.map_ok(web::Bytes::from)))
+        .streaming(lines.map_ok(web::Bytes::from))
 }
 
 /// Erases a user's account, submissions, progress, questions and workspaces. It cannot be undone.

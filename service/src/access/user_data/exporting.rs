@@ -13,6 +13,7 @@ use judging::snippets::Snippet;
 use judging::submissions::Submission;
 use serde::Serialize;
 use serde_json::{Value, json};
+use store::SubmissionView;
 
 use super::TenantQuery;
 use crate::operations::audit;
@@ -21,7 +22,7 @@ use crate::submissions::views::lists::source_view;
 use crate::views::{Seen, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
-fn line(kind: &str, data: impl Serialize) -> String {
+pub(super) fn line(kind: &str, data: impl Serialize) -> String {
     format!("{}\n", json!({"type": kind, "data": data}))
 }
 
@@ -137,9 +138,21 @@ impl Service {
         } else {
             "submission"
         };
+        Ok(Some(line(
+            kind,
+            self.exported_view(found, submission).await?,
+        )))
+    }
+
+    /// Returns a submission as its author sees it, with what they have sent.
+    pub(super) async fn exported_view(
+        &self,
+        found: SubmissionView,
+        submission: Submission,
+    ) -> Result<Value, Refusal> {
         let view = self.shown(found, Audience::Owner).await?;
         let mut view = json!(Seen::by(Audience::Owner, view));
         add_content(&mut view, submission);
-        Ok(Some(line(kind, view)))
+        Ok(view)
     }
 }
