@@ -2,6 +2,7 @@
 
 mod accounts;
 mod authentication;
+mod bulk;
 mod claims;
 mod issuer;
 mod key_rotation;
@@ -9,6 +10,7 @@ mod limits;
 mod managing;
 mod nginx;
 mod opening;
+mod progress;
 mod routes;
 mod runs;
 mod socket_tokens;

@@ -1,6 +1,8 @@
 //! Walks the OpenAPI document, and tries each rule on each operation of a running server.
 //! `walk.txt` has the requests that fill the server, and the exceptions with their reasons.
 
+mod growth;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
@@ -18,6 +20,7 @@ struct Walk {
     ids: BTreeMap<String, String>,
     /// Each broken rule with its operation, and what happened.
     broken: BTreeMap<String, String>,
+    _receiver: Receiver,
 }
 
 struct Operation<'a> {
@@ -70,6 +73,26 @@ impl Operation<'_> {
 }
 
 impl Walk {
+    fn start() -> Self {
+        let settings = [
+            NO_CONTESTS,
+            "workspaces.repositories=contests",
+            "webhooks.allow=127.0.0.1",
+            "admission.user_bucket.burst=1000",
+        ];
+        let site = Site::open(&settings).closed();
+        let who = site.who("key add --role operator");
+        let receiver = Receiver::with(OK);
+        Self {
+            document: checked_document(&site, &who),
+            site,
+            who,
+            ids: BTreeMap::from([("receiver".to_owned(), receiver.url())]),
+            broken: BTreeMap::new(),
+            _receiver: receiver,
+        }
+    }
+
     /// Sends each write twice with one key.
     fn fill(&mut self) {
         for (index, line) in section("writes").iter().enumerate() {
@@ -79,14 +102,19 @@ impl Walk {
                 fields.remove("repeated");
             }
             assert_eq!(first, second, "{line}");
-            if let Some(time) = first["receivedAt"].as_str() {
-                self.ids.insert("time".to_owned(), time.to_owned());
-            }
-            if let Some(id) = first["id"].as_str() {
-                self.ids
-                    .entry(line.split([' ', '?']).nth(1).unwrap().to_owned())
-                    .or_insert(id.to_owned());
-            }
+            self.note_ids(&line, &first);
+        }
+    }
+
+    /// Remembers what a request has created.
+    fn note_ids(&mut self, request: &str, response: &Value) {
+        if let Some(time) = response["receivedAt"].as_str() {
+            self.ids.insert("time".to_owned(), time.to_owned());
+        }
+        if let Some(id) = response["id"].as_str() {
+            self.ids
+                .entry(request.split([' ', '?']).nth(1).unwrap().to_owned())
+                .or_insert(id.to_owned());
         }
     }
 
@@ -272,23 +300,8 @@ fn checked_document(site: &Site, who: &Caller) -> Value {
 
 #[test]
 fn every_operation_follows_the_rules() {
-    let settings = [
-        NO_CONTESTS,
-        "workspaces.repositories=contests",
-        "webhooks.allow=127.0.0.1",
-        "admission.user_bucket.burst=1000",
-    ];
-    let site = Site::open(&settings).closed();
-    let who = site.who("key add --role operator");
-    let document = checked_document(&site, &who);
-    let receiver = Receiver::with(OK);
-    let mut walk = Walk {
-        site,
-        who,
-        document: document.clone(),
-        ids: BTreeMap::from([("receiver".to_owned(), receiver.url())]),
-        broken: BTreeMap::new(),
-    };
+    let mut walk = Walk::start();
+    let document = walk.document.clone();
     walk.fill();
     for line in section("another user") {
         ok(&walk.site, &walk.who.with("x-gavel-user", "eve"), &line);
