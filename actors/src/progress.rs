@@ -299,7 +299,8 @@ impl<'a> Reader<'a> {
         let [first_scale, last_scale] = [group.judged.first, group.judged.last]
             .map(|judged_at| scale_at(group, judged_at, &mut self.outcomes));
         turning_points.any(|time| group.received.straddles(*time))
-            || tallies.any(|(_, tally)| tally.contest.is_none() && tally.last_at >= group.received.first)
+            || tallies
+                .any(|(_, tally)| tally.contest.is_none() && tally.last_at >= group.received.first)
             || first_scale != last_scale
     }
 

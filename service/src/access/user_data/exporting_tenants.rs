@@ -127,12 +127,12 @@ impl Export {
         if !self.owner.owns(&head.tenant, head.received_at) {
             return Ok(None);
         }
-        let stored = self.service.blocking(move |store| {
-            match store.is_erased(&head)? {
+        let stored = self
+            .service
+            .blocking(move |store| match store.is_erased(&head)? {
                 true => Ok(None),
                 false => store.submission(head.id),
-            }
-        });
+            });
         let Some(submission) = stored.await? else {
             return Ok(None);
         };

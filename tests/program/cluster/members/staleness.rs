@@ -105,7 +105,10 @@ fn a_lost_commit_is_restored_or_else_undone_whole_and_reported() {
     first.kill();
     fixture.wire().delete_queue(&fixture.topology.events());
 
-    second.start = second.start.clone().set("cluster.accept_missing_history=true");
+    second.start = second
+        .start
+        .clone()
+        .set("cluster.accept_missing_history=true");
     second.start_again();
     second.ready();
     edit(&second, "rival", &json!({"name": "Second"}));
