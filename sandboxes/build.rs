@@ -25,7 +25,10 @@ fn main() {
     let manifest = PathBuf::from(variable("CARGO_MANIFEST_DIR")).join("runner/Cargo.toml");
     let out = PathBuf::from(variable("OUT_DIR"));
     // Builds, clippy and rustdoc each have their own `OUT_DIR`. They share one nested build.
-    let shared = out.ancestors().take(4).find(|it| it.ends_with("build"));
+    let shared = out
+        .ancestors()
+        .take(4)
+        .find(|directory| directory.ends_with("build"));
     let target_directory = shared.unwrap_or(&out).join("gavel-runner-target");
     println!("cargo::rerun-if-changed=build.rs");
     // The workspace decides the runner's dependency versions and its release profile.

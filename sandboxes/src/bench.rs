@@ -234,7 +234,12 @@ async fn figure(
 }
 
 fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), BackendError> {
-    if outcome.stop == stop && (stop.is_some() || outcome.exit == Exit::Code(0)) {
+    let is_expected = match stop {
+        // The runner has killed the program, so its exit status says nothing.
+        Some(_) => outcome.stop == stop,
+        None => outcome.stop.is_none() && outcome.exit == Exit::Code(0),
+    };
+    if is_expected {
         return Ok(());
     }
     Err(BackendError::Lost(format!(

@@ -64,7 +64,9 @@ impl Crowding {
     ) {
         let enough = cpus.div_ceil(2);
         self.enough.store(enough, Relaxed);
-        let (mut was_crowded, mut before) = (false, (Instant::now(), others()));
+        let mut was_crowded = false;
+        let mut sampled_at = Instant::now();
+        let mut others_before = others();
         loop {
             let max_wait = if was_crowded {
                 tokio::time::sleep(POLL_INTERVAL).await;
@@ -73,15 +75,19 @@ impl Crowding {
                 POLL_INTERVAL
             };
             let has_filled = timeout(max_wait, self.filled.notified()).await.is_ok();
-            let now = (Instant::now(), others());
-            let used = now.1.saturating_sub(before.1);
-            let elsewhere =
-                (used.div_duration_f64(POLL_INTERVAL.max(now.0 - before.0)) - NOISE).ceil();
+            let now = Instant::now();
+            let others_now = others();
+            let used = others_now.saturating_sub(others_before);
+            // After an early wake-up, a shorter interval would exaggerate the load.
+            let interval = POLL_INTERVAL.max(now - sampled_at);
+            let elsewhere = (used.div_duration_f64(interval) - NOISE).ceil();
             let is_crowded = has_filled || self.busy.load(Relaxed) + elsewhere as usize >= enough;
             if is_crowded != was_crowded {
                 notify(is_crowded);
             }
-            (was_crowded, before) = (is_crowded, now);
+            was_crowded = is_crowded;
+            sampled_at = now;
+            others_before = others_now;
         }
     }
 }
@@ -103,7 +109,9 @@ mod tests {
         others: impl Fn() -> Duration + Send + 'static,
     ) -> impl AsyncFn(Duration) -> Vec<bool> {
         let (notify, changes) = std::sync::mpsc::channel();
-        tokio::spawn(crowding.watch(4, others, move |it| notify.send(it).unwrap()));
+        tokio::spawn(crowding.watch(4, others, move |is_crowded| {
+            notify.send(is_crowded).unwrap()
+        }));
         async move |span| {
             tokio::time::sleep(span).await;
             Vec::from_iter(changes.try_iter())

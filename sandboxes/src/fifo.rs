@@ -102,7 +102,7 @@ impl Fifo {
     #[must_use]
     pub fn was_changed(&self) -> bool {
         let metadata = self.handle.metadata();
-        metadata.is_ok_and(|it| it.permissions().mode() & MODE != MODE)
+        metadata.is_ok_and(|metadata| metadata.permissions().mode() & MODE != MODE)
     }
 }
 

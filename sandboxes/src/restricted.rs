@@ -65,15 +65,15 @@ impl RestrictedConfig {
         // A native root has copies of these.
         let patterns = catalogue
             .all()
-            .flat_map(|it| &it.host.paths)
+            .flat_map(|language| &language.host.paths)
             .map(String::as_str);
         for inside in patterns
             .chain(TABLES)
             .chain(SYSTEM_FILES)
-            .flat_map(|it| host.expand(it))
+            .flat_map(|pattern| host.expand(pattern))
         {
             if let Some(host) = host.resolve(&inside)
-                && !readable.iter().any(|it| host.starts_with(&it.host))
+                && !readable.iter().any(|bind| host.starts_with(&bind.host))
             {
                 readable.push(Bind {
                     is_directory: host.is_dir(),
@@ -93,7 +93,11 @@ impl RestrictedConfig {
         let Ok(host) = bind.host.canonicalize() else {
             return false;
         };
-        let is_closed = |it: &&Path| it.metadata().is_ok_and(|it| it.mode() & 1 == 0);
+        let is_closed = |directory: &&Path| {
+            directory
+                .metadata()
+                .is_ok_and(|metadata| metadata.mode() & 1 == 0)
+        };
         if rustix::process::geteuid().is_root()
             && let Some(closed) = host.ancestors().find(is_closed)
         {
@@ -181,8 +185,12 @@ fn directories(config: &RestrictedConfig) -> Result<Directories, BackendError> {
         ));
     }
     let text = |path: &Path| path.to_string_lossy().into_owned();
-    let readable: Vec<String> = config.readable.iter().map(|it| text(&it.host)).collect();
-    let is_moved = |it: &&Bind| it.inside.canonicalize().ok().as_ref() != Some(&it.host);
+    let readable: Vec<String> = config
+        .readable
+        .iter()
+        .map(|bind| text(&bind.host))
+        .collect();
+    let is_moved = |bind: &&Bind| bind.inside.canonicalize().ok().as_ref() != Some(&bind.host);
     let moved = config.readable.iter().filter(is_moved);
     let plan = Plan {
         prefix: "gavel-restricted-",
@@ -192,7 +200,9 @@ fn directories(config: &RestrictedConfig) -> Result<Directories, BackendError> {
             readable: readable.clone(),
             landlock_abi,
         }),
-        moved: moved.map(|it| (text(&it.inside), text(&it.host))).collect(),
+        moved: moved
+            .map(|bind| (text(&bind.inside), text(&bind.host)))
+            .collect(),
         work_bytes: config.work_bytes,
         work_files: config.work_files,
         huge_pages: config.huge_pages,
@@ -206,9 +216,9 @@ fn temporary_directory(readable: &[Bind]) -> Result<PathBuf, BackendError> {
         .canonicalize()
         .map_err(step("find the temporary directory"))?;
     let mount = rustix::fs::statvfs(&path);
-    let fault = if readable.iter().any(|it| path.starts_with(&it.host)) {
+    let fault = if readable.iter().any(|bind| path.starts_with(&bind.host)) {
         "can be read by all programs"
-    } else if mount.is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::NOEXEC)) {
+    } else if mount.is_ok_and(|mount| mount.f_flag.contains(StatVfsMountFlags::NOEXEC)) {
         "is mounted with noexec"
     } else {
         return Ok(path);

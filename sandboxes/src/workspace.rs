@@ -89,16 +89,16 @@ impl WorkspaceSandbox {
     /// Sets the limits for all programs and files together. Call this before starting the first
     /// program.
     pub fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), BackendError> {
-        self.remains()
-            .as_ref()
-            .map_or(Ok(()), |it| it.groups.limit(memory_bytes, processes))
+        self.remains().as_ref().map_or(Ok(()), |resources| {
+            resources.groups.limit(memory_bytes, processes)
+        })
     }
 
     /// Returns the resource usage so far.
     pub fn usage(&self) -> Usage {
         self.remains()
             .as_ref()
-            .map(|it| it.groups.usage())
+            .map(|resources| resources.groups.usage())
             .unwrap_or_default()
     }
 
@@ -106,17 +106,17 @@ impl WorkspaceSandbox {
     pub fn throttled_time(&self) -> Duration {
         self.remains()
             .as_ref()
-            .map(|it| it.site.throttling.total())
+            .map(|resources| resources.site.throttling.total())
             .unwrap_or_default()
     }
 
     /// Returns the time that the host has withheld. Call this at least once a second, because it
     /// also takes the samples.
     pub fn withheld(&self) -> Withheld {
-        let read = |it: &mut Resources| {
-            it.clock.read(|| {
-                let (used, threads) = it.groups.cpu_and_threads();
-                withheld::Sample::take(used, it.site.throttling.total(), &threads)
+        let read = |resources: &mut Resources| {
+            resources.clock.read(|| {
+                let (used, threads) = resources.groups.cpu_and_threads();
+                withheld::Sample::take(used, resources.site.throttling.total(), &threads)
             })
         };
         self.remains().as_mut().map(read).unwrap_or_default()

@@ -35,15 +35,15 @@ pub fn excerpt(text: &[u8], most: usize) -> Vec<u8> {
     let names_error = |at: &usize| {
         ERRORS
             .iter()
-            .any(|it| text[*at..].starts_with(it.as_bytes()))
+            .any(|word| text[*at..].starts_with(word.as_bytes()))
     };
     let (mut kept, last) = (Vec::new(), text.len() - 2 * quarter);
     // An early match may be a debug line, and is a part of the start anyway.
     let line = (quarter / 2..last).find(names_error).map_or(0, |at| {
         let earliest = at - quarter / 2;
         (earliest..at)
-            .rfind(|it| text[*it] == b'\n')
-            .map_or(floor(earliest), |it| it + 1)
+            .rfind(|index| text[*index] == b'\n')
+            .map_or(floor(earliest), |newline| newline + 1)
     });
     if line <= quarter {
         kept.extend([&text[..floor(2 * quarter)], GAP].concat());
@@ -101,7 +101,7 @@ mod tests {
                 let mut kept = Vec::new();
                 text.as_bytes()
                     .chunks(5000)
-                    .for_each(|it| gather(&mut kept, it, 1024));
+                    .for_each(|chunk| gather(&mut kept, chunk, 1024));
                 assert!(kept.len() < 800 << 10);
                 let short = String::from_utf8(finish(kept, 1024)).unwrap();
                 assert!(short.len() <= 1024 && (short == text) == (text.len() <= 1024));

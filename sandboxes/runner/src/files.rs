@@ -367,7 +367,7 @@ pub(crate) fn collect(
     let mut taken = Vec::new();
     let mut bytes = 0;
     walk(start.as_fd(), "", 0, bounds, &mut bytes, &mut taken)?;
-    taken.sort_by(|a, b| a.0.path.cmp(&b.0.path));
+    taken.sort_by(|(one, _), (other, _)| one.path.cmp(&other.path));
     Ok(taken)
 }
 

@@ -169,12 +169,12 @@ fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part>
     let number = |rule: &&Rule| u32::try_from(rule.call).expect("call numbers are small");
     let mut starts = std::collections::BTreeSet::from([0, X32_NUMBERS]);
     starts.extend(rules.iter().map(number).flat_map(|call| [call, call + 1]));
-    starts.extend(UNREVIEWED.iter().flat_map(|it| [it.start, it.end]));
+    starts.extend(UNREVIEWED.iter().flat_map(|range| [range.start, range.end]));
     let part = |from: u32| Part {
         from,
         steps: if from >= X32_NUMBERS {
             vec![step(RETURN, kill)]
-        } else if UNREVIEWED.iter().any(|it| it.contains(&from)) {
+        } else if UNREVIEWED.iter().any(|range| range.contains(&from)) {
             vec![verdict(Action::Enosys)]
         } else {
             decide(rules, from.into(), kernel, password)

@@ -113,7 +113,9 @@ impl Worker<'_> {
     pub(crate) fn fork(&mut self, run: &mut RunRequest, launch: &Launch) -> Step<Option<Forked>> {
         let is_candidate =
             run.fork_server.is_some() && !run.exempts_output && run.stdout == Output::Inline;
-        let is_wanted = is_candidate && (run.is_one_of_many || self.forking.has_had_candidate);
+        // Starting a parent pays off only if more than one run is forked from it.
+        let expects_more_runs = run.is_one_of_many || self.forking.has_had_candidate;
+        let is_wanted = is_candidate && expects_more_runs;
         self.forking.has_had_candidate |= is_candidate;
         if let Some(parent) = &self.forking.parent {
             let is_mismatch = is_wanted && !parent.suits(launch);
@@ -195,7 +197,8 @@ impl Worker<'_> {
                 self.forking.disabled = Some(NotForked::Failure);
                 self.drop_parent()?;
                 let reaped = sys::wait(pid, 0).step("reap the program")?;
-                reaped.ok_or_else(|| broken("reap the program"))?.1
+                let (_, status, _) = reaped.ok_or_else(|| broken("reap the program"))?;
+                status
             }
         };
         Ok(ProgramExit {

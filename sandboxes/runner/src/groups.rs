@@ -267,7 +267,9 @@ impl Group {
     ) -> Result<()> {
         // The remaining charge cannot exceed the last peak, so reading it is usually unnecessary.
         let stale = self.last_peak > STALE_BYTES && number(&self.files.usage)? > STALE_BYTES;
-        if !first && (!self.files.peak_resets || stale) {
+        // An earlier run must not count towards the peak memory of this one.
+        let would_inherit_usage = !self.files.peak_resets || stale;
+        if !first && would_inherit_usage {
             self.replace(parents)?;
         }
         if self.memory_limit != memory_bytes {

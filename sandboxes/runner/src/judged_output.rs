@@ -110,7 +110,8 @@ impl JudgedOutput {
     fn watch_named(&mut self, file: OwnedFd) -> Step<()> {
         let file = aside(file).step("keep a descriptor")?;
         let watched = Watched::new(file.as_raw_fd())?;
-        (self.name, self.named) = (None, Some((file, watched)));
+        self.name = None;
+        self.named = Some((file, watched));
         Ok(())
     }
 
@@ -123,7 +124,11 @@ impl JudgedOutput {
             self.watch_named(file)?;
         }
         let (mut written, mut read) = (0, 0);
-        for watched in self.stdout.iter().chain(self.named.iter().map(|it| &it.1)) {
+        for watched in self
+            .stdout
+            .iter()
+            .chain(self.named.iter().map(|(_, watched)| watched))
+        {
             let stat = sys::fstat(watched.file).step("measure the output")?;
             let bytes = stat.st_size.min(stat.st_blocks * 512).cast_unsigned();
             match (stat.st_atime, stat.st_atime_nsec) == watched.accessed {
@@ -167,7 +172,8 @@ impl JudgedOutput {
         limit: u64,
         here: Option<&OwnedFd>,
     ) -> Step<()> {
-        counters.memory_bytes += self.bytes(here)?.1;
+        let (_, read_back) = self.bytes(here)?;
+        counters.memory_bytes += read_back;
         counters.oom_kills = counters
             .oom_kills
             .max((counters.memory_bytes > limit).into());

@@ -18,8 +18,10 @@ pub(crate) struct LimitWatch {
     /// The CPU time per window below which a program is idle.
     idle_cpu: u64,
     cpu: u64,
-    /// The start of the idle window, and the CPU time at that point.
-    window: (u64, u64),
+    /// When the current idle window began.
+    window_start: u64,
+    /// The CPU time at that point.
+    cpu_at_window_start: u64,
 }
 
 impl LimitWatch {
@@ -34,7 +36,8 @@ impl LimitWatch {
             may_sleep: run.may_sleep || run.stdout.is_dialogue(),
             idle_cpu: IDLE_WINDOW_NS / asleep_part,
             cpu: 0,
-            window: (0, 0),
+            window_start: 0,
+            cpu_at_window_start: 0,
         }
     }
 
@@ -71,12 +74,14 @@ impl LimitWatch {
         if self.is_over(now) {
             return Some(Stopped::Wall);
         }
-        if self.may_sleep || now.saturating_sub(self.window.0) < IDLE_WINDOW_NS {
+        if self.may_sleep || now.saturating_sub(self.window_start) < IDLE_WINDOW_NS {
             return None;
         }
+        let cpu_in_window = cpu.saturating_sub(self.cpu_at_window_start);
         // A program may be idle until the elapsed time reaches its CPU limit.
-        let idle = cpu.saturating_sub(self.window.1) < self.idle_cpu && now >= self.cpu_limit;
-        self.window = (now, cpu);
-        idle.then_some(Stopped::Idle)
+        let is_idle = cpu_in_window < self.idle_cpu && now >= self.cpu_limit;
+        self.window_start = now;
+        self.cpu_at_window_start = cpu;
+        is_idle.then_some(Stopped::Idle)
     }
 }

@@ -102,9 +102,14 @@ pub(crate) fn in_child(open: impl FnOnce() -> Result<OwnedFd>) -> Result<OwnedFd
     let (ours, theirs) = sys::packet_pair()?;
     let child = sys::fork()?;
     if child == 0 {
-        let sent =
-            open().and_then(|it| handover::send(theirs.as_raw_fd(), b".", &[it.as_raw_fd()]));
-        sys::exit_now(sent.err().and_then(|it| it.raw_os_error()).unwrap_or(0));
+        let sent = open().and_then(|namespace| {
+            handover::send(theirs.as_raw_fd(), b".", &[namespace.as_raw_fd()])
+        });
+        sys::exit_now(
+            sent.err()
+                .and_then(|error| error.raw_os_error())
+                .unwrap_or(0),
+        );
     }
     drop(theirs);
     let (_, [opened, ..]) = handover::receive(ours.as_raw_fd(), &mut [0])?;
@@ -117,7 +122,7 @@ pub(crate) fn bring_up() -> Result<()> {
     let (socket, _) = sys::packet_pair()?;
     // SAFETY: `ifreq` is plain data for which zero is valid.
     let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
-    request.ifr_name[..2].copy_from_slice(&b"lo".map(|it| libc::c_char::from_ne_bytes([it])));
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(|byte| libc::c_char::from_ne_bytes([byte])));
     request.ifr_ifru.ifru_flags = libc::IFF_UP as libc::c_short;
     // SAFETY: the pointer is to a whole `ifreq`.
     sys::check(unsafe { libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS, &raw const request) })

@@ -121,7 +121,9 @@ pub(crate) fn parse_stat(pid: libc::pid_t, text: &str) -> Option<Process> {
     const TICK_NS: u64 = 10_000_000;
     // SAFETY: no pointers.
     let page_bytes = unsafe { libc::getauxval(libc::AT_PAGESZ) };
-    let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
+    // The name of a process may contain spaces and brackets.
+    let (_, after_name) = text.rsplit_once(')')?;
+    let fields: Vec<&str> = after_name.split_whitespace().collect();
     let number = |field: usize| {
         fields
             .get(field - 3)

@@ -42,7 +42,10 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
 fn build(plan: Plan, groups: Vec<OwnedFd>) -> Step<(Programs, ProcFiles, OwnedFd)> {
     // Programs inherit it: when the whole host runs out of memory, they are killed first.
     std::fs::write("/proc/self/oom_score_adj", "1000").step("set the OOM score")?;
-    let shares_user = plan.native.as_ref().is_some_and(|it| it.shares_user());
+    let shares_user = plan
+        .native
+        .as_ref()
+        .is_some_and(|isolation| isolation.shares_user());
     let proc_files = match plan.native {
         Some(isolation) => namespaces::enter(isolation, plan.uid)?,
         None => ProcFiles::default(),

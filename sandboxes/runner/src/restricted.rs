@@ -176,11 +176,14 @@ impl<'a> Restricted<'a> {
         let has_forked = |pid| {
             self.run.last_ns.len() > 1
                 || read_proc(self.proc, &format!("{pid}/task/{pid}/children"))
-                    .is_ok_and(|it| !it.is_empty())
+                    .is_ok_and(|children| !children.is_empty())
         };
-        self.run.threads > CROWD
-            || (sys::host_threads() > self.run.host_threads + 2
-                && self.run.group.is_some_and(has_forked))
+        if self.run.threads > CROWD {
+            return true;
+        }
+        // The host's count is cheap to read, but other programs raise it too.
+        let host_has_more_threads = sys::host_threads() > self.run.host_threads + 2;
+        host_has_more_threads && self.run.group.is_some_and(has_forked)
     }
 
     fn sample(&mut self) -> u64 {
@@ -188,7 +191,7 @@ impl<'a> Restricted<'a> {
             self.kill();
             return self.run.sampled_ns;
         };
-        self.run.threads = members.iter().map(|it| it.threads).sum();
+        self.run.threads = members.iter().map(|member| member.threads).sum();
         self.sample_memory(&members);
         if !self.run.is_out_of_memory() {
             self.run.is_full = !self.storage.fits_while_running(self.proc, &members);
@@ -205,7 +208,7 @@ impl<'a> Restricted<'a> {
             let input = run
                 .input
                 .as_ref()
-                .map(|it| member.mapped_input(self.proc, it));
+                .map(|input| member.mapped_input(self.proc, input));
             let (mapped, resident) = input.unwrap_or_default();
             run.mapped_input = run.mapped_input.max(mapped);
             let libraries = member
@@ -222,7 +225,7 @@ impl<'a> Restricted<'a> {
             total = files
                 + members
                     .iter()
-                    .map(|it| it.share_bytes(self.proc))
+                    .map(|member| member.share_bytes(self.proc))
                     .sum::<u64>();
         }
         // Between `vfork` and `exec`, the parent's memory appears twice, so one sample is no proof.
@@ -338,7 +341,10 @@ impl Usage {
     }
 
     fn count_cpu(&mut self, members: &[Member]) -> u64 {
-        let now = members.iter().map(|it| (it.pid, it.own_ns)).collect();
+        let now = members
+            .iter()
+            .map(|member| (member.pid, member.own_ns))
+            .collect();
         let last = std::mem::replace(&mut self.last_ns, now);
         let mut counted = self.reaped_ns;
         for member in members {

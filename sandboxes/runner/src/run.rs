@@ -202,7 +202,7 @@ impl Worker<'_> {
                 let again = reopen(self.own, file.as_raw_fd(), libc::O_RDONLY)
                     .step("open standard input")?;
                 awaited |= again.is_none();
-                again.iter().for_each(|it| self.preload(it));
+                again.iter().for_each(|file| self.preload(file));
                 Some(again.unwrap_or(file))
             }
         };
@@ -254,7 +254,7 @@ impl Worker<'_> {
     fn preload(&self, input: &OwnedFd) {
         let (null, input) = (self.null.as_raw_fd(), input.as_raw_fd());
         if matches!(self.jail, Jail::Native { .. })
-            && sys::fstat(input).is_ok_and(|it| it.st_size >= PRELOADED_BYTES)
+            && sys::fstat(input).is_ok_and(|stat| stat.st_size >= PRELOADED_BYTES)
         {
             let mut offset = 0;
             // SAFETY: the pointer is to a whole offset.

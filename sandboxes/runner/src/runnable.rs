@@ -92,8 +92,19 @@ fn threads(proc: &OwnedFd, processes: &[pid_t]) -> impl Iterator<Item = String> 
 
 /// Parses proc_pid_status(5). The kernel escapes line breaks in the name of a thread.
 fn parse_status(status: &str) -> Option<Runnable> {
-    let field = |name| Some(status.lines().find_map(|it| it.strip_prefix(name))?.trim());
-    let number = |name| field(name).and_then(|it| it.parse().ok()).unwrap_or(0);
+    let field = |name| {
+        Some(
+            status
+                .lines()
+                .find_map(|line| line.strip_prefix(name))?
+                .trim(),
+        )
+    };
+    let number = |name| {
+        field(name)
+            .and_then(|value| value.parse().ok())
+            .unwrap_or(0)
+    };
     match field("State:")?.chars().next()? {
         'R' => Some(Runnable::Ready(ReadyThread {
             id: number("Pid:"),

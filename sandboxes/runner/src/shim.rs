@@ -209,7 +209,10 @@ impl Shim {
                 continue;
             }
             let mut watched = vec![sys::readable(channel.raw())];
-            let workers = self.sandboxes.iter().map(|it| it.worker.channel.raw());
+            let workers = self
+                .sandboxes
+                .iter()
+                .map(|sandbox| sandbox.worker.channel.raw());
             watched.extend(workers.map(sys::readable));
             sys::poll(&mut watched, None)?;
             // Iterate backwards, so that `swap_remove` moves only entries that were already
@@ -387,7 +390,7 @@ impl Shim {
             kill_groups(&self.slot.proc).step("end the programs")?;
             kill_children(&self.slot.proc, &self.lasting()).step("end the programs")?;
             let _ = sys::open(base, libc::O_DIRECTORY)
-                .and_then(|it| files::remove_directory(&it, name));
+                .and_then(|directory| files::remove_directory(&directory, name));
         }
         if let Some(init) = sandbox.init {
             self.end_init(init, None)?;
@@ -437,8 +440,12 @@ impl Shim {
     /// Returns the children to keep: the processes of the other sandboxes and the idle worker.
     fn lasting(&self) -> Vec<libc::pid_t> {
         let sandboxes = self.sandboxes.iter();
-        let theirs =
-            sandboxes.flat_map(|it| [Some(it.worker.pid), it.init.as_ref().map(|init| init.pid)]);
+        let theirs = sandboxes.flat_map(|sandbox| {
+            [
+                Some(sandbox.worker.pid),
+                sandbox.init.as_ref().map(|init| init.pid),
+            ]
+        });
         let idle = self.idle.as_ref().map(|worker| worker.pid);
         theirs.chain([idle]).flatten().collect()
     }

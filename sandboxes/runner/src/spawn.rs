@@ -309,7 +309,7 @@ fn child(context: &Context<'_>) -> &'static str {
             return "enter its directory";
         }
     }
-    if let Some(Err(_)) = context.access.map(|it| it.enter(&launch.fifos)) {
+    if let Some(Err(_)) = context.access.map(|access| access.enter(&launch.fifos)) {
         return "load the Landlock rules";
     }
     if set_limits(&launch.limits).is_err() {

@@ -113,7 +113,7 @@ impl<'a> Worker<'a> {
         {
             self.supervisor
                 .waiting
-                .retain(|it| it.thread != call.thread);
+                .retain(|waiting| waiting.thread != call.thread);
             self.answer(run, call)?;
         }
         let began = sys::now_ns();
@@ -145,7 +145,10 @@ impl<'a> Worker<'a> {
             return Ok(Some(restricted::decide(sandbox, call)));
         }
         let rule = SUPERVISED.iter().find(|rule| rule.call == call.number);
-        let denied = Answer::Error(rule.and_then(|it| it.action.errno()).unwrap_or(libc::EPERM));
+        let denied = Answer::Error(
+            rule.and_then(|rule| rule.action.errno())
+                .unwrap_or(libc::EPERM),
+        );
         let (
             Policy::Runs,
             Jail::Native {
@@ -161,6 +164,7 @@ impl<'a> Worker<'a> {
         let in_container = matches!(first, First::Ourselves);
         Ok(Some(match call.number {
             libc::SYS_socket => {
+                // The steps have side effects, so each runs only if the one before has succeeded.
                 let is_allowed = allows_socket(call.int(0), call.int(1), call.int(2))
                     && (in_container || self.supervisor.loopback.claim())
                     && group.limit_socket_buffers(parents).is_ok();

@@ -61,7 +61,8 @@ fn take_matching(directory: &OwnedFd, pattern: &FileWanted) -> Step<Vec<(FileTak
     let (mut taken, mut room) = (Vec::new(), pattern.most_bytes);
     for name in found.into_iter().take(MAX_MATCHES) {
         let flags = libc::O_PATH | libc::O_NOFOLLOW;
-        let probe = sys::c(&name).and_then(|it| sys::openat(directory.as_raw_fd(), &it, flags, 0));
+        let probe =
+            sys::c(&name).and_then(|name| sys::openat(directory.as_raw_fd(), &name, flags, 0));
         let probe = permitted(probe, "stat a file")?;
         let stat = sys::fstat(probe.as_raw_fd()).step("stat a file")?;
         let len = stat.st_size.cast_unsigned();

@@ -15,20 +15,27 @@ use crate::{files, sys};
 /// Seconds and nanoseconds.
 type Moment = (i64, i64);
 
+/// The timestamps of a directory that a program can change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Times {
+    changed: Moment,
+    accessed: Moment,
+}
+
 /// The recorded timestamps of one work directory.
 pub(crate) struct Untouched {
     /// The ctime and atime when the directory was last known to be empty and reset.
-    seen: Option<(Moment, Moment)>,
+    seen: Option<Times>,
     /// When the first program after that started.
     since: Option<Moment>,
 }
 
-fn look(directory: RawFd) -> Result<(Moment, Moment)> {
+fn look(directory: RawFd) -> Result<Times> {
     let stat = sys::fstat(directory)?;
-    Ok((
-        (stat.st_ctime, stat.st_ctime_nsec),
-        (stat.st_atime, stat.st_atime_nsec),
-    ))
+    Ok(Times {
+        changed: (stat.st_ctime, stat.st_ctime_nsec),
+        accessed: (stat.st_atime, stat.st_atime_nsec),
+    })
 }
 
 impl Untouched {
@@ -64,7 +71,7 @@ impl Untouched {
         let (Some(seen), Some(since)) = (self.seen, self.since) else {
             return Ok(false);
         };
-        let holds = seen.0 < since && look(directory)? == seen;
+        let holds = seen.changed < since && look(directory)? == seen;
         if holds {
             self.since = None;
         }

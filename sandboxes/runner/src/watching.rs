@@ -138,8 +138,9 @@ impl Worker<'_> {
         watched: &mut [libc::pollfd; 7],
     ) -> Step<()> {
         // The next wait may not poll, and receiving a call that is not there would block.
-        let [_, errors, host, _, _, calls, pipe] =
-            watched.each_mut().map(|it| std::mem::take(&mut it.revents));
+        let [_, errors, host, _, _, calls, pipe] = watched
+            .each_mut()
+            .map(|polled| std::mem::take(&mut polled.revents));
         if errors != 0 {
             self.stderr.drain().step("read standard error")?;
         }
@@ -225,7 +226,9 @@ impl Worker<'_> {
         charged: u64,
     ) -> Step<()> {
         let Watch { clock, limits, .. } = watch;
-        let is_pulse_due = output.dialogue().is_some_and(|it| it.next_in(now) == 0);
+        let is_pulse_due = output
+            .dialogue()
+            .is_some_and(|dialogue| dialogue.next_in(now) == 0);
         if is_pulse_due || limits.is_reached(clock.counted_ns(now), clock.used_ns(charged)) {
             clock.cap_cpu(charged, self.ask_host_cpu()?);
             // Input may have arrived before the answer.

@@ -276,7 +276,7 @@ impl RunClock {
         let Some(total) = self.cpu.and_then(read) else {
             return gap;
         };
-        let idle = self.idle.map_or(gap, |it| total.saturating_sub(it));
+        let idle = self.idle.map_or(gap, |idle| total.saturating_sub(idle));
         // What rounding to ticks adds to this gap is carried over to the next.
         self.idle = Some(total - idle.saturating_sub(gap).min(TICK_NS));
         idle.min(gap)
@@ -317,7 +317,7 @@ impl CpuReading {
 
     /// Returns the nanoseconds in which the CPU has computed.
     pub(crate) fn work_since(self, earlier: Self) -> u64 {
-        let unused = |it: Self| it.idle_ns + it.disk_ns + it.stolen_ns;
+        let unused = |reading: Self| reading.idle_ns + reading.disk_ns + reading.stolen_ns;
         (self.at - earlier.at).saturating_sub(unused(self).saturating_sub(unused(earlier)))
     }
 }

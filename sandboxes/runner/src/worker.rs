@@ -292,7 +292,8 @@ impl Worker<'_> {
         let (number, keep_work) = (run.number, run.keep_work);
         let attached = run.stdout == Output::Attached;
         let result = self.run(run, descriptors).map(Box::new);
-        let is_long = |it: &Measured| !attached && it.stdout_bytes > INLINE_OUTPUT_BYTES;
+        let is_long =
+            |measured: &Measured| !attached && measured.stdout_bytes > INLINE_OUTPUT_BYTES;
         let long = result.as_deref().is_ok_and(is_long);
         let output = match &result {
             Ok(measured) if attached && measured.stdout_bytes > 0 => Some(Enclosed {

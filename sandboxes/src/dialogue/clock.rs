@@ -123,8 +123,12 @@ impl DialogueClock {
         let (ended, running): (Vec<_>, Vec<_>) = meters
             .into_iter()
             .map(Meter::readings)
-            .partition(|it| it.has_ended);
-        if running.is_empty() || running.iter().any(|it| it.latest.wall <= it.counted.wall) {
+            .partition(|readings| readings.has_ended);
+        if running.is_empty()
+            || running
+                .iter()
+                .any(|readings| readings.latest.wall <= readings.counted.wall)
+        {
             return Ok(None);
         }
         let (count, mut wall, mut cpu) = (running.len() as u32, Duration::ZERO, Duration::ZERO);
@@ -145,7 +149,11 @@ impl DialogueClock {
         }
         let passed = wall - withheld;
         for mut readings in ended {
-            readings.ended_for = Some(readings.ended_for.map_or(Duration::ZERO, |it| it + passed));
+            readings.ended_for = Some(
+                readings
+                    .ended_for
+                    .map_or(Duration::ZERO, |ended_for| ended_for + passed),
+            );
         }
         Ok(Some(passed))
     }
@@ -158,7 +166,7 @@ mod tests {
     /// Takes a step after two readings of wall, CPU and withheld time, in milliseconds.
     fn step(readings: [[u64; 3]; 2]) -> Result<Option<u128>, BackendError> {
         let meters = readings.map(|times| {
-            let [wall_ns, cpu_ns, withheld_ns] = times.map(|it| it * 1_000_000);
+            let [wall_ns, cpu_ns, withheld_ns] = times.map(|millis| millis * 1_000_000);
             let meter = Meter::default();
             meter.note(Pulse {
                 number: 1,
@@ -171,7 +179,7 @@ mod tests {
             meter
         });
         let passed = DialogueClock::new(Duration::from_secs(2)).step(&meters)?;
-        Ok(passed.map(|it| it.as_millis()))
+        Ok(passed.map(|passed| passed.as_millis()))
     }
 
     #[test]

@@ -62,8 +62,9 @@ impl Record {
             && let Some(dropped) = self.tail.pop_front()
         {
             self.tail_bytes -= dropped.bytes.len() + ENTRY_BYTES;
-            self.left_out.0 += 1;
-            self.left_out.1 += dropped.bytes.len() as u64;
+            let (messages, bytes) = &mut self.left_out;
+            *messages += 1;
+            *bytes += dropped.bytes.len() as u64;
         }
     }
 }

@@ -31,7 +31,10 @@ pub(crate) struct Containers {
 }
 
 /// A workspace container. Dropping it removes the container, which blocks.
-pub(crate) struct Container(Arc<Containers>, String);
+pub(crate) struct Container {
+    owner: Arc<Containers>,
+    id: String,
+}
 
 impl Containers {
     /// Connects to Docker and removes the resources of dead instances. Blocks.
@@ -77,11 +80,11 @@ impl Containers {
                 .create_container(None::<CreateContainerOptions>, body)
                 .await
         })?;
-        let container = Container(
-            Arc::clone(self),
-            made.map_err(failed("create the container"))?.id,
-        );
-        let (docker, id) = (self.engine.docker().clone(), container.1.clone());
+        let container = Container {
+            owner: Arc::clone(self),
+            id: made.map_err(failed("create the container"))?.id,
+        };
+        let (docker, id) = (self.engine.docker().clone(), container.id.clone());
         let started = self.engine.wait(DEADLINE, async move {
             docker
                 .start_container(&id, None::<StartContainerOptions>)
@@ -96,20 +99,15 @@ impl Containers {
             )?;
             listener.accept()
         };
-        Ok((
-            container,
-            accept()
-                .map_err(step("accept the container's connection"))?
-                .0
-                .into(),
-        ))
+        let (connection, _) = accept().map_err(step("accept the container's connection"))?;
+        Ok((container, connection.into()))
     }
 
     fn plan(&self, image: &str, uid: u32, socket: &Path, binds: &[Bind]) -> ContainerCreateBody {
         let runner = self.directory.join("runner");
         let mounts = binds
             .iter()
-            .map(|it| (&*it.host, &*it.inside))
+            .map(|bind| (&*bind.host, &*bind.inside))
             .chain([(&*runner, Path::new(RUNNER)), (socket, Path::new(SOCKET))]);
         let host = HostConfig {
             runtime: Some("runc".to_owned()),
@@ -117,12 +115,17 @@ impl Containers {
             cgroupns_mode: Some(HostConfigCgroupnsModeEnum::HOST),
             readonly_rootfs: Some(true),
             auto_remove: Some(true),
-            masked_paths: Some(masked().into_iter().filter(|it| it != "/dev/pts").collect()),
+            masked_paths: Some(
+                masked()
+                    .into_iter()
+                    .filter(|path| path != "/dev/pts")
+                    .collect(),
+            ),
             tmpfs: Some(
                 ["/tmp", WORK]
-                    .map(|it| {
+                    .map(|path| {
                         (
-                            it.to_owned(),
+                            path.to_owned(),
                             format!("rw,exec,nosuid,nodev,mode=700,uid={uid},gid={uid}"),
                         )
                     })
@@ -156,16 +159,16 @@ impl Containers {
 
 impl Drop for Container {
     fn drop(&mut self) {
-        let (docker, id) = (self.0.engine.docker().clone(), self.1.clone());
+        let (docker, id) = (self.owner.engine.docker().clone(), self.id.clone());
         if let Err(error) = self
-            .0
+            .owner
             .engine
             .wait(DEADLINE, async move {
                 instance::remove_container(&docker, &id).await
             })
             .flatten()
         {
-            tracing::warn!(%error, container = self.1, "failed to remove a container; Docker will remove it when it exits");
+            tracing::warn!(%error, container = self.id, "failed to remove a container; Docker will remove it when it exits");
         }
     }
 }

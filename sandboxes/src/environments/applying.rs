@@ -33,7 +33,8 @@ impl Language {
     /// Returns the id of the language that an environment is for, or else the language's own id.
     #[must_use]
     pub fn base_id(&self) -> &str {
-        self.as_environment().map_or(&self.id, |it| &it.language)
+        self.as_environment()
+            .map_or(&self.id, |recipe| &recipe.language)
     }
 
     /// Whether the default environment of `base` is meant for this language too.
@@ -41,7 +42,11 @@ impl Language {
         let mut related = self.ancestors.iter().chain(&self.environment_like);
         let mut programs = self.programs.iter();
         related.any(|id| *id == base.id)
-            && programs.all(|(name, paths)| base.programs.get(name).is_none_or(|it| it == paths))
+            && programs.all(|(name, paths)| {
+                base.programs
+                    .get(name)
+                    .is_none_or(|base_paths| base_paths == paths)
+            })
     }
 }
 
@@ -64,7 +69,7 @@ pub(crate) fn offer(
         let applied = apply(base, &recipe, &build, host);
         if recipe.default {
             offered.insert(base.id.clone(), Arc::new(applied.clone()));
-            for other in definitions.values().filter(|it| it.follows(base)) {
+            for other in definitions.values().filter(|other| other.follows(base)) {
                 let follower = apply(other, &recipe, &build, host);
                 if offered[&other.id].environment.is_none() && !loses_library(&follower, &build) {
                     offered.insert(other.id.clone(), Arc::new(follower));
@@ -153,7 +158,7 @@ fn places_of(language: &Language, path: &str) -> Vec<String> {
         .iter()
         .filter_map(|(host, own)| Some(format!("{own}{}", path.split_once(host)?.1)));
     let mounts = language.host.mounts.iter();
-    let mounted = mounts.filter_map(|it| Some(path.strip_prefix(&it.inside)?.to_owned()));
+    let mounted = mounts.filter_map(|mount| Some(path.strip_prefix(&mount.inside)?.to_owned()));
     usual.chain(mounted).collect()
 }
 
@@ -161,7 +166,7 @@ fn places_of(language: &Language, path: &str) -> Vec<String> {
 fn set_variable(all: &mut Vec<String>, variable: &str, root: &str) {
     let variable = variable.replace("{root}", root);
     let name = variable.split_inclusive('=').next().unwrap_or_default();
-    match all.iter_mut().find(|it| it.starts_with(name)) {
+    match all.iter_mut().find(|variable| variable.starts_with(name)) {
         Some(old) if name.ends_with("PATH=") => *old = format!("{variable}:{}", &old[name.len()..]),
         Some(old) => *old = variable,
         None => all.push(variable),
@@ -170,10 +175,10 @@ fn set_variable(all: &mut Vec<String>, variable: &str, root: &str) {
 
 /// Appends to the class path of a command. A compiler without one gets it before its `-d`.
 fn extend_class_path(args: &mut Vec<String>, jars: &str) {
-    let flag = args.iter().rposition(|it| it == "-cp");
+    let flag = args.iter().rposition(|arg| arg == "-cp");
     if let Some(value) = flag.and_then(|at| args.get_mut(at + 1)) {
         *value = format!("{value}:{jars}");
-    } else if let Some(at) = args.iter().position(|it| it == "-d") {
+    } else if let Some(at) = args.iter().position(|arg| arg == "-d") {
         args.splice(at..at, ["-cp".to_owned(), jars.to_owned()]);
     }
 }

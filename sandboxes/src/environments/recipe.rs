@@ -117,9 +117,15 @@ impl Recipe {
     #[must_use]
     pub fn digest(&self) -> String {
         let locked = self.locked.as_ref();
-        let parts = locked.map(|it| {
-            let files = Vec::from_iter(it.jar_hashes.iter().chain(&it.header_hashes));
-            (&it.path_hash, &it.conda, &it.pip, &it.npm, files)
+        let parts = locked.map(|locked| {
+            let files = Vec::from_iter(locked.jar_hashes.iter().chain(&locked.header_hashes));
+            (
+                &locked.path_hash,
+                &locked.conda,
+                &locked.pip,
+                &locked.npm,
+                files,
+            )
         });
         let text = serde_json::json!([parts, self.variables]).to_string();
         blake3::hash(text.as_bytes()).to_hex()[..8].to_owned()
@@ -132,7 +138,7 @@ impl Recipe {
     pub fn check(&self) -> Result<(), String> {
         self.check_selectors()?;
         let lists = [&self.conda, &self.pip, &self.npm, &self.jar, &self.headers];
-        if lists.iter().all(|it| it.is_empty()) && self.path.is_none() {
+        if lists.iter().all(|list| list.is_empty()) && self.path.is_none() {
             return Err(
                 "nothing to install: give --pip, --npm, --jar, --headers, --conda or --path".into(),
             );
@@ -140,15 +146,22 @@ impl Recipe {
         if self.path.is_some() && !self.conda.is_empty() {
             return Err("path and conda cannot be combined".into());
         }
-        let locked = self.locked.iter().flat_map(|it| [&it.conda, &it.pip]);
+        let locked = self
+            .locked
+            .iter()
+            .flat_map(|locked| [&locked.conda, &locked.pip]);
         for list in lists.into_iter().chain(locked).chain([&self.variables]) {
             if list.len() > MAX_ITEMS {
                 return Err(format!("a list may have at most {MAX_ITEMS} items"));
             }
             list.iter().try_for_each(|item| check_item(item))?;
         }
-        let is_variable = |it: &String| it.find('=').is_some_and(|at| at > 0);
-        if let Some(wrong) = self.variables.iter().find(|it| !is_variable(it)) {
+        let is_variable = |text: &String| text.find('=').is_some_and(|at| at > 0);
+        if let Some(wrong) = self
+            .variables
+            .iter()
+            .find(|variable| !is_variable(variable))
+        {
             return Err(format!(
                 "the variable {wrong:?} must have the form NAME=value"
             ));
@@ -168,7 +181,7 @@ impl Recipe {
             return Err("give at most 32 Judge0 ids, other than 0, 43, 44 and 89".into());
         }
         let is_version = |text: &String| {
-            text.split('.').count() == 3 && text.split('.').all(|it| it.parse::<u32>().is_ok())
+            text.split('.').count() == 3 && text.split('.').all(|part| part.parse::<u32>().is_ok())
         };
         match self.piston_version.iter().all(is_version) {
             true => Ok(()),
@@ -178,8 +191,11 @@ impl Recipe {
 }
 
 fn check_item(item: &str) -> Result<(), String> {
-    let authority = item.split_once("://").and_then(|it| it.1.split('/').next());
-    if authority.is_some_and(|it| it.contains('@') && !it.starts_with("git@")) {
+    let authority = item
+        .split_once("://")
+        .and_then(|(_, rest)| rest.split('/').next());
+    if authority.is_some_and(|authority| authority.contains('@') && !authority.starts_with("git@"))
+    {
         return Err("a URL has credentials, which programs could read; remove them".into());
     }
     let is_line = (1..=MAX_ITEM_BYTES).contains(&item.len()) && !item.contains(char::is_control);

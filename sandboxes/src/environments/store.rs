@@ -103,7 +103,7 @@ impl EnvironmentStore {
     /// Fails if it is unreadable, damaged or from a later version. The message names the file.
     pub fn read(&self) -> io::Result<Index> {
         let path = self.directory.join(INDEX);
-        read_index(&path).map_err(|it| io::Error::other(format!("{}: {it}", path.display())))
+        read_index(&path).map_err(|error| io::Error::other(format!("{}: {error}", path.display())))
     }
 
     /// Whether the index has been replaced since `index` was read.
@@ -161,10 +161,10 @@ impl EnvironmentStore {
         let listed = self.read()?.environments;
         for entry in fs::read_dir(self.builds())? {
             let name = entry?.file_name();
-            let mut builds = listed.iter().flat_map(|it| &it.build);
+            let mut builds = listed.iter().flat_map(|environment| &environment.build);
             let lock = self.directory.join("locks").join(&name);
-            if !builds.any(|it| name == it.directory.as_str())
-                && File::open(&lock).is_ok_and(|it| it.try_lock().is_ok())
+            if !builds.any(|build| name == build.directory.as_str())
+                && File::open(&lock).is_ok_and(|file| file.try_lock().is_ok())
             {
                 fs::remove_dir_all(self.builds().join(name))?;
                 fs::remove_file(lock)?;

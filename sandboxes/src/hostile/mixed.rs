@@ -208,12 +208,12 @@ impl Mixed<'_> {
         for round in 0..QUIET_RUNS * HONEST.len() {
             let kinds = [round % HONEST.len(), (round * 3 + 1) % HONEST.len()];
             let [one, other] = self.suites;
-            let judged = tokio::join!(
+            let (first, second) = tokio::join!(
                 HONEST[kinds[0]].judge(one, &plans[kinds[0]]),
                 HONEST[kinds[1]].judge(other, &plans[kinds[1]])
             );
-            tally.honest(kinds[0], judged.0);
-            tally.honest(kinds[1], judged.1);
+            tally.honest(kinds[0], first);
+            tally.honest(kinds[1], second);
         }
     }
 

@@ -139,8 +139,9 @@ pub(super) fn processes(uid: u32) -> Vec<String> {
         .into_iter()
         .filter_map(|path| fs::read_to_string(path.join("status")).ok());
     // The runner of a restricted sandbox has that user too.
-    let is_runner =
-        |it: &str| it.starts_with("Name:\tgavel-shim\n") || it.starts_with("Name:\tgavel-worker\n");
+    let is_runner = |status: &str| {
+        status.starts_with("Name:\tgavel-shim\n") || status.starts_with("Name:\tgavel-worker\n")
+    };
     let ours = statuses.filter(|status| is_ours(status) && !is_runner(status));
     ours.map(|status| status.lines().take(3).collect::<Vec<_>>().join(", "))
         .collect()

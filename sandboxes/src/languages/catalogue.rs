@@ -116,7 +116,7 @@ impl Catalogue {
         let mut files: Vec<(String, Language)> = Vec::new();
         for (index, parsed) in all.iter().enumerate() {
             let file = parsed.file.clone();
-            if index < bundled && all.iter().skip(bundled).any(|it| it.file == file) {
+            if index < bundled && all.iter().skip(bundled).any(|other| other.file == file) {
                 continue;
             }
             let merged = extending::resolve(&all, index, bundled.min(all.len()));
@@ -213,8 +213,8 @@ impl Catalogue {
         };
         let (hidden, usable): (Vec<_>, Vec<_>) = all
             .iter()
-            .partition(|it| self.names.contains_key(&it.recipe.name));
-        for name in hidden.iter().map(|it| &it.recipe.name) {
+            .partition(|environment| self.names.contains_key(&environment.recipe.name));
+        for name in hidden.iter().map(|environment| &environment.recipe.name) {
             tracing::warn!(
                 name,
                 "skipped an environment that has the name of a language"
@@ -223,7 +223,12 @@ impl Catalogue {
         let host = Host::this().with_environments(Some(store));
         let mut offered = environments::offer(&self.languages, &usable, &host);
         for (id, language) in &mut offered {
-            let recipe = |it: &Language| it.environment.as_ref().map(|it| Arc::clone(&it.recipe));
+            let recipe = |language: &Language| {
+                language
+                    .environment
+                    .as_ref()
+                    .map(|environment| Arc::clone(&environment.recipe))
+            };
             if let Some(old) = revisions.latest().get(id)
                 && old.digest == language.digest
                 && recipe(old) == recipe(language)
@@ -240,7 +245,7 @@ impl Catalogue {
     #[must_use]
     pub fn environment_among(&self, allowed: &[String], language: &str) -> Option<&Arc<Language>> {
         let mut allowed = allowed.iter().filter_map(|name| self.get(name));
-        if allowed.clone().any(|it| it.id == language) {
+        if allowed.clone().any(|candidate| candidate.id == language) {
             return None;
         }
         let like = self.get(language)?;
@@ -248,10 +253,11 @@ impl Catalogue {
         let like = like
             .environment_like
             .as_ref()
-            .filter(|it| like.prefer_over.contains(it));
-        allowed.find(|it| {
-            let recipe = it.as_environment();
-            recipe.is_some_and(|it| it.language == language || Some(&it.language) == like)
+            .filter(|other| like.prefer_over.contains(other));
+        allowed.find(|candidate| {
+            let recipe = candidate.as_environment();
+            recipe
+                .is_some_and(|recipe| recipe.language == language || Some(&recipe.language) == like)
         })
     }
 
@@ -263,7 +269,11 @@ impl Catalogue {
     pub fn keep_only<'a>(&mut self, names: &'a [String]) -> Result<(), &'a String> {
         let ids: Vec<String> = names
             .iter()
-            .map(|name| self.get(name).map(|it| it.id.clone()).ok_or(name))
+            .map(|name| {
+                self.get(name)
+                    .map(|language| language.id.clone())
+                    .ok_or(name)
+            })
             .collect::<Result<_, _>>()?;
         self.languages
             .retain(|id, language| language.internal || ids.contains(id));
@@ -293,7 +303,7 @@ impl Catalogue {
 fn share_function_templates(files: &mut [(String, Language)]) {
     let own = files
         .iter()
-        .map(|(_, it)| (it.id.clone(), it.function.clone()));
+        .map(|(_, language)| (language.id.clone(), language.function.clone()));
     let own = BTreeMap::from_iter(own);
     for (file, language) in files {
         if let (None, Some(other)) = (&language.function, &language.function_like) {

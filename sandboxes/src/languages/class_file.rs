@@ -35,7 +35,7 @@ struct Class {
 pub(super) fn main_classes<'a>(files: impl Iterator<Item = &'a [u8]>) -> Vec<(String, Main)> {
     let classes: BTreeMap<_, _> = files
         .filter_map(parse)
-        .map(|it| (it.name.clone(), it))
+        .map(|class| (class.name.clone(), class))
         .collect();
     let main_of = |class: &Class| match class.main {
         Some(Main::Instance) | None if class.is_abstract => None,
@@ -44,7 +44,7 @@ pub(super) fn main_classes<'a>(files: impl Iterator<Item = &'a [u8]>) -> Vec<(St
     };
     classes
         .values()
-        .filter_map(|it| Some((it.name.clone(), main_of(it)?)))
+        .filter_map(|class| Some((class.name.clone(), main_of(class)?)))
         .collect()
 }
 
@@ -89,7 +89,7 @@ fn parse(bytes: &[u8]) -> Option<Class> {
         if pool.text(name) == Some(b"main") {
             mains.extend(
                 pool.text(descriptor)
-                    .and_then(|it| kind_of_main(flags, it, version)),
+                    .and_then(|descriptor| kind_of_main(flags, descriptor, version)),
             );
         }
     })?;
@@ -106,8 +106,10 @@ fn kind_of_main(flags: u16, descriptor: &[u8], version: u16) -> Option<Main> {
     if takes_arguments && flags & (PUBLIC | STATIC) == PUBLIC | STATIC {
         return Some(Main::Classic);
     }
-    let is_main =
-        version >= JAVA_25 && flags & PRIVATE == 0 && (takes_arguments || descriptor == b"()V");
+    // Since Java 25, `main` need not be public or static, and may have no parameters.
+    let has_main_signature = takes_arguments || descriptor == b"()V";
+    let is_private = flags & PRIVATE != 0;
+    let is_main = version >= JAVA_25 && has_main_signature && !is_private;
     is_main.then_some(if flags & STATIC == 0 {
         Main::Instance
     } else {
@@ -233,7 +235,7 @@ mod tests {
     }
 
     fn main_class_name(bytes: &[u8]) -> Option<String> {
-        main_classes([bytes].into_iter()).pop().map(|it| it.0)
+        main_classes([bytes].into_iter()).pop().map(|main| main.0)
     }
 
     #[test]

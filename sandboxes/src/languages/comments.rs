@@ -30,7 +30,7 @@ fn replace_letters(comment: &mut [u8]) {
     let mut follows_letter = false;
     for byte in comment {
         // In GBK and Shift JIS, a letter can end with a backslash, which would begin a `\u` escape.
-        let is_part = !byte.is_ascii() || follows_letter && *byte == b'\\';
+        let is_part = !byte.is_ascii() || (follows_letter && *byte == b'\\');
         follows_letter = !byte.is_ascii();
         if is_part {
             *byte = b'?';

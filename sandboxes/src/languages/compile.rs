@@ -92,7 +92,7 @@ impl CompileFailure {
     #[must_use]
     pub fn read(sentence: &str) -> Option<Self> {
         let number: u16 = sentence
-            .trim_matches(|it: char| !it.is_ascii_digit())
+            .trim_matches(|character: char| !character.is_ascii_digit())
             .parse()
             .ok()?;
         [
@@ -100,7 +100,7 @@ impl CompileFailure {
             Self::TimeLimit(Duration::from_secs(number.into())),
         ]
         .into_iter()
-        .find(|it| it.to_string() == sentence)
+        .find(|failure| failure.to_string() == sentence)
     }
 
     /// Whether precompiled files may have caused the failure. They may be damaged, they use memory,

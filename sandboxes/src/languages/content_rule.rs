@@ -52,7 +52,7 @@ impl Pattern {
     pub(super) fn groups<'t>(&self, text: &'t str) -> Vec<&'t str> {
         let mut all = Vec::new();
         for found in self.0.captures_iter(text) {
-            all.extend(found.iter().skip(1).flatten().map(|it| it.as_str()));
+            all.extend(found.iter().skip(1).flatten().map(|group| group.as_str()));
         }
         all
     }

@@ -60,7 +60,8 @@ impl Catalogue {
         let mut votes: BTreeMap<&str, (usize, &Arc<Language>)> = BTreeMap::new();
         for (name, content) in files {
             if let Some(language) = self.speaks_for(name, content) {
-                votes.entry(&language.id).or_insert((0, language)).0 += 1;
+                let (count, _) = votes.entry(&language.id).or_insert((0, language));
+                *count += 1;
             }
         }
         let overruled: Vec<&String> = votes

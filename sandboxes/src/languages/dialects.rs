@@ -65,8 +65,11 @@ impl Language {
     /// Whether the compiler options of a run choose a dialect, as `-std=c++17` does: they set a
     /// flag that the dialects set too.
     pub(super) fn has_dialect_among(&self, options: &[String]) -> bool {
-        let lists = self.dialects.iter().flat_map(|it| it.lists.values());
-        lists.flatten().any(|it| is_set_by(it, options))
+        let lists = self
+            .dialects
+            .iter()
+            .flat_map(|dialect| dialect.lists.values());
+        lists.flatten().any(|argument| is_set_by(argument, options))
     }
 
     /// Returns the index of the next dialect to try. `first` is the message of the default dialect,
@@ -85,7 +88,11 @@ impl Language {
 
 /// Whether `argument` is `FLAG=VALUE`, and the options have that flag too.
 pub(super) fn is_set_by(argument: &str, options: &[String]) -> bool {
-    let is_given = |flag| options.iter().any(|it| it.split('=').next() == Some(flag));
+    let is_given = |flag| {
+        options
+            .iter()
+            .any(|option| option.split('=').next() == Some(flag))
+    };
     argument
         .split_once('=')
         .is_some_and(|(flag, _)| is_given(flag))
@@ -158,8 +165,8 @@ mod tests {
         let catalogue = Catalogue::load().unwrap();
         let fallback = |id| {
             let dialects = catalogue.get(id).unwrap().dialects.iter();
-            let tried = dialects.filter(|it| !it.fixes.is_empty());
-            let rules = tried.map(|it| (&it.lists, &it.fixes, &it.may_fix));
+            let tried = dialects.filter(|dialect| !dialect.fixes.is_empty());
+            let rules = tried.map(|dialect| (&dialect.lists, &dialect.fixes, &dialect.may_fix));
             format!("{:?}", Vec::from_iter(rules))
         };
         assert_eq!(fallback("cppgmp"), fallback("cpp"));

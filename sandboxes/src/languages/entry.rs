@@ -74,10 +74,10 @@ pub(crate) fn main_class(
     let files = classes.iter().filter(|(path, _)| path.ends_with(".class"));
     let mut found = main_classes(files.map(|(_, bytes)| bytes.as_slice()));
     // Beside a classic `main`, another method of that name is an ordinary one.
-    if wanted.is_none() && found.iter().any(|it| it.1 == Main::Classic) {
-        found.retain(|it| it.1 == Main::Classic);
+    if wanted.is_none() && found.iter().any(|(_, kind)| *kind == Main::Classic) {
+        found.retain(|(_, kind)| *kind == Main::Classic);
     }
-    let mains = Vec::from_iter(found.into_iter().map(|it| it.0));
+    let mains = Vec::from_iter(found.into_iter().map(|(class, _)| class));
     if let Some(wanted) = wanted {
         let bare = language
             .extensions
@@ -125,7 +125,7 @@ pub(super) fn is_compact(source: &[u8]) -> bool {
     let text = String::from_utf8_lossy(source);
     top_level_words(&text)
         .windows(2)
-        .any(|it| it == ["void", "main"])
+        .any(|words| words == ["void", "main"])
 }
 
 /// The name of the public class (interface, enum, record) at the top level of a Java-like source.

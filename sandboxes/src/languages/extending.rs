@@ -93,7 +93,10 @@ fn parent(all: &[Parsed], index: usize, bundled: usize) -> Result<Option<usize>,
         false if index < bundled => &all[..bundled],
         false => all,
     };
-    match candidates.iter().rposition(|it| it.id() == Some(id)) {
+    match candidates
+        .iter()
+        .rposition(|candidate| candidate.id() == Some(id))
+    {
         None => Err(child.error("extend", format!("no other definition has the id {id:?}"))),
         found => Ok(found),
     }
@@ -118,7 +121,7 @@ fn inherit(mut merged: Parsed, child: &Parsed) -> Result<Parsed, DefinitionError
     // A driver that replaces the inherited one may not know the newer types and shapes.
     if own
         .get("function")
-        .is_some_and(|it| it.get("files").is_some())
+        .is_some_and(|function| function.get("files").is_some())
     {
         unset(&mut merged.table, "function.extended");
     }

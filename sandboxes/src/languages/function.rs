@@ -167,7 +167,7 @@ impl FunctionTemplates {
             names.extend(
                 pattern
                     .iter()
-                    .flat_map(|it| it.groups(message))
+                    .flat_map(|pattern| pattern.groups(message))
                     .map(str::to_owned),
             );
         }
@@ -210,17 +210,23 @@ impl FunctionTemplates {
                 context! { name => name.as_str(), type => describe(written) }
             }))
         };
-        let methods = prototype.methods.iter().map(|it| {
-            let (name, returns) = (it.name.as_str(), describe(&it.returns));
-            let key = it.key.as_str();
-            context! { name => name, key => key, parameters => parameters(it), returns => returns }
+        let methods = prototype.methods.iter().map(|method| {
+            let (name, returns) = (method.name.as_str(), describe(&method.returns));
+            let key = method.key.as_str();
+            context! { name => name, key => key, parameters => parameters(method), returns => returns }
         });
         let all = prototype.methods.iter().chain([prototype]);
-        let types = all.flat_map(|it| it.parameters.iter().map(|it| &it.1).chain([&it.returns]));
-        let bases = Vec::from_iter(types.map(|it| base_of(it)));
+        let types = all.flat_map(|method| {
+            method
+                .parameters
+                .iter()
+                .map(|(_, kind)| kind)
+                .chain([&method.returns])
+        });
+        let bases = Vec::from_iter(types.map(|kind| base_of(kind)));
         let nodes = ["ListNode", "TreeNode"]
             .into_iter()
-            .filter(|it| bases.contains(it));
+            .filter(|node| bases.contains(node));
         let changed = prototype
             .changed
             .and_then(|at| prototype.parameters.get(at));
@@ -231,7 +237,7 @@ impl FunctionTemplates {
             name => prototype.name.as_str(),
             parameters => parameters(prototype),
             returns => describe(&prototype.returns),
-            result => describe(changed.map_or(&prototype.returns, |it| &it.1)),
+            result => describe(changed.map_or(&prototype.returns, |parameter| &parameter.1)),
             changed => prototype.changed.map_or(0, |at| at + 1),
             methods => Value::from_iter(methods),
             nodes => Value::from_iter(nodes),
@@ -326,7 +332,12 @@ fn snake_case(name: &str) -> String {
     for (index, letter) in letters.iter().enumerate() {
         let before = index.checked_sub(1).map(|before| letters[before]);
         let is_before_lower = letters.get(index + 1).is_some_and(char::is_ascii_lowercase);
-        let ends_word = |it: char| it != '_' && (!it.is_ascii_uppercase() || is_before_lower);
+        // An acronym ends before the capital that begins the next word, as in `HTTPServer`.
+        let ends_word = |previous: char| match previous {
+            '_' => false,
+            'A'..='Z' => is_before_lower,
+            _ => true,
+        };
         if letter.is_ascii_uppercase() && before.is_some_and(ends_word) {
             snake.push('_');
         }
@@ -361,7 +372,7 @@ fn replace_tokens(text: &str, pattern: &str, replacement: &str) -> Result<String
         {
             result.extend([before, replacement]);
             let rest = old.chars().skip(replacement.len());
-            result.extend(rest.map(|it| if it == '\n' { it } else { ' ' }));
+            result.extend(rest.map(|character| if character == '\n' { character } else { ' ' }));
             done = group.end();
         }
     }
@@ -388,7 +399,9 @@ files."main.toy" = "use solution; say {{ name }}"
 "#;
 
     fn catalogue(texts: &[String]) -> Result<Catalogue, String> {
-        let files = texts.iter().map(|it| ("toy.toml".to_owned(), it.clone()));
+        let files = texts
+            .iter()
+            .map(|text| ("toy.toml".to_owned(), text.clone()));
         Catalogue::from_texts(files.collect()).map_err(|error| error.to_string())
     }
 
@@ -440,7 +453,7 @@ files."main.toy" = "use solution; say {{ name }}"
         ];
         let catalogue = catalogue(&texts).unwrap();
         let templates = ["b", "c"].map(|id| catalogue.get(id).unwrap().function.as_ref().unwrap());
-        assert_eq!(templates.map(|it| it.extended), [true, false]);
+        assert_eq!(templates.map(|templates| templates.extended), [true, false]);
     }
 
     #[test]

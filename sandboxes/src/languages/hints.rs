@@ -22,19 +22,23 @@ pub struct Hint {
 impl Hint {
     /// Returns the explanation if it applies. `version` is the toolchain's version line.
     pub(super) fn explain(&self, message: &str, version: &str) -> Option<String> {
-        if !message.contains(&self.says) || !self.matches.iter().all(|it| it.is_in(message)) {
+        if !message.contains(&self.says)
+            || !self.matches.iter().all(|pattern| pattern.is_in(message))
+        {
             return None;
         }
         let Some(needed) = &self.before else {
             return Some(self.means.clone());
         };
         // The first word is a name, which may have digits.
-        let mut words = version
-            .split_once(' ')?
-            .1
-            .split(|it: char| !it.is_ascii_digit() && it != '.');
-        let number = words.find(|it| !it.is_empty())?;
-        let parts: Vec<u32> = number.split('.').map_while(|it| it.parse().ok()).collect();
+        let (_, after_name) = version.split_once(' ')?;
+        let mut words =
+            after_name.split(|character: char| !character.is_ascii_digit() && character != '.');
+        let number = words.find(|word| !word.is_empty())?;
+        let parts: Vec<u32> = number
+            .split('.')
+            .map_while(|part| part.parse().ok())
+            .collect();
         (parts < *needed).then(|| format!("{} This judge has version {number}.", self.means))
     }
 }
@@ -63,7 +67,7 @@ python3;Python 3.14.0;Missing parentheses in call to 'print';submitted as Python
             let [id, version, error, end]: [&str; 4] =
                 Vec::from_iter(case.split(';')).try_into().unwrap();
             let hints = catalogue.get(id).unwrap().hints.iter();
-            let said = String::from_iter(hints.filter_map(|it| it.explain(error, version)));
+            let said = String::from_iter(hints.filter_map(|hint| hint.explain(error, version)));
             assert!(
                 said.ends_with(end) && said.is_empty() == end.is_empty(),
                 "{case}: {said}"

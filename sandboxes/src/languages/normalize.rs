@@ -36,11 +36,13 @@ pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec
         return (sources, Vec::new());
     }
     let mut renamed = Vec::new();
-    let has_own = sources.files.iter().any(|it| language.owns(&it.name));
-    let is_lone = sources.files.len() == 1;
+    let has_own = sources.files.iter().any(|file| language.owns(&file.name));
+    // A lone file is the program, whatever its extension says.
+    let is_lone_foreign = sources.files.len() == 1 && !has_own;
     for index in 0..sources.files.len() {
         let file = &sources.files[index];
-        if !language.owns(&file.name) && (has_own || !is_lone) {
+        let is_source = language.owns(&file.name) || is_lone_foreign;
+        if !is_source {
             continue;
         }
         let by_class = class_name(language, &sources, file);
@@ -81,7 +83,8 @@ fn is_code(language: &Language, file: &SourceFile) -> bool {
         true => SCRIPTS.contains(&file.name.trim_end_matches(".sh")),
         false => language.owns(&file.name),
     };
-    (is_source || file.content.starts_with(b"#!")) && !file.content.contains(&0)
+    let is_script = file.content.starts_with(b"#!");
+    (is_source || is_script) && !file.content.contains(&0)
 }
 
 fn clean(language: &Language, content: &mut Vec<u8>) {
@@ -169,7 +172,10 @@ fn copy_neighbours(language: &Language, sources: &mut Sources, directory: &str) 
     if plain == directory {
         return;
     }
-    let others = sources.files.iter().filter(|it| !language.owns(&it.name));
+    let others = sources
+        .files
+        .iter()
+        .filter(|file| !language.owns(&file.name));
     let copies = others.chain(&sources.beside).filter_map(|file| {
         let name = format!("{plain}{}", file.name.strip_prefix(directory)?);
         (!is_taken(sources, &name)).then(|| SourceFile::new(name, file.content.clone()))
@@ -182,7 +188,11 @@ fn copy_neighbours(language: &Language, sources: &mut Sources, directory: &str) 
 fn parts<'a>(language: &'a Language, path: &'a str) -> (&'a str, &'a str, &'a str) {
     let (directory, base) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
     let (stem, written) = base.rsplit_once('.').unwrap_or((base, ""));
-    let usual = language.source.default.rsplit_once('.').map(|it| it.1);
+    let usual = language
+        .source
+        .default
+        .rsplit_once('.')
+        .map(|(_, extension)| extension);
     let extension = language.extension_of(base).map(String::as_str).or(usual);
     (directory, stem, extension.unwrap_or(written))
 }
@@ -207,7 +217,9 @@ fn plain_directory(directory: &str) -> String {
 /// Converts a file stem to an identifier, dropping the ` (1)` that browsers add to a second
 /// download.
 fn identifier(stem: &str) -> String {
-    let copy = stem.strip_suffix(')').and_then(|it| it.rsplit_once(" ("));
+    let copy = stem
+        .strip_suffix(')')
+        .and_then(|stem| stem.rsplit_once(" ("));
     let copy = copy.filter(|(_, number)| number.parse::<u32>().is_ok());
     let stem = copy.map_or(stem, |(original, _)| original);
     let words = stem.split(|letter: char| !letter.is_ascii_alphanumeric());
@@ -244,7 +256,7 @@ mod tests {
     fn normalized(id: &str, files: &[(&str, &str)], entry_point: Option<&str>) -> Sources {
         let files = files.iter();
         let sources = Sources {
-            files: files.map(|it| SourceFile::new(it.0, it.1)).collect(),
+            files: files.map(|file| SourceFile::new(file.0, file.1)).collect(),
             entry_point: entry_point.map(str::to_owned),
             ..Sources::default()
         };
@@ -255,7 +267,7 @@ mod tests {
     fn check(id: &str, files: &[(&str, &str)], expected: &str) {
         let sources = normalized(id, files, None);
         let names =
-            |files: &[SourceFile]| Vec::from_iter(files.iter().map(|it| &*it.name)).join(",");
+            |files: &[SourceFile]| Vec::from_iter(files.iter().map(|file| &*file.name)).join(",");
         let found = format!("{}|{}", names(&sources.files), names(&sources.beside));
         assert_eq!(found, expected, "{files:?}");
     }

@@ -58,13 +58,19 @@ impl Preamble {
             return None;
         };
         let lines = rule.lines(&source.content);
-        let dialect = sources.dialect.as_ref().and_then(|it| language.dialect(it));
+        let dialect = sources
+            .dialect
+            .as_ref()
+            .and_then(|name| language.dialect(name));
         match &lines[..] {
             [] => return None,
             [line] if dialect.is_none() && Pattern::any(&rule.covered, line) => return None,
             _ => {}
         }
-        let entry = language.prepare.iter().find(|it| it.name == rule.needs)?;
+        let entry = language
+            .prepare
+            .iter()
+            .find(|entry| entry.name == rule.needs)?;
         let mut values = toolchain.warm_values(&rule.needs, step.limits.memory_bytes)?;
         values.set("preamble", format!("{BOX_DIR}/{DIRECTORY}"));
         let mut build = step.clone();

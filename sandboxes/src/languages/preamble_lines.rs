@@ -20,13 +20,14 @@ impl PreambleRule {
         let all = all.take_while(|line| line.len() <= MAX_LINE_BYTES);
         let (mut lines, mut end) = (Vec::new(), 0);
         for line in all.take(MAX_LINES) {
-            let is = |patterns: &[Pattern]| Pattern::any(patterns, &line);
-            if is(&self.headers) {
+            let is_before_headers = end == 0;
+            let matches = |patterns: &[Pattern]| Pattern::any(patterns, &line);
+            if matches(&self.headers) {
                 lines.push(compact(&line));
                 end = lines.len();
-            } else if is(&self.directives) || (end == 0 && is(&self.leading)) {
+            } else if matches(&self.directives) || (is_before_headers && matches(&self.leading)) {
                 lines.push(compact(&line));
-            } else if !is(&self.ignored) {
+            } else if !matches(&self.ignored) {
                 break;
             }
         }

@@ -127,7 +127,7 @@ impl Prepared {
         slot: Slot,
     ) -> Result<(), PrecompileError> {
         let mut result = Ok(());
-        let chosen = Vec::from_iter(toolchain.preparations().filter(|it| is_chosen(it)));
+        let chosen = Vec::from_iter(toolchain.preparations().filter(|entry| is_chosen(entry)));
         for thing in chosen {
             let home = self.home(toolchain, thing);
             if home.is_dir() {
@@ -174,14 +174,16 @@ impl Toolchain {
     /// Returns the entries that its variant needs.
     fn preparations(&self) -> impl Iterator<Item = &Preparation> {
         let all = self.language().prepare.iter();
-        all.filter(|it| it.variants.is_empty() || it.variants.iter().any(|it| it == self.variant()))
+        all.filter(|entry| {
+            entry.variants.is_empty() || entry.variants.iter().any(|name| name == self.variant())
+        })
     }
 
     /// Whether it lacks precompiled files that a submission should wait for.
     #[must_use]
     pub fn lacks_essentials(&self) -> bool {
         self.preparations()
-            .any(|it| it.essential && !self.prepared.contains_key(&it.name))
+            .any(|entry| entry.essential && !self.prepared.contains_key(&entry.name))
     }
 }
 

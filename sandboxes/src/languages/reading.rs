@@ -195,7 +195,11 @@ impl Reader<'_> {
         for (key, problem) in super::warm_rules::problems(language) {
             self.invalid(key, &problem);
         }
-        if let Some(Err(problem)) = language.function.as_ref().map(|it| it.check()) {
+        if let Some(Err(problem)) = language
+            .function
+            .as_ref()
+            .map(|templates| templates.check())
+        {
             self.invalid("function", &problem);
         }
     }
@@ -258,7 +262,7 @@ impl Reader<'_> {
             .compile_needs
             .files
             .keys()
-            .any(|it| it.contains('/'))
+            .any(|name| name.contains('/'))
         {
             self.invalid("compile_needs.files", "not bare file names");
         }
@@ -270,7 +274,7 @@ impl Reader<'_> {
                 if !language
                     .variants
                     .iter()
-                    .any(|it| it.lists.contains_key(name))
+                    .any(|variant| variant.lists.contains_key(name))
                 {
                     self.invalid("dialect.lists", &format!("no variant has a list {name:?}"));
                 }
@@ -346,8 +350,12 @@ impl Reader<'_> {
         self.check_args("compile_needs.env", &language.compile_needs.env, &scalars);
         let mut for_runs = [scalars.clone(), prepared].concat();
         let variants = &language.variants;
-        let lists = variants.iter().flat_map(|it| it.lists.keys());
-        let in_all = lists.filter(|name| variants.iter().all(|it| it.lists.contains_key(*name)));
+        let lists = variants.iter().flat_map(|variant| variant.lists.keys());
+        let in_all = lists.filter(|name| {
+            variants
+                .iter()
+                .all(|variant| variant.lists.contains_key(*name))
+        });
         for_runs.extend(in_all.map(String::as_str));
         self.check_args("run.args", &language.run.args, &for_runs);
         self.check_args("run.env", &language.run.env, &scalars);
@@ -454,7 +462,8 @@ pub(crate) fn applying<'a>(
 
 /// Returns the size in bytes of the unit that an amount's name ends with.
 pub(crate) fn unit_bytes(name: &str) -> Option<u64> {
-    match name.rsplit_once('_')?.1 {
+    let (_, suffix) = name.rsplit_once('_')?;
+    match suffix {
         "mib" => Some(1024 * 1024),
         "kib" => Some(1024),
         "bytes" => Some(1),

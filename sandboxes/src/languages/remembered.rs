@@ -117,7 +117,7 @@ pub(super) fn fingerprint(
     let mounts = needs.mounts.iter().map(|mount| host.mount_source(mount));
     let system = SYSTEM.map(|path| Some(PathBuf::from(path)));
     let files = own.chain(paths).chain(mounts).chain(system);
-    let stamps = files.map(|path| path.and_then(|it| host.stamp(it)).unwrap_or_default());
+    let stamps = files.map(|path| path.and_then(|path| host.stamp(path)).unwrap_or_default());
     let names = programs.values().chain([&language.digest]).cloned();
     hash(names.chain(stamps))
 }

@@ -50,7 +50,11 @@ pub async fn self_test(
         Err(absent) => return off(&why_absent(language, &absent, host)),
     };
     let version = match version(&located, backend, slot).await {
-        Ok(version) => match language.environment.as_ref().map(|it| &it.recipe) {
+        Ok(version) => match language
+            .environment
+            .as_ref()
+            .map(|environment| &environment.recipe)
+        {
             Some(recipe) => format!("{version}, environment {} {}", recipe.name, recipe.digest()),
             None => version,
         },

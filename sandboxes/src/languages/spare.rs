@@ -79,7 +79,10 @@ impl SparePlan {
         let replaced = values.fill_all(&rule.replaces);
         let request = SpareRequest::new(&plan.place, step.args.strip_prefix(&*replaced)?)?;
 
-        let entry = language.prepare.iter().find(|it| it.name == rule.needs)?;
+        let entry = language
+            .prepare
+            .iter()
+            .find(|entry| entry.name == rule.needs)?;
         let sample = Sources::single(&rule.sample, entry.files.get(&rule.sample)?.as_str());
         let mut sample = toolchain.compile_plan(&sample, &plan.bounds).ok()?;
         sample.place.push(PlacedFile {

@@ -217,7 +217,9 @@ impl Toolchain {
             place: self.placed_for_compiling(&sources.files),
             steps,
             unprepared,
-            dialects: dialects.map(|it| steps_of(&mut values, Some(it))).collect(),
+            dialects: dialects
+                .map(|dialect| steps_of(&mut values, Some(dialect)))
+                .collect(),
             renamed,
             language: self.language.clone(),
             version: self.version.clone(),
@@ -336,7 +338,7 @@ impl Toolchain {
     /// The sources, and the definition's own files, which replace sources of the same name.
     fn placed_for_compiling(&self, files: &[SourceFile]) -> Vec<PlacedFile> {
         let needed = &self.language.compile_needs.files;
-        let sources = files.iter().filter(|it| !needed.contains_key(&it.name));
+        let sources = files.iter().filter(|file| !needed.contains_key(&file.name));
         let needed = needed.iter();
         let needed = needed.map(|(name, text)| placed(&SourceFile::new(name, text.as_str())));
         sources.map(placed).chain(needed).collect()
@@ -379,7 +381,7 @@ impl Toolchain {
         for (name, list) in usual.chain(dialect.iter().flat_map(|dialect| &dialect.lists)) {
             let mut list = values.fill_all(list);
             // Compilers may refuse a long option, such as `--edition`, that is given twice.
-            list.retain(|it| !(it.starts_with("--") && is_set_by(it, options)));
+            list.retain(|argument| !(argument.starts_with("--") && is_set_by(argument, options)));
             values.set_list(name, list);
         }
         let mut commands = Vec::new();

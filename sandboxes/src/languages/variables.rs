@@ -4,7 +4,7 @@
 pub(super) fn with_common_env(own: Vec<String>) -> Vec<String> {
     let mut env = common_env();
     for variable in own {
-        env.retain(|it| it.split('=').next() != variable.split('=').next());
+        env.retain(|existing| existing.split('=').next() != variable.split('=').next());
         env.push(variable);
     }
     env
@@ -34,7 +34,7 @@ mod tests {
     #[test]
     fn an_appended_variable_replaces_an_inherited_one() {
         let mut env = with_common_env(["A=1", "TZ=CET", "A=2"].map(str::to_owned).to_vec());
-        env.retain(|it| it.starts_with("A=") || it.starts_with("TZ="));
+        env.retain(|variable| variable.starts_with("A=") || variable.starts_with("TZ="));
         assert_eq!(env, ["TZ=CET", "A=2"]);
     }
 }

@@ -208,12 +208,14 @@ fn relocated(text: &str, moved: &[(String, String)]) -> String {
     let mut rest = text;
     let mut starts_path = true;
     while let Some(next) = rest.chars().next() {
-        let found = moved.iter().find(|(name, _)| {
-            starts_path
-                && rest.starts_with(name)
-                && !rest[name.len()..]
-                    .starts_with(|c: char| c.is_alphanumeric() || "_-.".contains(c))
-        });
+        let continues_name = |next: char| next.is_alphanumeric() || "_-.".contains(next);
+        let is_whole_component = |name: &str| {
+            rest.strip_prefix(name)
+                .is_some_and(|after| !after.starts_with(continues_name))
+        };
+        let found = moved
+            .iter()
+            .find(|(name, _)| starts_path && is_whole_component(name));
         if let Some((name, directory)) = found {
             result.push_str(directory);
             rest = &rest[name.len()..];
@@ -245,7 +247,7 @@ pub(crate) fn with_standard_box(message: &str) -> String {
 /// Whether the last word of `text` is a dash with one or two letters.
 fn ends_with_option(text: &str) -> bool {
     let before = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let starts_word = |it: &str| it.is_empty() || it.ends_with([' ', '=']);
+    let starts_word = |before: &str| before.is_empty() || before.ends_with([' ', '=']);
     (1..=2).contains(&(text.len() - before.len()))
         && before.strip_suffix('-').is_some_and(starts_word)
 }

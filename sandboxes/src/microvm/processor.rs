@@ -9,34 +9,48 @@ const SPAN: Duration = Duration::from_millis(25);
 /// Returns the frequency in kHz, from the measurement whose readings were fastest and so most
 /// precise.
 pub(crate) fn counter_khz() -> u64 {
-    let mut best = (f64::MAX, 0.0);
+    let mut least_slack = f64::MAX;
+    let mut khz: f64 = 0.0;
     for _ in 0..3 {
-        let (begin, first, slack) = reading();
+        let begin = reading();
         std::thread::sleep(SPAN);
-        let (end, last, more) = reading();
-        let slack = slack + more;
-        if slack < best.0 {
-            let nanos = end.duration_since(begin).as_nanos() as f64;
-            best = (slack, (last - first) as f64 * 1e6 / nanos);
+        let end = reading();
+        let slack = begin.slack + end.slack;
+        if slack < least_slack {
+            let nanos = end.at.duration_since(begin.at).as_nanos() as f64;
+            least_slack = slack;
+            khz = (end.ticks - begin.ticks) as f64 * 1e6 / nanos;
         }
     }
-    best.1.round() as u64
+    khz.round() as u64
 }
 
-/// Returns an instant, the counter's value at that instant, and the uncertainty in ticks.
-fn reading() -> (Instant, u64, f64) {
-    let mut best = (Instant::now(), 0, f64::MAX);
+/// The counter's value at an instant.
+struct Reading {
+    at: Instant,
+    ticks: u64,
+    /// The uncertainty, in ticks.
+    slack: f64,
+}
+
+/// Returns the most precise of several readings, because an interrupt can delay any of them.
+fn reading() -> Reading {
+    let mut best = Reading {
+        at: Instant::now(),
+        ticks: 0,
+        slack: f64::MAX,
+    };
     for _ in 0..16 {
         let before = counter();
         let now = Instant::now();
         let after = counter();
         let slack = after.wrapping_sub(before) as f64;
-        if slack < best.2 {
-            best = (
-                now,
-                before.wrapping_add(after.wrapping_sub(before) / 2),
+        if slack < best.slack {
+            best = Reading {
+                at: now,
+                ticks: before.wrapping_add(after.wrapping_sub(before) / 2),
                 slack,
-            );
+            };
         }
     }
     best

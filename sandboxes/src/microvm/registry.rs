@@ -109,7 +109,9 @@ impl Drop for Registry {
 fn start_time(pid: u32) -> Option<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The process name may contain any character, but it ends at the last parenthesis.
-    let mut after = stat.rsplit_once(')')?.1.split_whitespace();
+    // The name of a process may contain spaces and brackets.
+    let (_, after_name) = stat.rsplit_once(')')?;
+    let mut after = after_name.split_whitespace();
     let dead = matches!(after.next()?, "Z" | "X");
     after.nth(18)?.parse().ok().filter(|_| !dead)
 }

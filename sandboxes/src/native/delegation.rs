@@ -76,7 +76,9 @@ fn choose(
 ) -> Result<PathBuf, BackendError> {
     let own = own_group(host_info);
     if host_info.is_root {
-        let own = own.filter(|own| delegated(own) || (host_info.is_limited && ours(own).is_ok()));
+        // At the root of the hierarchy, programs would escape the limits of a pod or a service.
+        let must_stay_inside = |own: &Path| host_info.is_limited && ours(own).is_ok();
+        let own = own.filter(|own| delegated(own) || must_stay_inside(own));
         return Ok(own.unwrap_or_else(|| host_info.point.to_owned()));
     }
     let missing = |reason: String| BackendError::Missing {

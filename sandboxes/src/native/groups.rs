@@ -265,7 +265,9 @@ impl SandboxGroups {
         let write = |directory: &str, file: &str, value: u64| {
             std::fs::write(Path::new(directory).join(file), value.to_string())
         };
-        write(&memory.0, memory.1, memory_bytes).map_err(step("limit the sandbox's memory"))?;
+        let (memory_directory, memory_file) = &memory;
+        write(memory_directory, memory_file, memory_bytes)
+            .map_err(step("limit the sandbox's memory"))?;
         write(&pids, "pids.max", processes.into())
             .map_err(step("limit the sandbox's processes"))?;
         if let Groups::V2 { directory } = &made.paths {
@@ -342,7 +344,7 @@ impl Drop for InstanceGroups {
 fn copy_limits(directory: &Path) -> std::io::Result<()> {
     let limits = CgroupLimits::detect();
     // A new cgroup has a period of 100 ms.
-    let quota_us = limits.cpu_millis.map(|it| (it * 100).max(1000));
+    let quota_us = limits.cpu_millis.map(|millis| (millis * 100).max(1000));
     for (name, limit) in [
         ("cpu.cfs_quota_us", quota_us),
         ("memory.limit_in_bytes", limits.memory_bytes),

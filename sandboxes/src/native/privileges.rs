@@ -24,7 +24,7 @@ impl KeptCapability {
     /// Whether this process has the capability.
     #[must_use]
     pub fn is_held(&self) -> bool {
-        rustix::thread::capabilities(None).is_ok_and(|it| it.permitted.contains(self.bit))
+        rustix::thread::capabilities(None).is_ok_and(|sets| sets.permitted.contains(self.bit))
     }
 
     /// Whether root can create sandboxes without it.

@@ -26,7 +26,8 @@ impl CgroupLimits {
     /// Returns how many programs the quota lets run at full speed, but at least one.
     #[must_use]
     pub fn slots(&self) -> Option<usize> {
-        self.cpu_millis.map(|it| (it / 1000).max(1) as usize)
+        self.cpu_millis
+            .map(|millis| (millis / 1000).max(1) as usize)
     }
 
     fn read(read: &dyn Fn(&Path) -> String) -> Self {
@@ -39,7 +40,7 @@ impl CgroupLimits {
             };
             for group in own
                 .ancestors()
-                .take_while(|it| it.starts_with(&mount.point))
+                .take_while(|group| group.starts_with(&mount.point))
             {
                 let file = |name: &str| read(&group.join(name));
                 let version_1 = file("cpu.cfs_quota_us") + " " + &file("cpu.cfs_period_us");
@@ -49,21 +50,21 @@ impl CgroupLimits {
                 let stat = file("memory.stat");
                 let above = stat
                     .lines()
-                    .find_map(|it| it.strip_prefix("hierarchical_memory_limit "));
-                let limits = limits.iter().map(|it| it.trim()).chain(above);
+                    .find_map(|line| line.strip_prefix("hierarchical_memory_limit "));
+                let limits = limits.iter().map(|limit| limit.trim()).chain(above);
                 memory.extend(limits.flat_map(str::parse::<u64>));
             }
         }
         Self {
             cpu_millis: quotas.into_iter().min(),
-            memory_bytes: memory.into_iter().min().filter(|it| *it < NO_LIMIT),
+            memory_bytes: memory.into_iter().min().filter(|bytes| *bytes < NO_LIMIT),
         }
     }
 }
 
 /// Parses `QUOTA PERIOD`. Without a limit, the quota is `max` or -1.
 fn quota(text: &str) -> Option<u64> {
-    let mut numbers = text.split_whitespace().map(|it| it.parse::<u64>().ok());
+    let mut numbers = text.split_whitespace().map(|word| word.parse::<u64>().ok());
     numbers
         .next()??
         .saturating_mul(1000)
@@ -73,12 +74,13 @@ fn quota(text: &str) -> Option<u64> {
 /// Returns the directory of this process's cgroup in a mount. `own` is `/proc/self/cgroup`.
 fn own_group(mount: &Mount, own: &str) -> Option<PathBuf> {
     own.lines().find_map(|line| {
-        let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
+        let (_hierarchy_id, rest) = line.split_once(':')?;
+        let (controllers, path) = rest.split_once(':')?;
         let is_mounted = match mount.kind.as_str() {
             "cgroup2" => controllers.is_empty(),
             "cgroup" => controllers
                 .split(',')
-                .any(|name| mount.options.iter().any(|it| it == name)),
+                .any(|name| mount.options.iter().any(|option| option == name)),
             _ => false,
         };
         let below = Path::new(path).strip_prefix(&mount.root).ok()?;
@@ -97,8 +99,8 @@ mod tests {
         ]
         .concat();
         let found = CgroupLimits::read(&|path| {
-            let file = files.iter().find(|it| Path::new(it.0) == path);
-            file.map_or_else(String::new, |it| format!("{}\n", it.1))
+            let file = files.iter().find(|file| Path::new(file.0) == path);
+            file.map_or_else(String::new, |file| format!("{}\n", file.1))
         });
         (found.cpu_millis, found.memory_bytes)
     }

@@ -41,7 +41,7 @@ impl Cores {
     pub fn split(&self, cpus: &[u32]) -> (Vec<u32>, Vec<u32>) {
         let (mut first, mut rest) = (Vec::new(), Vec::new());
         for cpu in cpus {
-            match first.iter().any(|it| self.are_siblings(*it, *cpu)) {
+            match first.iter().any(|other| self.are_siblings(*other, *cpu)) {
                 true => rest.push(*cpu),
                 false => first.push(*cpu),
             }

@@ -23,11 +23,18 @@ impl RootPlan {
     #[must_use]
     pub fn for_development(host: &Host, catalogue: &Catalogue) -> Self {
         let (mut plan, mut copies) = (Self::of_host(host, catalogue, &[]), Copies::default());
-        for path in CONFIGURATION.iter().flat_map(|it| host.expand(it)) {
+        for path in CONFIGURATION
+            .iter()
+            .flat_map(|pattern| host.expand(pattern))
+        {
             copies.add(host, &path);
         }
         for file in copies.into_files() {
-            if plan.files.iter().all(|it| it.inside != file.inside) {
+            if plan
+                .files
+                .iter()
+                .all(|planned| planned.inside != file.inside)
+            {
                 plan.files.push(file);
             }
         }
@@ -46,15 +53,21 @@ impl Host {
     pub fn program_directories(&self, catalogue: &Catalogue) -> Vec<PathBuf> {
         let mut homes = vec![PathBuf::from("/usr"), PathBuf::from("/")];
         for language in catalogue.all() {
-            homes.extend(language.host.paths.iter().flat_map(|it| self.expand(it)));
+            homes.extend(
+                language
+                    .host
+                    .paths
+                    .iter()
+                    .flat_map(|pattern| self.expand(pattern)),
+            );
             homes.extend(
                 language
                     .host
                     .mounts
                     .iter()
-                    .filter_map(|it| self.mount_source(it)),
+                    .filter_map(|mount| self.mount_source(mount)),
             );
         }
-        homes.iter().map(|it| Path::join(it, "bin")).collect()
+        homes.iter().map(|home| Path::join(home, "bin")).collect()
     }
 }

@@ -67,7 +67,7 @@ impl RootPlan {
         drop_covered(&mut binds);
         binds.extend(
             host.resolve(ALTERNATIVES)
-                .map(|it| (ALTERNATIVES.into(), it)),
+                .map(|source| (ALTERNATIVES.into(), source)),
         );
         commands(host, catalogue, &shown, &mut symlinks);
         Self {

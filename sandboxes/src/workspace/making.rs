@@ -68,7 +68,8 @@ impl Site {
         let root = &mut config.root;
         root.directories.push(PathBuf::from(WORK));
         if let Ok(host) = std::fs::canonicalize(CERTIFICATES) {
-            root.files.retain(|it| !it.inside.starts_with(CERTIFICATES));
+            root.files
+                .retain(|file| !file.inside.starts_with(CERTIFICATES));
             root.binds.push(Bind {
                 host,
                 inside: CERTIFICATES.into(),

@@ -10,12 +10,12 @@ pub(super) struct Throttling(Mutex<(Duration, Option<Instant>)>);
 impl Throttling {
     pub(super) fn set(&self, is_on: bool) {
         let (total, since) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *total += since.map(|it| it.elapsed()).unwrap_or_default();
+        *total += since.map(|since| since.elapsed()).unwrap_or_default();
         *since = is_on.then(Instant::now);
     }
 
     pub(super) fn total(&self) -> Duration {
         let (total, since) = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        total + since.map(|it| it.elapsed()).unwrap_or_default()
+        total + since.map(|since| since.elapsed()).unwrap_or_default()
     }
 }

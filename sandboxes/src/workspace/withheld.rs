@@ -45,7 +45,8 @@ impl Sample {
         // The state is field 3 and the CPU is field 39; see proc_pid_stat(5).
         let cpu = threads.lines().find_map(|id| {
             let stat = read(&format!("/proc/{id}/task/{id}/stat"));
-            let rest = stat.rsplit_once(") ")?.1.strip_prefix("R ")?;
+            let (_, after_name) = stat.rsplit_once(") ")?;
+            let rest = after_name.strip_prefix("R ")?;
             rest.split(' ').nth(35)?.parse::<u32>().ok()
         });
         Self {
@@ -87,7 +88,7 @@ impl Clock {
         if self
             .last
             .as_ref()
-            .is_none_or(|it| it.at.elapsed() >= MIN_INTERVAL)
+            .is_none_or(|sample| sample.at.elapsed() >= MIN_INTERVAL)
         {
             let now = sample();
             if let Some(last) = &self.last {

@@ -88,7 +88,8 @@ fn processes() -> BTreeSet<String> {
 /// Lists only this process's private directories, because a new backend removes those of dead
 /// processes.
 fn directories() -> BTreeSet<String> {
-    let marks = ["restricted", "trusted"].map(|it| format!("gavel-{it}-{}-", std::process::id()));
+    let marks =
+        ["restricted", "trusted"].map(|backend| format!("gavel-{backend}-{}-", std::process::id()));
     names(&std::env::temp_dir())
         .into_iter()
         .filter(|name| marks.iter().any(|mark| name.starts_with(mark)))

@@ -157,7 +157,7 @@ pub(crate) async fn meters_tell_sleepers(test_backend: Arc<TestBackend>) {
             tokio::time::sleep(Duration::from_millis(20)).await;
             if meters
                 .iter()
-                .all(|it| it.inactive() > Duration::from_millis(300))
+                .all(|meter| meter.inactive() > Duration::from_millis(300))
             {
                 return true;
             }

@@ -59,7 +59,7 @@ async fn other_files_cannot_be_read_or_changed(backend: Arc<TestBackend>) {
     give(&secret);
     let state = || {
         fs::metadata(&secret)
-            .map(|it| (it.len(), it.ctime(), it.ctime_nsec()))
+            .map(|metadata| (metadata.len(), metadata.ctime(), metadata.ctime_nsec()))
             .unwrap()
     };
     let before = state();
@@ -147,10 +147,10 @@ async fn programs_control_their_own_files_and_children(backend: Arc<TestBackend>
 }
 
 async fn hidden_memory_and_files_are_bounded(backend: Arc<TestBackend>) {
-    let hoards = ["heap", "named", "deleted", "mapped", "memfd"].map(|it| reach("hoard", it));
+    let hoards = ["heap", "named", "deleted", "mapped", "memfd"].map(|kind| reach("hoard", kind));
     for mut run in hoards
         .into_iter()
-        .chain(["many", "deep"].map(|it| action(&[it, "100000"])))
+        .chain(["many", "deep"].map(|kind| action(&[kind, "100000"])))
     {
         (run.limits.memory_bytes, run.limits.open_files) = (64 << 20, 256);
         let outcome = backend.outcome(run).await;

@@ -29,7 +29,9 @@ async fn inherited(test_backend: &TestBackend) -> (u32, u64) {
 fn groups_last() -> bool {
     let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
     let numbers = release.split(['.', '-']).take(2);
-    let version: Vec<u32> = numbers.map(|it| it.trim().parse().unwrap()).collect();
+    let version: Vec<u32> = numbers
+        .map(|number| number.trim().parse().unwrap())
+        .collect();
     std::path::Path::new("/sys/fs/cgroup/memory").is_dir() || version[..] >= [6, 12][..]
 }
 

@@ -175,7 +175,7 @@ mod restricted {
             ..RestrictedConfig::of_host(&Catalogue::load().unwrap())
         };
         let mut attacks = all_attacks();
-        attacks.retain(|it| it.exception("restricted").is_none());
+        attacks.retain(|attack| attack.exception("restricted").is_none());
         behind(|| {
             hold(
                 Arc::new(RestrictedBackend::new(&config).unwrap()),

@@ -106,7 +106,9 @@ impl Parent {
     /// Returns its anonymous memory in bytes. The kernel can reclaim the files that it has read.
     pub(super) fn memory_bytes(&self, proc: &OwnedFd) -> Result<u64> {
         let status = read_proc(proc, &format!("{}/status", self.pid))?;
-        let mut words = status.split_whitespace().skip_while(|it| *it != "RssAnon:");
+        let mut words = status
+            .split_whitespace()
+            .skip_while(|word| *word != "RssAnon:");
         let kib = words.nth(1).unwrap_or_default().parse::<u64>();
         Ok(kib.map_err(std::io::Error::other)? << 10)
     }

@@ -173,7 +173,7 @@ fn parent_launch(server: &ForkServer, launch: &Launch) -> Result<(Launch, String
     require(launch.args[options.clone()] == c_strings(&server.replaces)?)?;
     let name = format!("{}=", server.variable);
     let mut variables = launch.env.iter();
-    require(!variables.any(|it| it.as_bytes().starts_with(name.as_bytes())))?;
+    require(!variables.any(|variable| variable.as_bytes().starts_with(name.as_bytes())))?;
     let mut own = launch.clone();
     own.args.splice(options, c_strings(&server.options)?);
     own.env

@@ -42,14 +42,16 @@ pub const LOCKS: &[Rule] = SUPERVISED.split_at(2).0;
 /// Returns copies of `rules` with another action.
 #[must_use]
 pub fn with_action(rules: &[Rule], action: Action) -> Vec<Rule> {
-    rules.iter().map(|it| Rule { action, ..*it }).collect()
+    rules.iter().map(|rule| Rule { action, ..*rule }).collect()
 }
 
 /// Whether a call is supervised if it has this command or address family.
 #[must_use]
 pub fn is_supervised(call: libc::c_long, value: u32) -> bool {
-    let lists = |it: &Rule| matches!(it.when, When::OneOf(_, all) if all.contains(&value));
-    SUPERVISED.iter().any(|it| it.call == call && lists(it))
+    let lists = |rule: &Rule| matches!(rule.when, When::OneOf(_, all) if all.contains(&value));
+    SUPERVISED
+        .iter()
+        .any(|rule| rule.call == call && lists(rule))
 }
 
 /// Whether a run may create a socket: TCP, UDP, or netlink as getifaddrs(3) uses it.

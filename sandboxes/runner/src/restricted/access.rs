@@ -49,7 +49,11 @@ impl Access {
             (aside(work.try_clone()?)?, landlock::all_but_devices(abi)),
             (aside(place.try_clone()?)?, READ),
         ];
-        for (path, allowed) in readable.iter().map(|it| (it.as_str(), READ)).chain(DEVICES) {
+        for (path, allowed) in readable
+            .iter()
+            .map(|path| (path.as_str(), READ))
+            .chain(DEVICES)
+        {
             if let Ok(file) = sys::open(path, libc::O_PATH) {
                 let allowed = landlock::applicable(&file, allowed)?;
                 granted.push((aside(file)?, allowed));

@@ -27,7 +27,8 @@ pub(super) struct HiddenWork {
 
 impl HiddenWork {
     pub(super) fn is_due(&self, now: u64) -> bool {
-        self.start.is_none_or(|it| now >= it.0.at + WINDOW_NS)
+        self.start
+            .is_none_or(|(start, _)| now >= start.at + WINDOW_NS)
     }
 
     /// Ends a window. `probe` stops the run and returns the reading at the end of that.
@@ -43,8 +44,11 @@ impl HiddenWork {
         };
         let known = known_ns.saturating_sub(known_before);
         let unknown = now.work_since(start).saturating_sub(known);
-        if now.forks > start.forks
-            && 2 * unknown > now.at - start.at
+        let has_forked = now.forks > start.forks;
+        let is_mostly_unknown = 2 * unknown > now.at - start.at;
+        // The unknown work is the run's own only if the CPU falls idle while the run is stopped.
+        if has_forked
+            && is_mostly_unknown
             && let Some(after) = probe()
         {
             let is_idle = 3 * after.work_since(now) < after.at - now.at;

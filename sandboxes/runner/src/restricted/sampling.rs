@@ -55,13 +55,15 @@ impl Member {
         let smaps = read_proc(proc, &format!("{}/smaps", self.thread)).unwrap_or_default();
         let is_other = |line: &&str| line.split_whitespace().skip(3).take(2).ne(&file);
         let lines = smaps.lines().skip_while(is_other);
-        let mapping = Vec::from_iter(lines.take_while(|it| !it.starts_with("VmFlags:"))).join("\n");
+        let mapping =
+            Vec::from_iter(lines.take_while(|line| !line.starts_with("VmFlags:"))).join("\n");
         let unchanged = |key| {
             let bytes = sum_of(&mapping, &[key]).min(size);
             bytes.saturating_sub(sum_of(&mapping, &["Anonymous"]))
         };
         // The process may have unmapped the input or ended since its status was read.
-        let left = live_status(proc, &self.thread).map_or(0, |it| sum_of(&it, &["RssShmem"]));
+        let left =
+            live_status(proc, &self.thread).map_or(0, |status| sum_of(&status, &["RssShmem"]));
         let released = shared.saturating_sub(left).min(size);
         (unchanged("Size"), unchanged("Rss").max(released))
     }
@@ -100,14 +102,17 @@ pub(super) fn members(proc: &OwnedFd, most_threads: usize) -> Option<Vec<Member>
 pub(super) fn list(proc: &OwnedFd, path: &str) -> Result<(OwnedFd, Vec<CString>)> {
     let directory = sys::openat(proc.as_raw_fd(), &sys::c(path)?, libc::O_DIRECTORY, 0)?;
     let entries = files::names(directory.as_raw_fd(), usize::MAX)?;
-    Ok((directory, entries.into_iter().map(|it| it.0).collect()))
+    Ok((
+        directory,
+        entries.into_iter().map(|(name, _)| name).collect(),
+    ))
 }
 
 fn member(proc: &OwnedFd, pid: pid_t, threads: &[String]) -> Option<Member> {
     let stat = parse_stat(pid, &read_proc(proc, &format!("{pid}/stat")).ok()?)?;
     let live = threads
         .iter()
-        .find_map(|it| Some((it.clone(), live_status(proc, it)?)));
+        .find_map(|thread| Some((thread.clone(), live_status(proc, thread)?)));
     let (thread, status) = live.unwrap_or_else(|| (pid.to_string(), String::new()));
     Some(Member {
         pid,

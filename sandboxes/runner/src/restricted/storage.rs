@@ -156,7 +156,7 @@ impl Storage {
             mapped.extend(maps.lines().filter_map(deleted_inode));
             let open = names
                 .iter()
-                .flat_map(|it| sys::fstatat(directory.as_raw_fd(), it, 0));
+                .flat_map(|name| sys::fstatat(directory.as_raw_fd(), name, 0));
             for stat in open.filter(|stat| stat.st_nlink == 0) {
                 let bytes = count.add(&stat);
                 if Some(stat.st_dev) == memfds {

@@ -41,13 +41,16 @@ pub(super) struct Ranges(Vec<Lock>);
 impl Ranges {
     /// Returns a lock of another owner that prevents `wanted`.
     pub(super) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
+        if wanted.kind == libc::F_UNLCK {
+            return None;
+        }
         self.0.iter().find(|held| {
-            wanted.kind != libc::F_UNLCK
-                && held.inode == wanted.inode
-                && held.owner.identity() != wanted.owner.identity()
+            let is_foreign = held.owner.identity() != wanted.owner.identity();
+            let overlaps = held.inode == wanted.inode
                 && held.first <= wanted.last
-                && wanted.first <= held.last
-                && [held.kind, wanted.kind].contains(&libc::F_WRLCK)
+                && wanted.first <= held.last;
+            let is_exclusive = [held.kind, wanted.kind].contains(&libc::F_WRLCK);
+            is_foreign && overlaps && is_exclusive
         })
     }
 
@@ -61,7 +64,9 @@ impl Ranges {
             if !is_own || !touches {
                 kept.push(held);
             } else if held.kind == new.kind {
-                (new.first, new.last) = (new.first.min(held.first), new.last.max(held.last));
+                // As in the kernel, adjacent ranges of one owner and kind become one lock.
+                new.first = new.first.min(held.first);
+                new.last = new.last.max(held.last);
             } else {
                 if held.first < new.first {
                     kept.push(Lock {
@@ -92,8 +97,8 @@ impl Ranges {
         let mut known = std::collections::BTreeMap::new();
         self.0.retain(|held| {
             let key = (held.inode, held.owner.process, held.owner.descriptor);
-            (held.inode != inode && !is_crowded)
-                || *known.entry(key).or_insert_with(|| is_open(held))
+            let must_check = held.inode == inode || is_crowded;
+            !must_check || *known.entry(key).or_insert_with(|| is_open(held))
         });
     }
 }

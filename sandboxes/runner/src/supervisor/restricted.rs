@@ -79,7 +79,7 @@ fn open(call: &Call<'_>, directory: i32, address: u64, flags: i32) -> Result<Own
     match path
         .to_str()
         .ok()
-        .and_then(|it| it.strip_prefix("/proc/self/"))
+        .and_then(|path| path.strip_prefix("/proc/self/"))
     {
         Some(name) => own(name),
         None => sys::openat(start.as_raw_fd(), path, libc::O_PATH | flags, 0),

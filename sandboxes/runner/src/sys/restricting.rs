@@ -119,7 +119,7 @@ pub(crate) fn shorten_time_slice() {
 
 /// Moves this process to any other CPU.
 pub(crate) fn avoid_cpu(cpu: u32) -> Result<()> {
-    run_on(|it| it != cpu as usize)
+    run_on(|other| other != cpu as usize)
 }
 
 /// Lets the kernel move this process.
@@ -129,7 +129,7 @@ pub(crate) fn allow_any_cpu() -> Result<()> {
 
 /// Pins this process again after [`avoid_cpu`] or [`allow_any_cpu`].
 pub(crate) fn return_to_cpu(cpu: u32) -> Result<()> {
-    run_on(|it| it == cpu as usize)
+    run_on(|other| other == cpu as usize)
 }
 
 fn run_on(is_allowed: impl Fn(usize) -> bool) -> Result<()> {
@@ -138,7 +138,7 @@ fn run_on(is_allowed: impl Fn(usize) -> bool) -> Result<()> {
     let result = unsafe {
         let mut set: libc::cpu_set_t = std::mem::zeroed();
         let size = size_of_val(&set);
-        for cpu in (0..8 * size).filter(|it| is_allowed(*it)) {
+        for cpu in (0..8 * size).filter(|cpu| is_allowed(*cpu)) {
             libc::CPU_SET(cpu, &mut set);
         }
         libc::syscall(

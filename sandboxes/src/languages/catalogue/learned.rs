@@ -75,8 +75,10 @@ impl Learned {
 
     fn combine(&self, catalogue: &Catalogue, recipes: &[Recipe]) -> Languages {
         let (mut all, previous) = (catalogue.local().clone(), self.revisions.latest());
-        let local = all.values().filter_map(|it| it.as_environment());
-        let taken_ids = Vec::from_iter(local.flat_map(|it| it.judge0_ids.clone()));
+        let local = all
+            .values()
+            .filter_map(|language| language.as_environment());
+        let taken_ids = Vec::from_iter(local.flat_map(|recipe| recipe.judge0_ids.clone()));
         for recipe in recipes {
             let name = &recipe.name;
             if all.contains_key(name) {
@@ -84,7 +86,7 @@ impl Learned {
             }
             let is_valid = !catalogue.names.contains_key(name) && recipe.check_selectors().is_ok();
             let base = catalogue.languages.get(&recipe.language);
-            let Some(base) = base.filter(|it| is_valid && !it.internal) else {
+            let Some(base) = base.filter(|base| is_valid && !base.internal) else {
                 tracing::warn!(
                     name,
                     language = recipe.language,
@@ -114,7 +116,10 @@ impl State {
         if self.seen == self.recipes || self.changes >= MAX_CHANGES {
             return false;
         }
-        let added = self.seen.iter().filter(|it| !self.recipes.contains(it));
+        let added = self
+            .seen
+            .iter()
+            .filter(|recipe| !self.recipes.contains(recipe));
         self.changes += added.count().max(1);
         if self.changes >= MAX_CHANGES {
             tracing::error!(

@@ -44,17 +44,20 @@ impl WorkspaceGroups {
             .elsewhere
             .iter()
             .map(PathBuf::as_path)
-            .filter(|it| it.join("cpu.shares").exists());
+            .filter(|point| point.join("cpu.shares").exists());
         let parents = Vec::from_iter(
             instance
                 .hierarchy
                 .points()
                 .into_iter()
                 .chain(of_cpu)
-                .map(|it| it.join(instance.parent)),
+                .map(|point| point.join(instance.parent)),
         );
         let all = Self {
-            directories: parents.iter().map(|it| it.join(&instance.name)).collect(),
+            directories: parents
+                .iter()
+                .map(|parent| parent.join(&instance.name))
+                .collect(),
             instance,
         };
         all.directories
@@ -83,7 +86,7 @@ impl WorkspaceGroups {
         let directories = self
             .directories
             .iter()
-            .map(|it| it.join(number.to_string()))
+            .map(|parent| parent.join(number.to_string()))
             .collect();
         let made = Self {
             directories,
@@ -91,7 +94,7 @@ impl WorkspaceGroups {
         };
         made.directories
             .iter()
-            .try_for_each(|it| make(it))
+            .try_for_each(|directory| make(directory))
             .map_err(step("create the workspace's control groups"))?;
         Ok(made)
     }
@@ -141,9 +144,9 @@ impl WorkspaceGroups {
         let (judging, own) = (top.join(JUDGING), format!("{}-", std::process::id()));
         move || {
             let all = std::fs::read_dir(&judging).into_iter().flatten().flatten();
-            all.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()))
-                .filter(|it| !it.file_name().to_string_lossy().starts_with(&own))
-                .map(|it| cpu_of(&[it.path()]))
+            all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
+                .filter(|entry| !entry.file_name().to_string_lossy().starts_with(&own))
+                .map(|entry| cpu_of(&[entry.path()]))
                 .sum()
         }
     }
@@ -153,9 +156,9 @@ impl WorkspaceGroups {
         let open = |path| File::options().write(true).open(path);
         self.directories
             .iter()
-            .map(|it| {
-                open(it.join("tasks"))
-                    .or_else(|_| open(it.join("cgroup.procs")))
+            .map(|directory| {
+                open(directory.join("tasks"))
+                    .or_else(|_| open(directory.join("cgroup.procs")))
                     .map(Arc::new)
             })
             .collect()
@@ -164,7 +167,7 @@ impl WorkspaceGroups {
     /// Returns the CPU time so far, and the ids of all threads, one on each line.
     pub(crate) fn cpu_and_threads(&self) -> (Duration, String) {
         let list = find(&self.directories, &["tasks", "cgroup.threads"]);
-        let threads = list.and_then(|it| std::fs::read_to_string(it).ok());
+        let threads = list.and_then(|path| std::fs::read_to_string(path).ok());
         (cpu_of(&self.directories), threads.unwrap_or_default())
     }
 
@@ -185,7 +188,9 @@ impl WorkspaceGroups {
 
 impl Drop for WorkspaceGroups {
     fn drop(&mut self) {
-        self.directories.iter().for_each(|it| remove_tree(it));
+        self.directories
+            .iter()
+            .for_each(|directory| remove_tree(directory));
     }
 }
 
@@ -208,8 +213,12 @@ fn number(directories: &[PathBuf], files: &[&str], key: &str) -> Option<u64> {
 fn find(directories: &[PathBuf], files: &[&str]) -> Option<PathBuf> {
     files
         .iter()
-        .flat_map(|file| directories.iter().map(move |it| Path::join(it, file)))
-        .find(|it| it.exists())
+        .flat_map(|file| {
+            directories
+                .iter()
+                .map(move |directory| Path::join(directory, file))
+        })
+        .find(|path| path.exists())
 }
 
 fn write(directories: &[PathBuf], files: &[&str], value: u64) -> io::Result<()> {
