@@ -100,14 +100,16 @@ pub(super) fn reply_to(
 
 fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
     let is_random = |digits: &str| digits.len() == 32 && Uuid::try_parse(digits).is_ok();
-    // Unguessable names: direct reply-to, and the queues that the broker, aio-pika and Celery name.
-    queue.starts_with("amq.rabbitmq.reply-to.")
+    // Direct reply-to, and the queues that the broker, aio-pika and Celery name. A producer cannot
+    // guess such a name of another producer, so it cannot send replies into that queue.
+    let is_unguessable = queue.starts_with("amq.rabbitmq.reply-to.")
         || queue.starts_with("amq.gen-")
         || queue.strip_prefix("amq_").is_some_and(is_random)
-        || (queue.len() == 36 && Uuid::try_parse(queue).is_ok())
-        || queue.starts_with(&format!("gavel.reply.{producer}."))
-        || rules
-            .reply_prefixes
-            .iter()
-            .any(|prefix| queue.starts_with(prefix))
+        || (queue.len() == 36 && Uuid::try_parse(queue).is_ok());
+    let is_own = queue.starts_with(&format!("gavel.reply.{producer}."));
+    let is_configured = rules
+        .reply_prefixes
+        .iter()
+        .any(|prefix| queue.starts_with(prefix));
+    is_unguessable || is_own || is_configured
 }

@@ -44,13 +44,9 @@ pub(super) fn wants_final_reply_only(
 }
 
 pub(super) fn message_id(id: Option<&str>) -> Result<String, Problem> {
-    let sound = |id: &&str| {
-        (1..=64).contains(&id.len())
-            && id
-                .bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte))
-    };
-    id.filter(sound).map(ToOwned::to_owned).ok_or_else(|| {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
+    let is_valid = |id: &&str| (1..=64).contains(&id.len()) && id.bytes().all(is_allowed);
+    id.filter(is_valid).map(ToOwned::to_owned).ok_or_else(|| {
         let sentence = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
         Problem::new(Code::InvalidMessageId, sentence)
     })

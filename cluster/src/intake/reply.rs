@@ -229,7 +229,7 @@ fn verdict(report: &VerdictReport, achieved: &Achieved) -> Value {
             "wallMs": millis(compile.wall),
         })),
         "runs": runs,
-        "cancelled": report.cancellation().map(|it| json!({"by": it.by, "at": format_time(it.at)})),
+        "cancelled": report.cancellation().map(|cancellation| json!({"by": cancellation.by, "at": format_time(cancellation.at)})),
         "testcaseCount": report.testcase_count,
         "timeLimitMs": millis(report.time_limit),
         "memoryLimitBytes": report.memory_limit_bytes,

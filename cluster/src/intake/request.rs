@@ -133,7 +133,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     let is_strict = prefers_strict(
         ["prefer", "Prefer"]
             .iter()
-            .filter_map(|it| incoming.text(it)),
+            .filter_map(|header| incoming.text(header)),
     );
     if is_strict && !warnings.is_empty() {
         return Err(Problem::new(Code::InvalidRequest, warnings.join("; ")));

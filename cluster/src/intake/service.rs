@@ -5,7 +5,8 @@
 //!   is confirmed.
 //! - **Invariant:** an invalid message is never requeued once it has been parked.
 //! - **Invariant:** at most `PREFETCH` messages are in progress, besides deferred ones, which
-//!   `WAITING` bounds. No message is held longer than [`IntakeBounds::hold`].
+//!   `MAX_HELD_MESSAGES` and `MAX_HELD_BYTES` bound. No message is held longer than
+//!   [`IntakeBounds::hold`].
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -30,17 +31,21 @@ use crate::topology::Topology;
 /// The prefetch count: enough for several concurrent publishes, but low enough to leave messages
 /// for other gateways.
 const PREFETCH: u16 = 16;
-/// The maximum count and total bytes of held messages. The consumer reads past deferred messages
-/// because urgent ones may be queued behind them.
-const WAITING: (usize, usize) = (1000, 64 << 20);
+/// The maximum number of held messages. The consumer reads past deferred messages because urgent
+/// ones may be queued behind them.
+const MAX_HELD_MESSAGES: usize = 1000;
+/// The maximum total size of held messages.
+const MAX_HELD_BYTES: usize = 64 << 20;
 /// How long messages in progress may take to finish at shutdown.
 const DRAIN: Duration = Duration::from_secs(5);
 /// The interval between checks whether the acceptor is open.
 const OPEN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// After a lost connection, messages are consumed one at a time, up to this count and duration. A
-/// message that lapin cannot decode closes the connection, which would also use up the delivery
-/// limit of the messages prefetched with it.
-const CAREFUL: (u32, Duration) = (2 * PREFETCH as u32, Duration::from_secs(10));
+/// After a lost connection, messages are consumed one at a time, up to this count. A message that
+/// lapin cannot decode closes the connection, which would also use up the delivery limit of the
+/// messages prefetched with it.
+const CAREFUL_MESSAGES: u32 = 2 * PREFETCH as u32;
+/// The longest time for which messages are consumed one at a time.
+const CAREFUL_PERIOD: Duration = Duration::from_secs(10);
 
 /// The intake consumer of one gateway. Cheap to clone.
 #[derive(Clone)]
@@ -237,15 +242,15 @@ impl Intake {
             careful,
             past_waiting,
         } = manner;
-        let enough = Instant::now() + CAREFUL.1;
+        let enough = Instant::now() + CAREFUL_PERIOD;
         let places = usize::from(PREFETCH);
         let mut settled = 0;
         let mut look = tokio::time::interval(OPEN_CHECK_INTERVAL);
         loop {
             let all_wait = !careful && waiting.requests() >= places;
-            let has_room = works.len() + places <= WAITING.0
-                && self.shared.bytes.load(Ordering::Relaxed) < WAITING.1;
-            if all_wait && has_room && Instant::now() >= past_waiting {
+            let can_hold_more = works.len() + places <= MAX_HELD_MESSAGES
+                && self.shared.bytes.load(Ordering::Relaxed) < MAX_HELD_BYTES;
+            if all_wait && can_hold_more && Instant::now() >= past_waiting {
                 return Ended::Waiting;
             }
             tokio::select! {
@@ -260,7 +265,7 @@ impl Intake {
                 },
                 () = tokio::time::sleep_until(enough), if careful => return Ended::Careful,
                 () = waiting.grown() => {}
-                () = tokio::time::sleep_until(past_waiting), if all_wait && has_room => {}
+                () = tokio::time::sleep_until(past_waiting), if all_wait && can_hold_more => {}
                 delivery = consumer.next() => match delivery {
                     Some(Ok(delivery)) => {
                         let own = self.shared.clone();
@@ -270,7 +275,7 @@ impl Intake {
                     None => return Ended::Cancelled,
                 },
             }
-            if careful && settled >= CAREFUL.0 {
+            if careful && settled >= CAREFUL_MESSAGES {
                 return Ended::Careful;
             }
         }

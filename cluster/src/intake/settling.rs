@@ -18,9 +18,10 @@ use crate::topology::{INTAKE_LIMIT, Topology};
 
 /// The timeout of one attempt to park a message.
 const PARKING: Duration = Duration::from_secs(10);
-/// The minimum and maximum delay before a deferred request is retried.
-const RETRY_DELAY_BOUNDS: (Duration, Duration) =
-    (Duration::from_millis(50), Duration::from_secs(30));
+/// The minimum delay before a deferred request is retried.
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// The maximum delay before a deferred request is retried.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// What is needed to settle a delivery.
 pub(super) struct Shared {
@@ -105,8 +106,8 @@ impl Shared {
                     return Settled::Refuse(Rejection::of(request.clone(), problem));
                 }
                 Err(Refused::Later { retry_after }) => {
-                    let again = Instant::now()
-                        + retry_after.clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1);
+                    let again =
+                        Instant::now() + retry_after.clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
                     if again >= until {
                         return Settled::Requeue;
                     }
@@ -164,7 +165,7 @@ impl Shared {
                 break;
             }
             tracing::warn!(%error, code, "failed to park a rejected message; retrying");
-            let again = Instant::now() + RETRY_DELAY_BOUNDS.1.min(PARKING);
+            let again = Instant::now() + MAX_RETRY_DELAY.min(PARKING);
             if again >= until {
                 // The message is not at fault, and another gateway may be able to park it.
                 return Settled::Requeue;

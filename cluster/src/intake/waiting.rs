@@ -44,18 +44,24 @@ impl Drop for Waits {
 
 /// A guard that counts a message's memory until it is dropped.
 #[derive(Debug)]
-pub(super) struct Weight(usize, Arc<AtomicUsize>);
+pub(super) struct Weight {
+    bytes: usize,
+    total: Arc<AtomicUsize>,
+}
 
 impl Weight {
     /// Adds `bytes` to the total `all`.
     pub(super) fn of(bytes: usize, all: &Arc<AtomicUsize>) -> Self {
         all.fetch_add(bytes, Ordering::Relaxed);
-        Self(bytes, Arc::clone(all))
+        Self {
+            bytes,
+            total: Arc::clone(all),
+        }
     }
 }
 
 impl Drop for Weight {
     fn drop(&mut self) {
-        self.1.fetch_sub(self.0, Ordering::Relaxed);
+        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }

@@ -135,7 +135,7 @@ impl Outbox {
     pub(super) fn compact(&self, max_age: Duration) -> std::io::Result<()> {
         let mut file = self.file.lock();
         let since = self.state.lock().confirmed_since;
-        if since.is_some_and(|it| it.elapsed() >= max_age) {
+        if since.is_some_and(|since| since.elapsed() >= max_age) {
             file.compact()?;
             let mut state = self.state.lock();
             (state.written, state.confirmed_since) = (file.names().collect(), None);

@@ -38,14 +38,17 @@ pub async fn prefetch(jobs: AmqpJobs, env: Arc<Environment>, cache_bytes: u64) {
     // Gateways repeat their lists, which drives the retries.
     while upcoming.changed().await.is_ok() {
         let wanted = upcoming.borrow_and_update().clone();
-        attempts.retain(|_, it| it.at.elapsed() < 2 * REFRESH_INTERVAL);
+        attempts.retain(|_, attempt| attempt.at.elapsed() < 2 * REFRESH_INTERVAL);
         let (mut ready, mut total_bytes) = (0_u32, 0);
         for (problem, hash) in wanted {
             let last = attempts.get(&hash);
-            if last.is_none_or(|it| it.at.elapsed() >= it.next_after) && is_idle(shared) {
-                let failed = last.filter(|it| it.bytes.is_none());
-                let retry =
-                    failed.map_or(RETRY_DELAY, |it| REFRESH_INTERVAL.min(2 * it.next_after));
+            if last.is_none_or(|attempt| attempt.at.elapsed() >= attempt.next_after)
+                && is_idle(shared)
+            {
+                let failed = last.filter(|attempt| attempt.bytes.is_none());
+                let retry = failed.map_or(RETRY_DELAY, |attempt| {
+                    REFRESH_INTERVAL.min(2 * attempt.next_after)
+                });
                 let bytes = prepare(shared, &env, &problem, hash).await.unwrap_or_else(|error| {
                     tracing::warn!(%problem, %error, "failed to fetch a contest's problem in advance");
                     None
@@ -60,7 +63,7 @@ pub async fn prefetch(jobs: AmqpJobs, env: Arc<Environment>, cache_bytes: u64) {
                     },
                 );
             }
-            if let Some(bytes) = attempts.get(&hash).and_then(|it| it.bytes) {
+            if let Some(bytes) = attempts.get(&hash).and_then(|attempt| attempt.bytes) {
                 (ready, total_bytes) = (ready + 1, total_bytes + bytes);
             }
             if total_bytes >= cache_bytes / 2 {

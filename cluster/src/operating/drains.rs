@@ -76,11 +76,11 @@ pub fn make_room(
 ) {
     let gone = drained
         .difference(live)
-        .filter(|it| it.role == Role::Judgehost);
+        .filter(|member| member.role == Role::Judgehost);
     let mut gone = Vec::from_iter(gone.cloned());
-    gone.sort_by_cached_key(|member| order.iter().position(|it| it == member));
+    gone.sort_by_cached_key(|member| order.iter().position(|listed| listed == member));
     gone.truncate(drained.len().saturating_sub(MAX_DRAINED));
-    drained.retain(|it| !gone.contains(it));
+    drained.retain(|member| !gone.contains(member));
 }
 
 #[cfg(test)]
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_full_list_forgets_the_earliest_judgehost_that_is_gone() {
-        let host = |it: usize| MemberName::new(Role::Judgehost, &it.to_string());
+        let host = |number: usize| MemberName::new(Role::Judgehost, &number.to_string());
         let mut order = vec![MemberName::new(Role::Gateway, "g")];
         order.extend((0..MAX_DRAINED).rev().map(host));
         let mut drained = BTreeSet::from_iter(order.clone());

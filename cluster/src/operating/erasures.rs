@@ -21,7 +21,7 @@ pub fn rounds(members: &Members, role: Role) -> Vec<i64> {
     let mut all = Vec::new();
     members.each(|member| {
         let status = member.state.status.as_ref().filter(|_| member.role == role);
-        all.extend(status.and_then(|it| it.erasure_round));
+        all.extend(status.and_then(|status| status.erasure_round));
     });
     all
 }
@@ -36,7 +36,7 @@ pub fn shortest_period(members: &Members) -> Option<Period> {
             .status
             .as_ref()
             .filter(|_| member.role == Role::Gateway);
-        all.extend(status.and_then(|it| it.keep_programs.as_ref()?.parse::<Period>().ok()));
+        all.extend(status.and_then(|status| status.keep_programs.as_ref()?.parse::<Period>().ok()));
     });
     all.into_iter().min()
 }

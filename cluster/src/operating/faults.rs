@@ -228,7 +228,8 @@ fn differing_problems(live: &[Live]) -> Vec<String> {
     }) else {
         return Vec::new();
     };
-    let named = with_role(live, Role::Gateway).flat_map(|it| &it.status.differing_problems);
+    let named =
+        with_role(live, Role::Gateway).flat_map(|gateway| &gateway.status.differing_problems);
     let named = BTreeSet::from_iter(named.map(String::as_str));
     let examples = if named.is_empty() {
         String::new()

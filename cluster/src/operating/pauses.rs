@@ -40,8 +40,9 @@ impl AnnouncedPause {
         in_use: impl Fn(&ProblemId) -> Option<ContentHash>,
     ) -> Option<Vec<Self>> {
         let (mut all, now) = (store.pauses().ok()?, store.clock().now());
-        all.retain(|it| it.2.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
-        all.sort_by_key(|it| it.2.map(Reverse));
+        all.retain(|(_, _, ended)| ended.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
+        // Pauses that still last sort first, then the latest ends, so the limit drops the oldest.
+        all.sort_by_key(|(_, _, ended)| ended.map(Reverse));
         all.truncate(MAX_PAUSES);
         let all = all.into_iter().map(|(contest, problem, ended_ms)| Self {
             version: in_use(&problem),

@@ -64,8 +64,8 @@ impl Participant {
     fn answered(&self, kind: SecretKind, accepted: bool) -> impl Iterator<Item = &str> {
         let checks = self.status.secret_checks.iter();
         checks
-            .filter(move |it| it.kind == kind && it.accepted == accepted)
-            .map(|it| it.gateway.as_str())
+            .filter(move |check| check.kind == kind && check.accepted == accepted)
+            .map(|check| check.gateway.as_str())
     }
 
     /// Of two gateways that disagree, the one with the higher rank is right. Agreeing gateways
@@ -73,8 +73,8 @@ impl Participant {
     fn rank(&self, kind: SecretKind, all: &[Self]) -> impl Ord + use<> {
         let hosts = all
             .iter()
-            .filter(|it| it.role == Role::Judgehost && it.name != self.name)
-            .filter(|it| it.answered(kind, true).any(|name| name == self.name));
+            .filter(|member| member.role == Role::Judgehost && member.name != self.name)
+            .filter(|host| host.answered(kind, true).any(|name| name == self.name));
         (
             self.answered(kind, true).count(),
             hosts.count(),
@@ -88,10 +88,11 @@ impl Participant {
         use SecretKind::{Cluster, Gateway};
         let gateway = |name: &str| {
             all.iter()
-                .find(|it| it.role == Role::Gateway && it.name == name)
+                .find(|member| member.role == Role::Gateway && member.name == name)
         };
-        let counts =
-            |name: &str| gateway(name).is_none_or(|it| it.status.wrong_secret != Some(Cluster));
+        let counts = |name: &str| {
+            gateway(name).is_none_or(|gateway| gateway.status.wrong_secret != Some(Cluster))
+        };
         if self.role == Role::Judgehost {
             let any = |accepted| self.answered(Cluster, accepted).any(counts);
             return (any(false) && !any(true)).then_some(Cluster);
@@ -113,7 +114,7 @@ mod tests {
     /// secret and the second is the gateway secret. `!` marks an earlier decision.
     #[track_caller]
     fn check(members: &str, expected: &[&str]) {
-        let members = Vec::from_iter(members.split(' ').map(|it| it.split_once('=').unwrap()));
+        let members = Vec::from_iter(members.split(' ').map(|pair| pair.split_once('=').unwrap()));
         let mut all = Vec::new();
         for (&(name, own), started) in members.iter().zip(1..) {
             let mut status = MemberStatus {
@@ -121,7 +122,10 @@ mod tests {
                 wrong_secret: own.ends_with('!').then_some(SecretKind::Cluster),
                 ..MemberStatus::default()
             };
-            for (gateway, theirs) in members.iter().filter(|it| it.0 != name && it.0 < "j") {
+            for (gateway, theirs) in members
+                .iter()
+                .filter(|member| member.0 != name && member.0 < "j")
+            {
                 let kinds = [SecretKind::Cluster, SecretKind::Gateway];
                 let pairs = own.chars().zip(theirs.chars()).zip(kinds);
                 status
@@ -146,13 +150,15 @@ mod tests {
             });
         }
         for _ in 0..3 {
-            let decisions = Vec::from_iter(all.iter().map(|it| it.wrong_secret(&all)));
+            let decisions = Vec::from_iter(all.iter().map(|member| member.wrong_secret(&all)));
             for (member, decision) in all.iter_mut().zip(decisions) {
                 member.status.wrong_secret = decision;
             }
         }
-        let wrong = all.iter().filter(|it| it.status.wrong_secret.is_some());
-        assert_eq!(Vec::from_iter(wrong.map(|it| &*it.name)), expected);
+        let wrong = all
+            .iter()
+            .filter(|member| member.status.wrong_secret.is_some());
+        assert_eq!(Vec::from_iter(wrong.map(|member| &*member.name)), expected);
     }
 
     #[test]

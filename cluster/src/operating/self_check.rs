@@ -87,8 +87,9 @@ impl SelfCheck {
             }
             self.judge_secrets(&mut own, &all);
             if let Some(jobs) = &self.jobs {
-                let gateways = all.iter().filter(|it| it.role == Role::Gateway);
-                let lists = Vec::from_iter(gateways.filter_map(|it| it.status.pauses.as_deref()));
+                let gateways = all.iter().filter(|member| member.role == Role::Gateway);
+                let lists =
+                    Vec::from_iter(gateways.filter_map(|gateway| gateway.status.pauses.as_deref()));
                 if !lists.is_empty() {
                     jobs.set_problem_pauses(lists.concat());
                 }
@@ -97,7 +98,7 @@ impl SelfCheck {
             let list = self
                 .records
                 .as_ref()
-                .map(|it| (DrainList::read(it).ok(), it.store().pauses().ok()));
+                .map(|records| (DrainList::read(records).ok(), records.store().pauses().ok()));
             if own != self.members.own_status() || list != stored {
                 stored = list;
                 self.members.set_own_status(own.clone());
@@ -131,9 +132,9 @@ impl SelfCheck {
     async fn follow_drains(&self, own: &mut OwnStatus, all: &[Participant]) {
         let newest = all
             .iter()
-            .filter(|it| it.role == Role::Gateway)
-            .filter_map(|it| it.status.drain_list.as_ref())
-            .max_by_key(|it| it.version);
+            .filter(|member| member.role == Role::Gateway)
+            .filter_map(|gateway| gateway.status.drain_list.as_ref())
+            .max_by_key(|list| list.version);
         let Some(list) = newest else {
             return;
         };
@@ -151,7 +152,7 @@ impl SelfCheck {
         };
         if let Some(error) = saved
             .err()
-            .filter(|it| it.kind() != io::ErrorKind::NotFound)
+            .filter(|error| error.kind() != io::ErrorKind::NotFound)
         {
             tracing::warn!(%error, file = ?self.drain_file, "failed to save the drain state");
         }
@@ -159,8 +160,8 @@ impl SelfCheck {
 
     fn targets(&self, all: &[Participant]) -> Vec<Target> {
         let (mut targets, is_host) = (Vec::new(), self.role() == Role::Judgehost);
-        let gateways = all.iter().filter(|it| it.role == Role::Gateway);
-        for other in gateways.filter(|it| is_host || it.name != self.name) {
+        let gateways = all.iter().filter(|member| member.role == Role::Gateway);
+        for other in gateways.filter(|gateway| is_host || gateway.name != self.name) {
             let target = |kind| Target {
                 gateway: other.name.clone(),
                 url: other.url.clone(),
@@ -174,7 +175,7 @@ impl SelfCheck {
             }
         }
         let configured = self.members.configured_gateways().iter();
-        let is_announced = |url: &String| all.iter().any(|it| it.url.as_ref() == Some(url));
+        let is_announced = |url: &String| all.iter().any(|member| member.url.as_ref() == Some(url));
         targets.extend(
             configured
                 .filter(|url| is_host && !is_announced(url))
@@ -192,7 +193,7 @@ impl SelfCheck {
     /// `failed` has the targets that could not be reached in the previous check. A listener is
     /// reported at its second failure in a row, so that a busy moment causes no warning.
     async fn probe_all(&self, targets: &[Target], failed: &mut Vec<Target>, own: &mut OwnStatus) {
-        let answers = join_all(targets.iter().map(|it| self.probe(it))).await;
+        let answers = join_all(targets.iter().map(|target| self.probe(target))).await;
         let earlier = std::mem::take(&mut own.secret_checks);
         let was_untrusted = std::mem::take(&mut own.certificate_errors);
         let was_unreachable = std::mem::take(&mut own.unreachable);
@@ -250,14 +251,18 @@ impl SelfCheck {
             let digest = &other.status.problem_directories;
             digest.is_some() && *digest != own.problem_directories
         };
-        let Some(url) = all.iter().filter(differs).find_map(|it| it.url.as_ref()) else {
+        let Some(url) = all
+            .iter()
+            .filter(differs)
+            .find_map(|member| member.url.as_ref())
+        else {
             return Vec::new();
         };
         let Some(theirs) = probe::problems(url, secret).await else {
             return Vec::new();
         };
         let packages = library.list().into_iter();
-        let ours = BTreeMap::from_iter(packages.map(|it| (it.id.clone(), it.hash)));
+        let ours = BTreeMap::from_iter(packages.map(|package| (package.id.clone(), package.hash)));
         BTreeSet::from_iter(ours.keys().chain(theirs.keys()))
             .into_iter()
             .filter(|id| ours.get(*id) != theirs.get(*id) && !library.is_uploaded(id))
@@ -275,8 +280,8 @@ impl SelfCheck {
         let (gateway, kind) = (target.gateway.clone(), target.kind);
         let earlier = earlier
             .iter()
-            .find(|it| it.gateway == gateway && it.kind == kind);
-        let earlier = earlier.map(|it| it.accepted);
+            .find(|check| check.gateway == gateway && check.kind == kind);
+        let earlier = earlier.map(|check| check.accepted);
         if answer == Some(false) && earlier != answer {
             tracing::warn!(
                 gateway,

@@ -47,7 +47,10 @@ impl Outbound {
             return Ok(Some(outcome));
         }
         let (known, name) = (self.addresses(submission)?, name(&address.to));
-        if known.iter().any(|(_, it)| self::name(&it.to) == name) {
+        if known
+            .iter()
+            .any(|(_, address)| self::name(&address.to) == name)
+        {
             return Ok(None);
         }
         let additional = known.iter().filter_map(|(key, _)| key.as_ref());
@@ -92,7 +95,9 @@ impl Outbound {
         let traceparent = note.traceparent;
         let first = note.reply.map(|to| (None, Address { to, traceparent }));
         let additional = self.records.all(&REPLY_ADDRESSES.below([&submission]))?;
-        let additional = additional.into_iter().map(|(key, it)| (Some(key), it));
+        let additional = additional
+            .into_iter()
+            .map(|(key, address)| (Some(key), address));
         Ok(first.into_iter().chain(additional).collect())
     }
 }

@@ -23,7 +23,7 @@ use store::records::{RecordError, Records};
 use tokio::task::{AbortHandle, JoinSet};
 use uuid::Uuid;
 
-use super::sender::BACKOFF;
+use super::sender::{INITIAL_BACKOFF, MAX_BACKOFF};
 use super::{Outbound, Outputs};
 use crate::consumer::{Consumer, FollowError, Step};
 use crate::cursor::Cursor;
@@ -137,7 +137,7 @@ impl FeedTask {
     async fn run(self) {
         let backoff = ExponentialBuilder::new()
             .with_min_delay(RETRY_DELAY)
-            .with_max_delay(BACKOFF.1)
+            .with_max_delay(MAX_BACKOFF)
             .without_max_times();
         for delay in backoff.build() {
             let ended = match self.feed.is_removed {
@@ -247,7 +247,7 @@ impl FeedTask {
             }
             let is_own = match self.outbound.store.view(event.event.submission()) {
                 Ok(found) => {
-                    found.is_some_and(|it| it.submission.tenant.owner() == self.feed.tenant)
+                    found.is_some_and(|found| found.submission.tenant.owner() == self.feed.tenant)
                 }
                 Err(error) if error.is_of_a_record() => false,
                 Err(error) => return Err(error.into()),
@@ -259,17 +259,17 @@ impl FeedTask {
                 Event::Amended(it) if is_own => self.outbound.amendment(it)?,
                 _ => None,
             };
-            messages.extend(outcome.map(|it| message(it.feed_entry(&self.queue))));
+            messages.extend(outcome.map(|outcome| message(outcome.feed_entry(&self.queue))));
         }
         Ok(messages)
     }
 
     /// Publishes messages, and waits for as long as the queue is full.
     async fn publish(&self, mut messages: Vec<Message>, read: u64) -> Result<(), FeedError> {
-        let mut delay = BACKOFF.0;
+        let mut delay = INITIAL_BACKOFF;
         let mut has_warned = false;
         loop {
-            let attempts = messages.iter().map(|it| self.publish_one(it));
+            let attempts = messages.iter().map(|message| self.publish_one(message));
             let results = join_all(attempts).await;
             let (before, mut sent) = (messages.len(), results.iter().map(Result::is_ok));
             messages.retain(|_| sent.next() != Some(true));
@@ -282,13 +282,13 @@ impl FeedTask {
             };
             // A consumer that is only slow fills the queue again and again, which is not logged.
             if messages.len() < before {
-                delay = BACKOFF.0;
+                delay = INITIAL_BACKOFF;
             } else if delay > RETRY_DELAY && !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; it will catch up");
             }
             self.note_lag(self.outbound.store.log().last_seq().saturating_sub(read));
             tokio::time::sleep(delay).await;
-            delay = (delay * 2).min(BACKOFF.1);
+            delay = (delay * 2).min(MAX_BACKOFF);
         }
     }
 
@@ -300,7 +300,7 @@ impl FeedTask {
                     .properties
                     .message_id()
                     .as_ref()
-                    .map(|it| it.as_str());
+                    .map(|id| id.as_str());
                 tracing::error!(queue = self.queue, message_id = id, %error, "a feed lacks a verdict");
                 Ok(())
             }

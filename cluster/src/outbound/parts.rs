@@ -66,7 +66,7 @@ impl Outbound {
             Ok(None) | Err(_) => return Ok(None),
         };
         let outcome = self.outcome(amended.summary.judgement, Outputs::Omitted)?;
-        Ok(outcome.map(|it| it.amended(&amendment.action, &amended)))
+        Ok(outcome.map(|outcome| outcome.amended(&amendment.action, &amended)))
     }
 
     /// Like [`Outbound::outcome`] with outputs, which may be in the object store.
@@ -88,7 +88,9 @@ impl Outbound {
     ) -> Result<Option<Outcome>, StoreError> {
         let read = || {
             let found = self.store.view(judgement.submission)?;
-            let is_run = found.as_ref().is_some_and(|it| it.submission.is_snippet());
+            let is_run = found
+                .as_ref()
+                .is_some_and(|found| found.submission.is_snippet());
             let fetch = match outputs {
                 Outputs::Included if is_run => Fetch::WithoutEvidence,
                 _ => Fetch::Nothing,

@@ -21,9 +21,10 @@ use crate::publisher::{CONFIRM, Message, PublishError, Publisher};
 const ATTEMPTS: usize = 32;
 /// The maximum number of concurrent first attempts per queue, and of concurrent retries.
 const ATTEMPTS_PER_QUEUE: usize = 4;
-/// The first and the longest delay between attempts.
-pub(super) const BACKOFF: (Duration, Duration) =
-    (Duration::from_millis(250), Duration::from_secs(15));
+/// The delay after the first failed attempt. It doubles with each further failure.
+pub(super) const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
+/// The longest delay between attempts.
+pub(super) const MAX_BACKOFF: Duration = Duration::from_secs(15);
 /// Above this number of waiting replies, those of the queues with the most are given up.
 pub(super) const MAX_WAITING: usize = 50_000;
 /// The maximum total size of the waiting replies that cannot be rebuilt from the store.
@@ -224,7 +225,7 @@ impl<'a> Waiting<'a> {
     fn note_success(&self) {
         self.queue
             .failure
-            .send_if_modified(|it| it.take().is_some());
+            .send_if_modified(|failure| failure.take().is_some());
     }
 
     fn note_failure(&self, reason: String) {
@@ -240,8 +241,8 @@ impl<'a> Waiting<'a> {
             let delay = match failure {
                 // Another reply to this queue has already begun this round.
                 Some(known) if known.retry_at > now => return,
-                Some(known) => (known.delay * 2).min(BACKOFF.1),
-                None => BACKOFF.0,
+                Some(known) => (known.delay * 2).min(MAX_BACKOFF),
+                None => INITIAL_BACKOFF,
             };
             *failure = Some(Failure {
                 reason,

@@ -43,7 +43,7 @@ impl JobQueue {
     pub(crate) fn all(pool: PoolKind) -> impl Iterator<Item = Self> {
         [Priority::High, Priority::Normal, Priority::Low]
             .into_iter()
-            .flat_map(move |it| Self::both(pool, it))
+            .flat_map(move |priority| Self::both(pool, priority))
     }
 
     /// Returns the queue of one of these pools that has a routing key.
@@ -52,7 +52,7 @@ impl JobQueue {
             .iter()
             .copied()
             .flat_map(Self::all)
-            .find(|it| it.key() == key)
+            .find(|queue| queue.key() == key)
     }
 
     /// Returns the queue's name on the broker.

@@ -47,7 +47,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
         }
         let overhead =
             manifest.directories.len() as u64 * FILE_COST + manifest.files.len() as u64 * NAME_COST;
-        let costs = missing.keys().map(|it| it.cost());
+        let costs = missing.keys().map(|content| content.cost());
         cache.check_size(costs.fold(overhead, u64::saturating_add))?;
         let mut room = cache.reserve()?;
         room.take(overhead)?;
@@ -70,10 +70,14 @@ impl<'a, 'm> Assembly<'a, 'm> {
     ) -> Result<(), Failure> {
         let mut seen = HashSet::new();
         let cached = cache.versions_of(id, SEARCHED_VERSIONS).into_iter();
-        for root in cached.chain(library.into_iter().flat_map(|it| uploaded(it, id))) {
+        for root in cached.chain(
+            library
+                .into_iter()
+                .flat_map(|library| uploaded(library, id)),
+        ) {
             self.reuse(&root, &Leniency::kept(), true, &mut seen)?;
         }
-        match library.and_then(|it| it.get(id)) {
+        match library.and_then(|library| library.get(id)) {
             Some(active) => self.reuse(&active.root, &active.leniency, false, &mut seen),
             None => Ok(()),
         }
@@ -87,7 +91,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
         may_link: bool,
         seen: &mut HashSet<(u64, u64)>,
     ) -> Result<(), Failure> {
-        let sizes: HashSet<u64> = self.missing.keys().map(|it| it.bytes).collect();
+        let sizes: HashSet<u64> = self.missing.keys().map(|content| content.bytes).collect();
         for member in packages::members(root, leniency).unwrap_or_default() {
             if let MemberKind::File { real, bytes, .. } = member.kind
                 && sizes.contains(&bytes)
@@ -111,7 +115,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
     /// Returns one file for each missing content, in the order of the manifest.
     pub(super) fn missing(&self) -> Vec<&'m ListedFile> {
         let mut files = Vec::from_iter(self.missing.values().map(|all| all[0]));
-        files.sort_unstable_by_key(|it| it.index);
+        files.sort_unstable_by_key(|file| file.index);
         files
     }
 
@@ -141,7 +145,8 @@ impl<'a, 'm> Assembly<'a, 'm> {
 
     /// Tries to create a hard link. Links share their permissions, so these must match.
     fn link(&self, from: &Path, file: &ListedFile) -> bool {
-        fs::metadata(from).is_ok_and(|it| it.mode() & 0o777 == unpack::mode(file.executable))
+        fs::metadata(from)
+            .is_ok_and(|metadata| metadata.mode() & 0o777 == unpack::mode(file.executable))
             && fs::hard_link(from, self.path(file)).is_ok()
     }
 
@@ -158,7 +163,9 @@ impl<'a, 'm> Assembly<'a, 'm> {
 
 /// Returns the directories of the newest uploaded versions of a problem on this disk.
 fn uploaded(library: &ProblemLibrary, id: &ProblemId) -> Vec<PathBuf> {
-    let versions = library.inventory().map(|it| it.borrow().versions(id));
+    let versions = library
+        .inventory()
+        .map(|inventory| inventory.borrow().versions(id));
     let versions = versions.unwrap_or_default().into_iter();
     versions
         .filter_map(|hash| library.version_dir(id, hash))

@@ -79,11 +79,12 @@ impl PackageBucket {
         self.bucket.put_all(vec![object])?;
         let mut stored = HashSet::<String>::from_iter(self.bucket.names_in(&self.files(id))?);
         let files = manifest.files.iter();
-        let (small, large) = by_size(files.filter(|it| stored.insert(it.content.hash.to_string())));
+        let (small, large) =
+            by_size(files.filter(|file| stored.insert(file.content.hash.to_string())));
         for batch in small.chunks(BATCH) {
             let objects: io::Result<_> = batch
                 .iter()
-                .map(|it| Ok((self.key(id, it), fs::read(package.root.join(&it.path))?)))
+                .map(|file| Ok((self.key(id, file), fs::read(package.root.join(&file.path))?)))
                 .collect();
             self.bucket.put_all(objects.map_err(unreadable())?)?;
         }
@@ -105,7 +106,9 @@ impl PackageBucket {
         hash: ContentHash,
     ) -> Result<Option<Manifest>, TransferError> {
         let key = format!("{}/{hash}", self.manifests(id));
-        let manifest = self.get(key.clone())?.map(|it| Manifest::read(&it[..]));
+        let manifest = self
+            .get(key.clone())?
+            .map(|bytes| Manifest::read(&bytes[..]));
         let damaged = |error| TransferError::Bucket(format!("{key} is damaged: {error}"));
         manifest.transpose().map_err(damaged)
     }
@@ -119,7 +122,7 @@ impl PackageBucket {
         let failed = |error: BucketError| Failure::Gateway(format!("failed: {error}"));
         let (small, large) = by_size(assembly.missing().into_iter());
         for batch in small.chunks(BATCH) {
-            let keys = batch.iter().map(|it| self.key(id, it)).collect();
+            let keys = batch.iter().map(|file| self.key(id, file)).collect();
             for (file, content) in batch.iter().zip(self.bucket.get_all(keys).map_err(failed)?) {
                 let lacks = || Failure::Gateway(format!("lacks {}", self.key(id, file)));
                 assembly.add(file, Counted(&content.ok_or_else(lacks)?[..]))?;
@@ -141,7 +144,7 @@ fn directory(id: &ProblemId) -> String {
 fn by_size<'a>(
     files: impl Iterator<Item = &'a ListedFile>,
 ) -> (Vec<&'a ListedFile>, Vec<&'a ListedFile>) {
-    files.partition(|it| it.content.bytes <= SMALL_FILE_BYTES)
+    files.partition(|file| file.content.bytes <= SMALL_FILE_BYTES)
 }
 
 /// Creates the manifest of an uploaded version. Damaged files must not replace a good copy.

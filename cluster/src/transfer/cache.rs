@@ -110,11 +110,11 @@ impl Cache {
     /// Returns the directories of up to `most` versions of a problem, the last used first. They are
     /// neither verified nor pinned. Blocks.
     pub(super) fn versions_of(&self, id: &ProblemId, most: usize) -> Vec<PathBuf> {
-        let used = |it: &Arc<Entry>| (it.used.load(Ordering::Relaxed), it.dir.join("ids"));
+        let used = |entry: &Arc<Entry>| (entry.used.load(Ordering::Relaxed), entry.dir.join("ids"));
         let mut all = Vec::from_iter(self.index.lock().entries.values().map(used));
         all.sort_unstable();
         let named = all.iter().rev().map(|(_, ids)| ids.join(id.as_str()));
-        named.filter(|it| it.exists()).take(most).collect()
+        named.filter(|path| path.exists()).take(most).collect()
     }
 
     pub(super) fn has(&self, hash: ContentHash) -> bool {
@@ -145,7 +145,7 @@ impl Cache {
         index
             .entries
             .get(&hash)
-            .filter(|it| Arc::ptr_eq(it, &entry))?;
+            .filter(|current| Arc::ptr_eq(current, &entry))?;
         index.remove(hash);
         let aside = self.move_aside(&entry.dir);
         drop(index);

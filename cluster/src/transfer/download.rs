@@ -92,7 +92,7 @@ impl<'a> Download<'a> {
     /// Asks the sources in turn as replies are needed. A slow source can still reply later.
     fn replies(&self, sources: Vec<Source>) -> impl Iterator<Item = Reply> {
         let (sender, replies) = mpsc::sync_channel(sources.len());
-        let requests = sources.into_iter().map(|it| (it, sender.clone()));
+        let requests = sources.into_iter().map(|source| (source, sender.clone()));
         let mut requests = Vec::from_iter(requests).into_iter();
         std::iter::from_fn(move || {
             for (source, sender) in requests.by_ref() {

@@ -124,7 +124,7 @@ impl ManifestStream {
                     real, executable, ..
                 } => (Some(Content::of(&real)?), executable),
             };
-            hashed += content.map_or(0, |it| it.bytes);
+            hashed += content.map_or(0, |content| content.bytes);
             let line = Line {
                 path: member.path.display().to_string(),
                 content,
@@ -139,7 +139,7 @@ impl ManifestStream {
 
 /// Encodes a request for files: one bit for each file of the manifest, the lowest bit first.
 pub(super) fn selection(files: &[&ListedFile]) -> Vec<u8> {
-    let last = files.iter().map(|it| it.index).max().unwrap_or(0);
+    let last = files.iter().map(|file| file.index).max().unwrap_or(0);
     let mut bits = vec![0; last / 8 + 1];
     for file in files {
         bits[file.index / 8] |= 1 << (file.index % 8);
@@ -158,7 +158,7 @@ impl FileStream {
     /// Selects the files among `members` whose bit is set.
     #[must_use]
     pub fn new(members: Vec<Member>, bits: &[u8]) -> Self {
-        let files = members.into_iter().filter_map(|it| match it.kind {
+        let files = members.into_iter().filter_map(|member| match member.kind {
             MemberKind::File { real, .. } => Some(real),
             MemberKind::Directory => None,
         });

@@ -40,11 +40,17 @@ struct Offer {
 }
 
 /// Withdraws an offer when it is dropped.
-struct Offered<'a>(&'a BuildQueue, Uuid);
+struct Offered<'a> {
+    queue: &'a BuildQueue,
+    token: Uuid,
+}
 
 impl Drop for Offered<'_> {
     fn drop(&mut self) {
-        self.0.offers.lock().retain(|it| it.token != self.1);
+        self.queue
+            .offers
+            .lock()
+            .retain(|offer| offer.token != self.token);
     }
 }
 
@@ -68,12 +74,12 @@ impl BuildQueue {
             progress: progress.clone(),
             result,
         });
-        let _offered = Offered(self, token);
+        let _offered = Offered { queue: self, token };
         loop {
             if let Ok(attempt) = tokio::time::timeout(INTERVAL, &mut ended).await {
                 return attempt.expect("only `finish` removes an offer that is awaited");
             }
-            let reported = self.with(token, |it| it.claimed.as_ref().map(|(_, at)| *at));
+            let reported = self.with(token, |offer| offer.claimed.as_ref().map(|(_, at)| *at));
             if reported
                 .flatten()
                 .is_some_and(|at| at.elapsed() > REPORT_TIMEOUT)
@@ -87,13 +93,17 @@ impl BuildQueue {
     /// The number of builds that no judgehost has claimed.
     pub fn waiting(&self) -> usize {
         let offers = self.offers.lock();
-        offers.iter().filter(|it| it.claimed.is_none()).count()
+        offers
+            .iter()
+            .filter(|offer| offer.claimed.is_none())
+            .count()
     }
 
     /// Gives the oldest waiting build to a judgehost.
     pub fn claim(&self, host: String) -> Option<Claim> {
         let mut offers = self.offers.lock();
-        let is_free = |it: &&mut Offer| it.claimed.is_none() && !it.excluded.contains(&host);
+        let is_free =
+            |offer: &&mut Offer| offer.claimed.is_none() && !offer.excluded.contains(&host);
         let offer = offers.iter_mut().find(is_free)?;
         offer.claimed = Some((host, Instant::now()));
         Some(Claim {
@@ -104,7 +114,7 @@ impl BuildQueue {
 
     /// Returns the directory of a build and its [`BuildSpec::max_bytes`].
     pub fn files(&self, token: Uuid) -> Option<(PathBuf, u64)> {
-        self.with(token, |it| (it.files.clone(), it.spec.max_bytes))
+        self.with(token, |offer| (offer.files.clone(), offer.spec.max_bytes))
     }
 
     /// Records a report. Returns false if the attempt is no longer wanted.
@@ -116,7 +126,7 @@ impl BuildQueue {
             }
         };
         match report {
-            Report::Working(progress) => self.with(token, |it| note(it, progress)).is_some(),
+            Report::Working(progress) => self.with(token, |offer| note(offer, progress)).is_some(),
             Report::Failed(failure) => self.finish(token, Err(failure)),
         }
     }
@@ -126,7 +136,7 @@ impl BuildQueue {
         let offer = self
             .offers
             .lock()
-            .extract_if(.., |it| it.token == token)
+            .extract_if(.., |offer| offer.token == token)
             .next();
         offer.is_some_and(|offer| {
             let host = offer.claimed.map(|(host, _)| host).unwrap_or_default();
@@ -136,7 +146,10 @@ impl BuildQueue {
 
     fn with<T>(&self, token: Uuid, work: impl FnOnce(&mut Offer) -> T) -> Option<T> {
         let mut offers = self.offers.lock();
-        offers.iter_mut().find(|it| it.token == token).map(work)
+        offers
+            .iter_mut()
+            .find(|offer| offer.token == token)
+            .map(work)
     }
 }
 

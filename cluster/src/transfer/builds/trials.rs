@@ -62,11 +62,17 @@ struct Offer {
 }
 
 /// Withdraws an offer when it is dropped.
-struct Offered<'a>(&'a TrialQueue, Uuid);
+struct Offered<'a> {
+    queue: &'a TrialQueue,
+    token: Uuid,
+}
 
 impl Drop for Offered<'_> {
     fn drop(&mut self) {
-        self.0.offers.lock().retain(|it| it.token != self.1);
+        self.queue
+            .offers
+            .lock()
+            .retain(|offer| offer.token != self.token);
     }
 }
 
@@ -109,14 +115,14 @@ impl TrialQueue {
             claimed_by: None,
             result: Some(result),
         });
-        let _offered = Offered(self, token);
+        let _offered = Offered { queue: self, token };
         announce.notify_one();
-        let claimed_by = || self.with(token, |it| it.claimed_by.clone()).flatten();
+        let claimed_by = || self.with(token, |offer| offer.claimed_by.clone()).flatten();
         loop {
             let hosts = self.hosts();
             match claimed_by() {
                 Some(host) if !hosts.contains(&host) => return Some((host, None)),
-                None if hosts.iter().all(|it| excluded.contains(it)) => return None,
+                None if hosts.iter().all(|host| excluded.contains(host)) => return None,
                 _ => {}
             }
             if let Ok(report) = tokio::time::timeout(INTERVAL, &mut ended).await {
@@ -133,7 +139,7 @@ impl TrialQueue {
                 let state = member.state;
                 let is_working =
                     !state.draining && state.unfit.is_none() && member.silent_ms < MAX_SILENCE_MS;
-                if is_working && state.reads.iter().any(|it| it == TRIALS) {
+                if is_working && state.reads.iter().any(|capability| capability == TRIALS) {
                     hosts.push(state.name.clone());
                 }
             });
@@ -144,7 +150,10 @@ impl TrialQueue {
     /// The number of trials that no judgehost has claimed.
     pub fn waiting(&self) -> usize {
         let offers = self.offers.lock();
-        offers.iter().filter(|it| it.claimed_by.is_none()).count()
+        offers
+            .iter()
+            .filter(|offer| offer.claimed_by.is_none())
+            .count()
     }
 
     /// Gives the oldest waiting trial to a judgehost.
@@ -153,7 +162,8 @@ impl TrialQueue {
             return None;
         }
         let mut offers = self.offers.lock();
-        let is_free = |it: &&mut Offer| it.claimed_by.is_none() && !it.excluded.contains(&host);
+        let is_free =
+            |offer: &&mut Offer| offer.claimed_by.is_none() && !offer.excluded.contains(&host);
         let offer = offers.iter_mut().find(is_free)?;
         offer.claimed_by = Some(host);
         Some(TrialClaim {
@@ -166,18 +176,21 @@ impl TrialQueue {
     /// Returns the package with this hash, if it is being tried.
     pub fn package(&self, hash: ContentHash) -> Option<Arc<ProblemPackage>> {
         let offers = self.offers.lock();
-        let offer = offers.iter().rfind(|it| it.package.hash == hash)?;
+        let offer = offers.iter().rfind(|offer| offer.package.hash == hash)?;
         Some(Arc::clone(&offer.package))
     }
 
     /// Ends an attempt. Returns false if it is no longer wanted.
     pub fn report(&self, token: Uuid, report: TrialReport) -> bool {
-        let result = self.with(token, |it| it.result.take()).flatten();
-        result.is_some_and(|it| it.send(report).is_ok())
+        let result = self.with(token, |offer| offer.result.take()).flatten();
+        result.is_some_and(|sender| sender.send(report).is_ok())
     }
 
     fn with<T>(&self, token: Uuid, work: impl FnOnce(&mut Offer) -> T) -> Option<T> {
         let mut offers = self.offers.lock();
-        offers.iter_mut().find(|it| it.token == token).map(work)
+        offers
+            .iter_mut()
+            .find(|offer| offer.token == token)
+            .map(work)
     }
 }

@@ -56,7 +56,7 @@ impl BuildWorker {
     async fn run_builds(&self) {
         self.clean().await;
         loop {
-            for gateway in self.gateways(|it| it.waiting_builds) {
+            for gateway in self.gateways(|gateway| gateway.waiting_builds) {
                 let _building = self.members.begin_build();
                 match self
                     .ask::<Option<Claim>>(&gateway, wire::builds(), &self.env.judgehost)

@@ -26,7 +26,7 @@ impl BuildWorker {
         let (mut claims, mut trials) = (FuturesUnordered::new(), FuturesUnordered::new());
         let mut asked = HashSet::<String>::new();
         loop {
-            for gateway in self.gateways(|it| it.waiting_trials) {
+            for gateway in self.gateways(|gateway| gateway.waiting_trials) {
                 if trials.len() < self.env.pools.slots() && asked.insert(gateway.clone()) {
                     claims.push(self.claim_trial(gateway));
                 }
