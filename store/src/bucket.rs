@@ -60,10 +60,11 @@ impl From<object_store::Error> for BucketError {
             .next()
             .unwrap_or_default();
         let mut text = String::from_iter(start.chars().take(MAX_ERROR_CHARS));
-        let causes = std::iter::successors(std::error::Error::source(&error), |it| it.source());
+        let causes =
+            std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
         // The message includes most causes, but not the last one, such as a bad certificate.
         let cause = causes.last().map(ToString::to_string);
-        if let Some(cause) = cause.filter(|it| !whole.contains(it)) {
+        if let Some(cause) = cause.filter(|cause| !whole.contains(cause)) {
             text = format!("{text}: {cause}");
         }
         Self(text)
@@ -89,7 +90,8 @@ impl std::fmt::Debug for Bucket {
 /// Whether a text is an HTTP or HTTPS URL without credentials, a query or a fragment.
 #[must_use]
 pub fn is_endpoint(text: &str) -> bool {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-._:/[]".contains(it);
+    let is_plain =
+        |character: char| character.is_ascii_alphanumeric() || "-._:/[]".contains(character);
     let has_scheme = text.starts_with("http://") || text.starts_with("https://");
     has_scheme
         && text.len() <= 512
@@ -101,7 +103,7 @@ pub fn is_endpoint(text: &str) -> bool {
 /// Whether a text can be the name of a bucket or a region.
 #[must_use]
 pub fn is_name(text: &str) -> bool {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "-._".contains(character);
     (1..=255).contains(&text.len()) && text.chars().all(is_plain) && !text.starts_with('.')
 }
 
@@ -243,10 +245,14 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if the listing is incomplete.
     pub fn objects_in(&self, directory: &str) -> Result<Vec<(String, Timestamp)>, BucketError> {
-        let objects = self.list(directory)?.objects.into_iter().filter_map(|it| {
-            let written = Timestamp(it.last_modified.timestamp_millis());
-            Some((it.location.filename()?.to_owned(), written))
-        });
+        let objects = self
+            .list(directory)?
+            .objects
+            .into_iter()
+            .filter_map(|object| {
+                let written = Timestamp(object.last_modified.timestamp_millis());
+                Some((object.location.filename()?.to_owned(), written))
+            });
         Ok(objects.collect())
     }
 

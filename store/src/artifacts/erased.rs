@@ -32,7 +32,7 @@ impl Store {
         if hashes.is_empty() {
             return Ok(true);
         }
-        hashes.retain(|it| !self.shared.kept.was_noted_within(it, EVENT_DELAY));
+        hashes.retain(|hash| !self.shared.kept.was_noted_within(hash, EVENT_DELAY));
         let names = hashes.iter().copied().map(Found::Artifact).collect();
         self.sweep_unprotected(names).await?;
         let mut done = Vec::new();
@@ -74,7 +74,8 @@ impl Store {
                 .prefix(Table::Cursors, keys::ERASED_FILES)
                 .take(BATCH_SIZE)
             {
-                hashes.extend(row?.0.last_chunk().copied().map(ContentHash));
+                let (key, _) = row?;
+                hashes.extend(key.last_chunk().copied().map(ContentHash));
             }
             Ok(hashes)
         })

@@ -178,7 +178,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let files = Files::at(dir.path());
         let contents = Vec::from_iter((0..100).map(|byte| vec![byte; 5000]));
-        let hashes = Vec::from_iter(contents.iter().map(|it| ContentHash::of(it)));
+        let hashes = Vec::from_iter(contents.iter().map(|content| ContentHash::of(content)));
         let all = Vec::from_iter(hashes.iter().zip(&contents));
         files.write(&all[1..]).unwrap();
         fs::write(files.dir.join(hashes[0].to_string()), &contents[0]).unwrap();

@@ -118,7 +118,7 @@ impl Remote {
                 .bucket
                 .names_in(&tier.key(id, "users"))?
                 .iter()
-                .all(|it| *it != user)
+                .all(|name| *name != user)
             {
                 tier.bucket.add_user(&tier.directory(id), &user)?;
             }
@@ -148,7 +148,7 @@ impl Remote {
         let keys = hashes.iter().map(|hash| tier.key_of(id, hash));
         let mut contents = tier.bucket.get_all(keys.collect())?;
         for (content, hash) in contents.iter_mut().zip(hashes) {
-            content.take_if(|it| ContentHash::of(it) != *hash);
+            content.take_if(|content| ContentHash::of(content) != *hash);
         }
         if contents.contains(&None) {
             self.check_marker()?;
@@ -197,8 +197,8 @@ fn copy_name(file: &Path) -> io::Result<String> {
     let created = file
         .created()
         .ok()
-        .and_then(|it| it.duration_since(UNIX_EPOCH).ok());
+        .and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     Ok(created
-        .map_or(u128::from(file.ino()), |it| it.as_nanos())
+        .map_or(u128::from(file.ino()), |since_epoch| since_epoch.as_nanos())
         .to_string())
 }

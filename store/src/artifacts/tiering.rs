@@ -78,7 +78,7 @@ impl Tiering {
         let age = remote
             .tier
             .as_ref()
-            .map_or(Duration::MAX, |it| it.keep_local);
+            .map_or(Duration::MAX, |tier| tier.keep_local);
         let due = self.store.due_uploads(self.cursor, age)?;
         metrics::gauge!("gavel_object_store_backlog_seconds").set(due.waited.as_secs_f64());
         if due.files.is_empty() {
@@ -112,7 +112,7 @@ impl Tiering {
         let queued = artifacts
             .unused_objects
             .hashes()
-            .filter(|it| !shared.kept.was_noted(it));
+            .filter(|hash| !shared.kept.was_noted(hash));
         let mut unused = Vec::new();
         for hash in queued.take(DELETIONS_PER_ROUND) {
             match shared.refers_to(&hash)? {

@@ -81,10 +81,10 @@ impl Store {
         self.shared.with(|db| {
             let commit = db.get_full(&Commit::key())?;
             let commit = commit.as_deref().and_then(Commit::from_bytes);
-            let database = Uuid::from_bytes(commit.map_or([0; 16], |it| it.database));
+            let database = Uuid::from_bytes(commit.map_or([0; 16], |cursor| cursor.database));
             let start = after
-                .filter(|it| it.database == database)
-                .map_or(0, |it| it.seq);
+                .filter(|cursor| cursor.database == database)
+                .map_or(0, |cursor| cursor.seq);
             let mut due = Due {
                 files: HashSet::new(),
                 cursor: Cursor {
@@ -108,7 +108,8 @@ impl Store {
                     }
                     if matches!(entry.event, EventBody::Judged { generation: 1 }) {
                         let files = movable(db, SubmissionId(Uuid::from_bytes(entry.submission)))?;
-                        due.files.extend(files.iter().filter(|it| local.has(it)));
+                        due.files
+                            .extend(files.iter().filter(|hash| local.has(hash)));
                     }
                     if !due.files.is_empty() {
                         let waited = u64::try_from(cutoff.saturating_sub(entry.at)).unwrap_or(0);
@@ -142,7 +143,7 @@ impl Store {
         for hash in due
             .files
             .iter()
-            .filter(|it| artifacts.evictable.lock().contains(it))
+            .filter(|hash| artifacts.evictable.lock().contains(hash))
         {
             match artifacts.files.read(hash) {
                 Ok(Some(content)) => {
@@ -172,7 +173,7 @@ impl Store {
         let artifacts = &self.shared.artifacts;
         for id in ids.iter().take_while(|_| artifacts.remote.is_in_use()) {
             let files = self.shared.with(|db| movable(db, *id))?;
-            if let Some(hash) = files.into_iter().find(|it| artifacts.is_evicted(it)) {
+            if let Some(hash) = files.into_iter().find(|hash| artifacts.is_evicted(hash)) {
                 return Ok(artifacts.remote.get(&[hash]).map(drop)?);
             }
         }
@@ -201,8 +202,8 @@ impl Store {
 
 fn sources(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreError> {
     let row = db.get(Table::Submissions, &keys::submission(id))?;
-    let record = row.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it));
-    let files = record.into_iter().flat_map(|it| it.files);
+    let record = row.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
+    let files = record.into_iter().flat_map(|record| record.files);
     Ok(files.filter_map(|(_, body)| body.artifact()).collect())
 }
 
@@ -211,7 +212,8 @@ fn sources(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
 fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreError> {
     let (mut movable, mut staying) = (sources(db, id)?, HashSet::new());
     for row in db.prefix(Table::Runs, &keys::submission(id)) {
-        let Some(entry) = decode_among::<RunEntry>("runs", &row?.1) else {
+        let (_, value) = row?;
+        let Some(entry) = decode_among::<RunEntry>("runs", &value) else {
             continue;
         };
         staying.extend(run_bodies(&entry.run).filter_map(Body::artifact));
@@ -223,7 +225,8 @@ fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
         }
     }
     for row in db.prefix(Table::Judgements, &keys::submission(id)) {
-        let record = decode_among::<JudgementRecord>("judgements", &row?.1);
+        let (_, value) = row?;
+        let record = decode_among::<JudgementRecord>("judgements", &value);
         staying.extend(
             record
                 .iter()

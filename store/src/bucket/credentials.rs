@@ -74,7 +74,7 @@ impl Credentials {
 fn read(path: &Path, what: &str, max_bytes: usize) -> Result<String, BucketError> {
     let file = path.display();
     let text = std::fs::File::open(path)
-        .and_then(|it| std::io::read_to_string(it.take(4 * max_bytes as u64)))
+        .and_then(|file| std::io::read_to_string(file.take(4 * max_bytes as u64)))
         .map_err(|error| BucketError(format!("failed to read {file}: {error}")))?;
     let secret = text.trim_start_matches('\u{feff}').trim();
     if !(1..=max_bytes).contains(&secret.len()) || secret.contains(char::is_control) {

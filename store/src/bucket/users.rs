@@ -23,7 +23,7 @@ impl Bucket {
         what: &str,
     ) -> Result<(), BucketError> {
         let users = self.names_in(&format!("{directory}/users"))?;
-        match users.iter().find(|it| *it != user) {
+        match users.iter().find(|other| *other != user) {
             None => Ok(()),
             Some(other) => Err(BucketError(format!(
                 "nothing is deleted, because {what} uses the same objects; if it is gone for good, \
