@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use judging::ids::{SubmissionId, TenantId, UserId};
+use judging::ids::{TenantId, UserId};
 
 use crate::database::Database;
 use crate::database::tables::Table;
